@@ -34,9 +34,9 @@ wants_login() { case $1 in *"user name is empty"* | *"permission denied"* | *"in
 # Finds etcd's programs. Those of the running member have the right version. If it runs in a container, only its image has them.
 find_programs() {
   installed=$PATH:/usr/local/bin beside=
-  for pid in $own $(pgrep -x etcd); do
-    exe=$(readlink "/proc/$pid/exe") || continue
-    beside=${exe%/*}; [ "/proc/$pid/exe" -ef "$exe" ] || beside=/proc/$pid/root$beside
+  for one in $own $(pgrep -x etcd); do
+    exe=$(readlink "/proc/$one/exe") || continue
+    beside=${exe%/*}; [ "/proc/$one/exe" -ef "$exe" ] || beside=/proc/$one/root$beside
     [ -x "$beside/etcdctl" ] && break
     beside=
   done
@@ -354,7 +354,7 @@ source_file() {
   elif [ $((size % 512)) != 32 ]; then what="snapshot without checksum"
   elif ! is_whole "$file" "$size"; then bad="$bad; $short is DAMAGED: its checksum is wrong"; return; fi
   case $lacks in
-    0) loss="nothing known" ;;
+    0) loss="no known revision" ;;
     1) loss="revision $had" ;;
     unknown) loss="every change after revision $revision" ;;
     *) loss="revisions $((revision + 1)) to $had" ;;
@@ -408,6 +408,8 @@ survivor() {
   # It takes minutes to read a large database, and etcd reads it anyway when it replays the log.
   [ "$(stat -c %s "$db")" -gt 100000000 ] || read_revision "$db"
   copy="$DATA.replay"; rm -rf "$copy"; mkdir -m 700 "$copy"; cd "$copy" || exit 1
+  # Only the etcd that `replay` starts is stopped. Other members can run on this host.
+  pid=
   trap '[ -z "$pid" ] || kill "$pid" 2>/dev/null; cd /; rm -rf "$copy"' EXIT
   doing "copying $(megabytes "$DATA/member") MB"
   cp -a "$DATA/member" . || exit 1

@@ -369,8 +369,13 @@ fn a_database_is_restored_without_its_log_and_with_a_learner() {
     }
     fs::remove_dir_all(drill.cluster().join("m2/data")).unwrap();
     fs::remove_dir_all(drill.cluster().join("m1/data/member/wal")).unwrap();
+    let neighbour = Drill::up("healthy");
     let (code, said) = drill.walk("etcd-restore", RESTORE);
     assert_eq!(code, Some(0), "{said}");
+    assert!(
+        neighbour.all_run(),
+        "another cluster on these hosts is left alone"
+    );
     drill.holds(KEYS);
 }
 
