@@ -4,6 +4,9 @@ use super::{Finding, GateState, Stamp};
 use runbook::model::Gate;
 use text::words::duration;
 
+/// Longest time for a check, unless the runbook allows more, in milliseconds.
+pub(crate) const LOOK_TIMEOUT_MS: u64 = 15_000;
+
 /// The state of a check at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GateView {
@@ -18,9 +21,14 @@ pub struct GateView {
 /// The state of a check. `since` is when the checks of this host started.
 pub fn gate_view(gate: &Gate, state: &GateState, since: Stamp, now: Stamp) -> GateView {
     let (open, reason) = open_and_reason(gate, state, now);
+    // However short the limit is, the first check gets the time that it may take.
+    let limit_ms = match state.seen {
+        Some(_) => gate.within_ms,
+        None => gate.within_ms.max(LOOK_TIMEOUT_MS),
+    };
     GateView {
         open,
-        overdue: !open && now.since(since) > gate.within_ms,
+        overdue: !open && now.since(since) > limit_ms,
         reason,
     }
 }

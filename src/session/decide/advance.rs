@@ -16,7 +16,8 @@ use runbook::{
     template::RenderError,
 };
 
-use super::{person::BY_HAND_ONLY, result::LOOK_TIMEOUT_MS};
+use super::person::BY_HAND_ONLY;
+use crate::gate::LOOK_TIMEOUT_MS;
 
 /// The longest description of a check without a text in the runbook.
 const SAY_MAX: usize = 120;
@@ -71,6 +72,10 @@ impl Draft {
         let (mut why, mut hosts) = (Vec::new(), Vec::new());
         for drift in &self.state.drift {
             if &drift.step != step || drift.finding != Finding::Fails {
+                continue;
+            }
+            if hosts.last() == Some(&drift.host) {
+                why.push(drift.seen.clone());
                 continue;
             }
             why.push(format!(

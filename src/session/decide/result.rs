@@ -6,6 +6,7 @@ use super::{Draft, Refusal};
 use crate::{
     Attempt, AttemptId, Context, Effect, Event, Finding, Known, Look, Order, Outcome, Purpose,
     Report, StepStatus,
+    gate::LOOK_TIMEOUT_MS,
     inventory_change::{differences, first_step_to_repeat, why_not_inventory},
     state::RowStatus,
     view::row_gates,
@@ -16,9 +17,6 @@ use runbook::{
     model::{Confirm, HostName, StepId},
 };
 use text::units::Stamp;
-
-/// Longest time for a check, unless the runbook allows more, in milliseconds.
-pub(super) const LOOK_TIMEOUT_MS: u64 = 15_000;
 
 /// After this time, a typed phrase no longer starts anything, in milliseconds.
 const PHRASE_MS_MAX: u64 = 10 * 60 * 1_000;

@@ -3,7 +3,7 @@
 use firstlight::{
     headless::ended_exit,
     runbook::{Mode, kind::Kind, lint::lint_source},
-    session::{Command, Life, Look, Order, Outcome, Report, Serves},
+    session::{Command, Life, Look, Order, Outcome, Report, Serves, StepCondition, step_condition},
 };
 
 use super::sim::{Sim, World, report};
@@ -259,5 +259,30 @@ fn a_phase_that_tells_whether_it_serves_is_the_last_and_only_looks() {
     ] {
         let problems = lint_source("serves.yaml", text.as_bytes()).to_string();
         assert!(problems.contains(says), "{problems}");
+    }
+}
+
+#[test]
+fn a_step_is_not_blocked_while_its_first_check_may_still_answer() {
+    let world = After {
+        up: &[],
+        leads_after: None,
+        looks: 0,
+    };
+    let mut sim = Sim::new(RUNBOOK, Mode::Recovery, world);
+    sim.begin();
+    sim.run().unwrap();
+    assert!(sim.answer_one());
+    let step = sim.state.current().unwrap();
+    assert_eq!(step.id.as_str(), "up");
+    // The limit of the step's check is ten seconds.
+    for (ms, wanted) in [
+        (12_000_u16, StepCondition::Verifying),
+        (16_000, StepCondition::Blocked),
+    ] {
+        let mut later = sim.now;
+        later.utc_ms += i64::from(ms);
+        later.mono_ms += u64::from(ms);
+        assert_eq!(step_condition(&sim.state, step, later), wanted, "{ms}");
     }
 }
