@@ -520,19 +520,19 @@ impl Planner<'_> {
         }
         if self.explains {
             let text = text_of(self.blocks.get(before..).unwrap_or_default());
-            self.list("values in <>", self.sources(&text));
+            self.list("values in <>", self.sources(step, &text));
         }
     }
 
     /// Says where the values come from that a text names in angle brackets.
-    fn sources(&self, text: &str) -> Vec<String> {
+    fn sources(&self, step: &Step, text: &str) -> Vec<String> {
         let mut sources: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
         for part in text.split('<').skip(1) {
             let Some((name, _)) = part.split_once('>') else {
                 continue;
             };
             let parts: Vec<&str> = name.split('.').collect();
-            if let Some(source) = self.source(&parts) {
+            if let Some(source) = self.source(step, &parts) {
                 sources.entry(source).or_default().insert(name);
             }
         }
@@ -543,13 +543,18 @@ impl Planner<'_> {
         lines.collect()
     }
 
-    fn source(&self, name: &[&str]) -> Option<String> {
+    fn source(&self, user: &Step, name: &[&str]) -> Option<String> {
         match name {
             ["outputs", register, ..] => {
-                let step = self
+                // Several steps can use one register. The last one before this step counts.
+                let earlier = self
                     .runbook
                     .all_steps()
-                    .find(|step| step.has_register(register))?;
+                    .take_while(|step| step.id != user.id);
+                let step = earlier
+                    .filter(|step| step.has_register(register))
+                    .last()
+                    .or(Some(user).filter(|user| user.has_register(register)))?;
                 Some(format!("found by the step \u{201c}{}\u{201d}", step.title))
             }
             ["inputs", id, ..] => {
@@ -813,7 +818,8 @@ impl Planner<'_> {
                     .strip_prefix("{{")
                     .and_then(|text| text.strip_suffix("}}"))
                     .map(str::trim);
-                match name.filter(|name| !name.contains("{{") && !value.contains("{{")) {
+                let name = name.filter(|name| !name.contains("{{") && !value.contains(name));
+                match name.filter(|_| !value.contains("{{")) {
                     Some(name) => format!("{name} ({value}) is {values}"),
                     None => format!("{value} is {values}"),
                 }

@@ -429,3 +429,25 @@ proptest! {
         }
     }
 }
+
+/// Two steps of this runbook have the register `final`.
+#[test]
+fn a_plan_names_the_last_step_that_found_a_value() {
+    let shipped = firstlight::shipped::RUNBOOKS.first().unwrap();
+    let runbook = load_runbook(shipped.file, &shipped.whole()).unwrap();
+    let explained = plan(&runbook, None, &Known::default()).explained();
+    let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
+    let first = "found by the step \u{201c}Diagnose the stopped log";
+    assert!(
+        words.contains(&format!("<outputs.final.reason>: {first}")),
+        "{explained}"
+    );
+    assert!(
+        words.contains("<outputs.final.name>: found by the step"),
+        "{explained}"
+    );
+    assert!(
+        !words.contains(&format!("<outputs.final.name>: {first}")),
+        "{explained}"
+    );
+}
