@@ -189,9 +189,13 @@ impl Restores {
     /// Summarises these outages, in milliseconds.
     pub fn of(mut outages: Vec<u64>) -> Self {
         outages.sort_unstable();
+        let lower = outages.get(outages.len().saturating_sub(1) / 2);
+        let upper = outages.get(outages.len() / 2);
         Self {
             sessions: outages.len() as u64,
-            median_ms: outages.get(outages.len() / 2).copied(),
+            median_ms: lower
+                .zip(upper)
+                .map(|(lower, upper)| lower.midpoint(*upper)),
             longest_ms: outages.last().copied(),
         }
     }
@@ -199,8 +203,12 @@ impl Restores {
     /// Tells how long earlier outages were.
     pub fn words(&self) -> String {
         match (self.median_ms, self.longest_ms) {
+            (Some(only), _) if self.sessions == 1 => format!(
+                "The cluster was stopped for {} in the only earlier session.",
+                words::duration(only)
+            ),
             (Some(median), Some(longest)) => format!(
-                "The cluster was down for {} (median) in {}, at most {}.",
+                "The cluster was stopped for {} (median) in {}, at most {}.",
                 words::duration(median),
                 words::count(self.sessions, "earlier session"),
                 words::duration(longest)
@@ -284,5 +292,13 @@ mod tests {
                 "{states:?}"
             );
         }
+    }
+
+    #[test]
+    fn the_median_of_an_even_number_of_outages_is_between_two() {
+        let median = |outages: &[u64]| Restores::of(outages.to_vec()).median_ms;
+        assert_eq!(median(&[]), None);
+        assert_eq!(median(&[30, 10]), Some(20));
+        assert_eq!(median(&[30, 10, 11]), Some(11));
     }
 }

@@ -54,8 +54,10 @@ async fn loss(doctor: &Doctor, backup: &UsableBackup) -> Result<Loss, String> {
     else {
         return Err(report.seen);
     };
+    // Aurora kills these after its first implicit reconciliation.
+    let later = report.outputs.pointer("/counts/pending-runs");
     Ok(Loss {
-        kills,
+        kills: kills + later.and_then(Value::as_u64).unwrap_or(0),
         unknown,
         new_jobs: list(&report.outputs, "gone").len() as u64,
         owners: list(&report.outputs, "owners")
