@@ -33,7 +33,7 @@ surprises:
 #
 # Hosts: s1, s2 and s3, or m1, m2 and m3 for etcd.
 #
-# Steps that are worth a surprise (`firstlight plan` prints all of them):
+# Steps that are worth a surprise (`firstlight lint` lists all of them if you write an unknown one):
 #   decide                       the trainee reads the diagnosis
 #   stop-schedulers              every scheduler is stopped
 #   bring-back                   recover the log, or restore a backup? Only if a replica is good

@@ -11,6 +11,7 @@ use std::{
 use anyhow::Context as _;
 
 use super::{
+    drills,
     output::print,
     session::{finish_what_runs, signalled},
     wizard::watch_leader,
@@ -21,7 +22,7 @@ use crate::{
     plain::{self, PlainEnd},
 };
 use actions::Secrets;
-use engine::{Handle, Perform, system_clock};
+use engine::{Handle, Perform, journal::SessionDir, system_clock};
 use runbook::model::InputId;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use session::Command;
@@ -72,6 +73,7 @@ pub async fn run(
     world: Option<&Arc<dyn Perform>>,
     secrets: &Secrets,
     warning: Option<String>,
+    dir: &SessionDir,
 ) -> anyhow::Result<Exit> {
     warning.iter().for_each(|text| say(&format!("! {text}")));
     let lines = plain::typed_lines().context("reading the terminal")?;
@@ -82,6 +84,7 @@ pub async fn run(
         keep_secret,
         echo,
         ring,
+        on_activity: drills::recorder(dir.path()),
     };
     let end = tokio::select! {
         end = plain::run(handle.clone(), lines, system_clock, terminal, say) => end,

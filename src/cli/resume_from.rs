@@ -12,7 +12,7 @@ use anyhow::Context as _;
 use super::{
     args::{EndsWith, bad_input},
     cluster_locks::{self, driven_here, newest, state_of_copy},
-    connect, locate,
+    connect, drills, locate,
     session::{Ready, at_a_terminal, reopen},
 };
 use crate::exit::Exit;
@@ -81,7 +81,9 @@ pub fn take_over(sessions: &Sessions, from: &From<'_>) -> anyhow::Result<Ready> 
             return Err(error);
         }
     };
-    Ok(reopen(sessions, &id)?.over(hosts))
+    let ready = reopen(sessions, &id)?.over(hosts);
+    drills::take_along(sessions, &ready);
+    Ok(ready)
 }
 
 /// Reads the lock on the host.

@@ -339,7 +339,11 @@ async fn serve_on(sessions: &Sessions, ready: Ready, front: Front) -> anyhow::Re
             (handle, None, tokio::spawn(observer.run()))
         }
     };
-    if resumed && world.is_some() {
+    let warning = others_at_work(far.as_ref(), &id).await;
+    // The wizard would cover the warning. A resumed session must not continue before it is read.
+    let is_covered = matches!(front, Front::Wizard) && !plain::is_chosen() && at_a_terminal();
+    let stops_here = warning.is_some() && is_covered && !is_read().await;
+    if resumed && world.is_some() && !stops_here {
         let operator = locate::operator();
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let resume = Command::Resume {
@@ -354,17 +358,15 @@ async fn serve_on(sessions: &Sessions, ready: Ready, front: Front) -> anyhow::Re
     let kept = report
         .as_ref()
         .map(|report| report.follow(handle.snapshots.clone()));
-    let warning = others_at_work(far.as_ref(), &id).await;
-    let is_covered = matches!(front, Front::Wizard) && !plain::is_chosen() && at_a_terminal();
     let exit = match front {
-        // The wizard would cover the warning.
-        Front::Wizard if warning.is_some() && is_covered && !is_read().await => {
+        _ if stops_here && resumed => LeftTo::Exit(Exit::Left),
+        _ if stops_here => {
             let why = "left at the warning that someone else may be at work".to_owned();
             drop(handle.ask(Command::Leave { why }).await);
             LeftTo::Exit(Exit::Left)
         }
         Front::Wizard if plain::is_chosen() => {
-            LeftTo::Exit(plain::run(handle.clone(), world.as_ref(), &secrets, warning).await?)
+            LeftTo::Exit(plain::run(handle.clone(), world.as_ref(), &secrets, warning, &dir).await?)
         }
         Front::Wizard => {
             wizard::run(

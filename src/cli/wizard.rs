@@ -14,7 +14,7 @@ use super::{
     appearance,
     corrected_inventory::load_corrected,
     doctor::restores_of,
-    predict,
+    drills, predict,
     session::{finish_what_runs, signalled},
     settle, write_report,
 };
@@ -239,6 +239,7 @@ fn options(handle: &Handle, wakes: ui::Wakes, secrets: &Secrets, dir: &SessionDi
             .then(|| restores_of(&inventory.cluster).words()),
         report: Some(write_report::places(dir)),
         open_table: Some(open_table(dir)),
+        on_activity: drills::recorder(dir.path()),
         keep_secret: Some(Box::new(move |input, secret| {
             secrets.put(input.clone(), secret);
         })),

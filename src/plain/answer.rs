@@ -9,8 +9,8 @@ use session::{
 use text::phrase;
 use text::units::{Stamp, yes_no};
 use ui::{
-    RECORD_WIDTH, abandon_text, answered_before, by_hand_text, corrections, evidence_text,
-    lists_text, page_text, question_text, undo_text,
+    Activity, RECORD_WIDTH, abandon_text, answered_before, by_hand_text, corrections,
+    evidence_text, lists_text, page_text, question_text, undo_text,
 };
 
 const HELP: &str = "\
@@ -51,6 +51,8 @@ pub enum Meant {
     Enter(Vec<InputId>, Vec<Command>),
     /// Print this, then repeat the question.
     Say(String),
+    /// The same for a help page that the engineer asked for.
+    Help(Activity, String),
     /// Print this. It ends with the text to type.
     Prompt(String),
     /// The engineer does not confirm; the question stays open.
@@ -80,7 +82,7 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
     };
     let free = matches!(question.takes, Takes::Phrase | Takes::Text(..));
     if !free && matches!(line, "?" | "help") {
-        return Meant::Say(HELP.to_owned());
+        return Meant::Help(Activity::Keys, HELP.to_owned());
     }
     // Texts name the keys of the wizard.
     if !free && matches!(line, "b" | "h" | "A" | "u") {
@@ -174,11 +176,11 @@ fn said(state: &State, command: &str, now: Stamp) -> Meant {
         .current()
         .and_then(|step| Some((step, state.model(&step.id)?)));
     match (word, current) {
-        ("help" | "?", _) => Meant::Say(HELP.to_owned()),
+        ("help" | "?", _) => Meant::Help(Activity::Keys, HELP.to_owned()),
         ("leave" | "q" | "quit", _) => Meant::Leave,
         ("u" | "undo" | "changes", _) => Meant::Say(undo_text(state)),
         ("B" | "brief", _) => Meant::Say(question::brief(state, now).trim_end().to_owned()),
-        ("t" | "table", _) => Meant::Say(lists_text(state)),
+        ("t" | "table", _) => Meant::Help(Activity::Table, lists_text(state)),
         ("l" | "list", _) => Meant::Say(
             question::all_answers(state)
                 .unwrap_or_else(|| "this question takes any text".to_owned()),
@@ -250,9 +252,14 @@ fn on_step(
     });
     match (word, doubt) {
         // Long commands are not broken, so that they can be copied.
-        ("h", _) => Meant::Say(by_hand_text(state, &id, WHOLE)),
-        ("m" | "more" | "w", _) => Meant::Say(page_text(state, &id, question::WIDTH)),
-        ("e" | "evidence", _) => Meant::Say(evidence_text(state, &id, now, question::WIDTH)),
+        ("h", _) => Meant::Help(Activity::ByHand, by_hand_text(state, &id, WHOLE)),
+        ("m" | "more" | "w", _) => {
+            Meant::Help(Activity::Details, page_text(state, &id, question::WIDTH))
+        }
+        ("e" | "evidence", _) => Meant::Help(
+            Activity::Evidence,
+            evidence_text(state, &id, now, question::WIDTH),
+        ),
         ("x" | "without", _) => match reason.split_once(char::is_whitespace) {
             Some((host, why)) if state.is_left_out(&HostName::from(host)).is_some() => {
                 ask(Command::TakeIn {

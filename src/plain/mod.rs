@@ -16,13 +16,15 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use crate::headless::event_line;
 use engine::{Clock, Handle, Health};
 use runbook::model::{InputId, StepId};
-use session::{Agreed, Command, Event, Finding, Given, Outcome, State, awaits_look_back, clocks};
+use session::{
+    Agreed, Command, Event, Finding, Given, Outcome, Refusal, State, awaits_look_back, clocks,
+};
 use text::{hang, words::duration};
 
 pub use question::not_undone;
 use question::{Question, Takes, question, secret};
 use text::units::Stamp;
-use ui::{LONG, cluster_text, question_text, waited_for};
+use ui::{Activity, LONG, OnActivity, cluster_text, question_text, waited_for};
 
 /// How often the state is read if nothing changes, because checks can run out of time.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -76,6 +78,8 @@ pub struct Terminal {
     pub echo: Echo,
     /// Rings the bell if a question comes after a long wait.
     pub ring: Ring,
+    /// Receives mistyped phrases and opened help pages.
+    pub on_activity: Option<OnActivity>,
 }
 
 /// Runs until the session is over or the engineer leaves.
@@ -181,6 +185,12 @@ struct Walk<S> {
 impl<S: FnMut(&str)> Walk<S> {
     fn says(&mut self, text: &str) {
         (self.say)(text);
+    }
+
+    fn report(&self, activity: Activity) {
+        if let Some(report) = &self.terminal.on_activity {
+            report(&self.handle.snapshots.borrow().state, activity);
+        }
     }
 
     /// Runs the next confirmed step, or prints the question; true if a step was started.
@@ -340,6 +350,11 @@ impl<S: FnMut(&str)> Walk<S> {
                 // Repeat the question.
                 self.asked = None;
             }
+            answer::Meant::Help(page, text) => {
+                self.report(page);
+                self.says(&text);
+                self.asked = None;
+            }
             answer::Meant::No => {
                 self.says(&hang("", "", NOT_AGREED, usize::from(question::WIDTH)).join("\n"));
                 // An empty line always answers the last printed question.
@@ -417,6 +432,9 @@ impl<S: FnMut(&str)> Walk<S> {
                 self.agreed = Agreed::default();
             }
             if let Err(refusal) = self.handle.ask(command).await {
+                if matches!(refusal, Refusal::WrongPhrase { .. }) {
+                    self.report(Activity::MistypedPhrase);
+                }
                 self.says(&format!("! {refusal}"));
                 return false;
             }

@@ -17,6 +17,7 @@ use tokio::sync::watch;
 
 use super::{
     act::{self, LEAVE_ASK, Pressed, Request, World},
+    activity::{self, Activity, OnActivity},
     decide,
     dialog::{NewInventory, Preview},
     input::Input,
@@ -116,6 +117,8 @@ pub struct TuiOptions {
     pub still_to_do: Option<StillToDo>,
     /// Stores secrets. Without it, the wizard cannot take any.
     pub keep_secret: Option<KeepSecret>,
+    /// Receives mistyped phrases and opened help pages.
+    pub on_activity: Option<OnActivity>,
 }
 
 impl TuiOptions {
@@ -138,6 +141,7 @@ impl TuiOptions {
             reread: None,
             still_to_do: None,
             keep_secret: None,
+            on_activity: None,
         }
     }
 }
@@ -376,11 +380,16 @@ impl App {
                 self.shown(|_, ui| NewInventory::arrived(ui, number, result));
             }
             Wake::Answered(LEAVE_ASK, _) => self.finish(),
-            Wake::Answered(number, answer) => self.on_screen(|world, ui| {
-                act::answered(ui, number, answer);
-                // The answer may let confirmed steps continue.
-                decide::run_confirmed(world, ui)
-            })?,
+            Wake::Answered(number, answer) => {
+                if matches!(answer, Err(Refusal::WrongPhrase { .. })) {
+                    self.report(Activity::MistypedPhrase);
+                }
+                self.on_screen(|world, ui| {
+                    act::answered(ui, number, answer);
+                    // The answer may let confirmed steps continue.
+                    decide::run_confirmed(world, ui)
+                })?;
+            }
             Wake::Flags => {}
             Wake::Lost => self.end = Some(TuiEnd::TerminalLost),
         }
@@ -393,11 +402,23 @@ impl App {
         change: impl FnOnce(World<'_>, &mut UiState) -> Vec<Request>,
     ) -> io::Result<()> {
         let mut ui = std::mem::take(&mut self.ui);
+        let were_open = activity::open_pages(&ui);
         let todo = change(self.world(), &mut ui);
+        for page in activity::open_pages(&ui) {
+            if !were_open.contains(&page) {
+                self.report(page);
+            }
+        }
         self.ui = ui;
         self.dirty = true;
         self.urgent = true;
         self.perform(todo)
+    }
+
+    fn report(&self, activity: Activity) {
+        if let Some(report) = &self.options.on_activity {
+            report(&self.snapshot.state, activity);
+        }
     }
 
     /// Changes the screen if no requests can follow.

@@ -8,6 +8,7 @@
 //! connection. It changes the session only with commands, and has no code for a particular runbook.
 
 mod act;
+mod activity;
 mod app;
 mod available_keys;
 mod back;
@@ -45,6 +46,7 @@ mod wake;
 #[cfg(test)]
 mod tests;
 
+pub use activity::{Activity, OnActivity};
 pub use app::{Foresee, LONG, OpenTable, Reread, StillToDo, TuiEnd, TuiOptions, run};
 pub use correct::{answered_before, commands as corrections, questions, rests_on};
 pub use decide::{Offer, first_asked, offers, proposed};

@@ -1,8 +1,14 @@
 //! `firstlight drill` and `firstlight drills`, as a team uses them.
 
-use std::fs;
+use std::{fs, process::Command};
 
-use crate::e2e::rig::{Rig, WALK};
+use firstlight::exit::Exit;
+
+use crate::{
+    e2e::rig::{Rig, WALK},
+    plain::answered_seeing,
+    screen::{PROGRAM, Terminal, program},
+};
 
 /// Names of faults, none of which may be visible before the end. `flapping` is missing: a question of the procedure has
 /// the same id.
@@ -91,7 +97,7 @@ fn a_drill_ends_with_its_fault_and_its_surprise() {
         "(lost-quorum)",
         "Ada, Ben",
         "A colleague started s2",
-        "The session showed it after",
+        "A step noticed it after",
         "the best recovery loses 0",
         "firstlight drill --seed",
     ] {
@@ -125,4 +131,71 @@ fn a_full_disk_stops_the_recovery_until_there_is_space() {
         "{before}"
     );
     assert!(page.contains("The disk of s2 filled up"), "{page}");
+}
+
+/// One person starts line by line and leaves. Another one takes the session over in the wizard, with records of their own.
+#[test]
+#[ignore = "long"]
+fn a_drill_follows_its_session_to_a_colleague() {
+    let (first, second) = (Rig::bare(), Rig::bare());
+    let args = [
+        "drill",
+        "--plain",
+        "--scenario",
+        "lost-quorum",
+        "--names",
+        "Ada",
+    ];
+    let (code, said) = answered_seeing(
+        Command::new(PROGRAM)
+            .args(args)
+            .env("XDG_STATE_HOME", first.state()),
+        |said| match said.lines().last()? {
+            "Type: stop practice" if !said.contains("is not the phrase") => Some("stop pratice"),
+            "Type: stop practice" if !said.contains("by hand:") => Some(":h"),
+            last if last.starts_with("Type: copy the log") => Some(":leave"),
+            _ => None,
+        },
+    );
+    assert_eq!(code, Some(i32::from(Exit::Left.code())), "{said}");
+
+    let inventory = first
+        .state()
+        .join("firstlight/practice/drill/inventory.yaml");
+    let inventory = inventory.display().to_string();
+    let args = [
+        "resume",
+        "--from",
+        "s1",
+        "--cluster",
+        &inventory,
+        "--reason",
+        "my turn",
+    ];
+    let mut terminal = Terminal::run(program(&args, second.state()), (40, 120));
+    terminal.wait("Who takes over?");
+    terminal.confirm("Ben");
+    terminal.wait("q leave");
+    terminal.walk(|text| text.contains("The session is over"));
+    terminal.press("?");
+    terminal.wait("See more before you decide");
+    terminal.press("\u{1b}");
+    terminal.wait("The session is over");
+    terminal.press("q");
+    terminal.code();
+
+    let page = second.run(&["drills", "last"]).expect(0).out;
+    for says in [
+        "with Ada, Ben",
+        "(lost-quorum)",
+        "Mistyped phrases: \u{201c}Stop every scheduler\u{201d} once",
+        "Help opened: commands by hand once, list of keys once",
+    ] {
+        assert!(page.contains(says), "{says}: {page}");
+    }
+    // The first person has the result, too, and is no longer offered the drill.
+    assert_eq!(first.run(&["drills", "last"]).expect(0).out, page);
+    let csv = first.run(&["drills", "--format", "csv"]).expect(0).out;
+    assert!(csv.trim_end().ends_with(",,0,1,2"), "{csv}");
+    assert!(first.run(&[]).out.contains("no unfinished session"));
 }

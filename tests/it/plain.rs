@@ -27,6 +27,14 @@ pub fn answered_with(
     command: &mut Command,
     other: impl Fn(&str) -> Option<&'static str>,
 ) -> (Option<i32>, String) {
+    answered_seeing(command, |said| other(said.lines().last()?))
+}
+
+/// The same, but `other` sees everything that was printed so far.
+pub fn answered_seeing(
+    command: &mut Command,
+    other: impl Fn(&str) -> Option<&'static str>,
+) -> (Option<i32>, String) {
     let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -57,7 +65,7 @@ pub fn answered_with(
         }
         let last = now.lines().last().unwrap_or_default();
         let answer = match last.strip_prefix("Type: ") {
-            _ if other(last).is_some() => other(last).map(str::to_owned),
+            _ if other(&now).is_some() => other(&now).map(str::to_owned),
             Some(phrase) => Some(phrase.to_owned()),
             None if last.ends_with(']') => Some(String::new()),
             // Nothing is advised: the first answer goes on.

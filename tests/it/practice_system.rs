@@ -163,7 +163,7 @@ fn a_drill_has_surprises_of_its_own() {
         "The settings of b were damaged",
         "“crashed” was added",
         "The next person continued it",
-        "Better: Take the settings of a",
+        "Best recovery: Take the settings of a",
     ] {
         assert!(page.contains(says), "{says}: {page}");
     }

@@ -27,7 +27,7 @@ phases:
               shell: |
                 runs=no; "$DIR/clock" status "$NAME" && runs=yes
                 every=$(sed -n 's/^every=\([1-9][0-9]*\)$/\1/p' "$DIR/$NAME/settings")
-                printf '{"runs": "%s", "every": "%s", "seen": "runs: %s, seconds: %s"}\n' \
+                printf '{"runs": "%s", "every": "%s", "seen": "runs: %s, seconds between writes: %s"}\n' \
                   "$runs" "${every:-none}" "$runs" "${every:-none}"
               env: { DIR: "{{ host.dir }}", NAME: "{{ host.name }}" }
               reads: true
@@ -54,7 +54,7 @@ phases:
         expect: “repair” changes only servers that need it.
         by_hand: Decide, and write down why.
         decision:
-          headline: "{{ outputs.all.stopped }} of the clocks have stopped"
+          headline: "Clocks that have stopped: {{ outputs.all.stopped }}"
           evidence: [{ step: clocks, as: clocks }]
         danger: reads
         confirm: key

@@ -5,6 +5,7 @@
 use serde_json::Value;
 
 use super::{
+    activity::{self, Noted},
     fault::{Fault, System},
     presence::{People, Waits},
     reactions::{Happening, happenings},
@@ -18,6 +19,8 @@ use text::units::Stamp;
 
 /// Nobody decides faster. Firstlight itself does.
 const PERSON_MS_MIN: u64 = 200;
+/// A step that was confirmed with an earlier one starts within this time, unless it waits for a person after all.
+const COVERED_MS_MAX: u64 = 3_000;
 
 /// The results of a drill.
 #[derive(Debug, Clone, PartialEq)]
@@ -111,7 +114,8 @@ impl Loss {
 
 impl Debrief {
     /// The numbers for the list of drills.
-    pub fn result(&self, fault: &Fault) -> DrillResult {
+    pub fn result(&self, fault: &Fault, noted: Option<&[Noted]>) -> DrillResult {
+        let mistyped = noted.map(activity::count_mistyped);
         let outage_ms = match self.outage {
             Outage::None => Some(0),
             Outage::Over(ms, _) => Some(ms),
@@ -126,6 +130,9 @@ impl Debrief {
             lost: self.lost.number(),
             best: self.best,
             people: self.people.clone(),
+            not_recommended: Some(self.against.len() + self.overridden.len()),
+            mistyped,
+            help_pages: noted.zip(mistyped).map(|(all, typed)| all.len() - typed),
         }
     }
 }
@@ -176,7 +183,7 @@ impl<'a> Reader<'a> {
         let at = record.at;
         self.waits.take(&self.state, record);
         match &record.event {
-            Event::Resumed { operator, .. } => self.people.resumed(operator, at),
+            Event::Resumed { operator, .. } => self.resumed(operator, at),
             Event::Began => {
                 let took_ms = self.waits.before_start();
                 self.decided(took_ms, at, "Start the session".to_owned(), Vec::new());
@@ -213,6 +220,26 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// If somebody else continues, the time at the open question so far belongs to the earlier person.
+    fn resumed(&mut self, operator: &str, at: Stamp) {
+        let before = self.people.now().to_owned();
+        self.people.resumed(operator, at);
+        let Some(step) = self.state.current().filter(|_| self.people.now() != before) else {
+            return;
+        };
+        let took_ms = self.waits.end(&step.id);
+        if took_ms >= PERSON_MS_MIN {
+            let title = ui::report::title(&self.state, &step.id);
+            self.decisions.push(Decision {
+                at_ms: at.since(self.state.session.at),
+                took_ms,
+                by: before,
+                what: format!("Handed over: {title}"),
+                answers: Vec::new(),
+            });
+        }
+    }
+
     fn confirmed(&mut self, model: &Step, at: Stamp) {
         let context = Context::here(&self.state);
         let asked: Vec<_> = self.state.asked_by(model).collect();
@@ -220,8 +247,12 @@ impl<'a> Reader<'a> {
             || !asked.is_empty()
             || !model.checklist.is_empty()
             || matches!(model.confirm, Confirm::Phrase(_));
-        // An earlier confirmation covers it.
+        // An earlier confirmation covers it, unless the session was resumed in between.
         if !model.with.is_empty() || !asks {
+            let took_ms = self.waits.end(&model.id);
+            if took_ms > COVERED_MS_MAX {
+                self.decided(took_ms, at, model.title.clone(), Vec::new());
+            }
             return;
         }
         let is_own = matches!(self.drill.system, System::Own(_));
@@ -474,10 +505,10 @@ fn started(state: &State) -> Option<Stamp> {
 }
 
 fn lost(state: &State, system: &System) -> Loss {
-    if !state.has_changed_anything() && state.outage().is_none() {
-        return Loss::Counted(0);
-    }
+    let is_untouched = !state.has_changed_anything() && state.outage().is_none();
     match system {
+        System::Own(_) => Loss::Unknown,
+        _ if is_untouched => Loss::Counted(0),
         System::Aurora => lost_tasks(state),
         System::Etcd => {
             let source = state.runbook().input(&InputId::from("source"));
@@ -489,7 +520,6 @@ fn lost(state: &State, system: &System) -> Loss {
                 _ => Loss::Unknown,
             }
         }
-        System::Own(_) => Loss::Unknown,
     }
 }
 
@@ -600,7 +630,7 @@ mod tests {
     fn the_page_fits_a_terminal() {
         let debrief = told(AGAINST, Scenario::LostQuorum, &[]);
         let fault = Fault::Aurora(Scenario::LostQuorum);
-        let page = super::super::page::page(&drill(&[]), &fault, &debrief, &[]);
+        let page = super::super::page::page(&drill(&[]), &fault, &debrief, None, &[]);
         assert!(page.lines().count() <= 24, "{page}");
         assert!(
             page.lines().all(|line| line.chars().count() <= 80),
@@ -611,7 +641,7 @@ mod tests {
             "(lost-quorum)",
             "7 tasks; the best recovery loses 0",
             "You chose \u{201c}restore a backup instead\u{201d}",
-            "Better: Recover the log from the last good copy",
+            "Best recovery: Recover the log from the last good copy",
             "firstlight drill --seed 5354",
         ] {
             assert!(page.contains(says), "{says}: {page}");

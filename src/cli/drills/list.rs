@@ -49,6 +49,11 @@ struct Row {
     still_down: Option<bool>,
     lost: Option<u64>,
     best_lost: Option<u64>,
+    /// The value of `--surprises`.
+    surprises: Option<String>,
+    not_recommended: Option<usize>,
+    mistyped: Option<usize>,
+    help_pages: Option<usize>,
 }
 
 impl Row {
@@ -73,6 +78,10 @@ impl Row {
             still_down: result.map(|result| result.still_down),
             lost: result.and_then(|result| result.lost),
             best_lost: result.and_then(|result| result.best),
+            not_recommended: result.and_then(|result| result.not_recommended),
+            mistyped: result.and_then(|result| result.mistyped),
+            help_pages: result.and_then(|result| result.help_pages),
+            surprises: record.surprises_from,
         }
     }
 
@@ -98,16 +107,20 @@ impl Row {
         } else {
             known(self.outage_ms, duration)
         };
+        let [lost, best_lost] = [self.lost, self.best_lost].map(|lost| match self.system.unit() {
+            Some(_) => known(lost, |lost| lost.to_string()),
+            None => String::new(),
+        });
+        let fault = self.scenario.as_deref().unwrap_or("not finished");
+        let star = if self.surprises.is_some() { "*" } else { "" };
         [
             self.began.split('T').next().unwrap_or_default().to_owned(),
             text::cut(&self.names.join(", "), WHO, '…'),
-            self.scenario
-                .clone()
-                .unwrap_or_else(|| "not finished".to_owned()),
+            format!("{fault}{star}"),
             known(self.took_ms, duration),
             outage,
-            known(self.lost, |lost| lost.to_string()),
-            known(self.best_lost, |lost| lost.to_string()),
+            lost,
+            best_lost,
             self.seed.to_string(),
         ]
     }
@@ -161,7 +174,7 @@ fn table(rows: &[Row]) -> String {
     page.blank();
     page.words(
         "",
-        "LOST are tasks, or revisions of etcd. `firstlight drills last` prints the newest debrief.",
+        "LOST counts tasks, or revisions of etcd. * marks a drill with surprises. `firstlight drills last` prints the newest debrief.",
     );
     page.text().to_owned()
 }
@@ -181,6 +194,10 @@ fn csv(rows: &[Row]) -> anyhow::Result<String> {
         "still_down",
         "lost",
         "best_lost",
+        "surprises",
+        "not_recommended",
+        "mistyped",
+        "help_pages",
     ])?;
     for row in rows {
         let [took, diagnosis, outage, lost, best_lost] = [
@@ -191,6 +208,9 @@ fn csv(rows: &[Row]) -> anyhow::Result<String> {
             row.best_lost,
         ]
         .map(|number| number.map(|number| number.to_string()).unwrap_or_default());
+        let [not_recommended, mistyped, help_pages] =
+            [row.not_recommended, row.mistyped, row.help_pages]
+                .map(|number| number.map(|number| number.to_string()).unwrap_or_default());
         writer.write_record([
             row.session.clone(),
             row.began.clone(),
@@ -206,6 +226,10 @@ fn csv(rows: &[Row]) -> anyhow::Result<String> {
                 .unwrap_or_default(),
             lost,
             best_lost,
+            csv_cell(row.surprises.as_deref().unwrap_or_default()).into_owned(),
+            not_recommended,
+            mistyped,
+            help_pages,
         ])?;
     }
     Ok(String::from_utf8(writer.into_inner()?)?)
@@ -249,7 +273,11 @@ pub fn earlier(sessions: &Sessions, id: &str, scenario: &str) -> anyhow::Result<
             Some(_) => format!(", lost {lost}"),
             None => String::new(),
         };
-        format!("{}: took {took}, outage {outage}{lost}", row.label())
+        let surprises = row.surprises.as_ref().map_or("", |_| ", with surprises");
+        format!(
+            "{}: took {took}, outage {outage}{lost}{surprises}",
+            row.label()
+        )
     });
     Ok(told.collect())
 }

@@ -3,8 +3,10 @@
 //! A drill is a session on a practice cluster with one more file, `drill.json`. The fault is
 //! secret until the session is over: the seed stands for it.
 
+mod activity;
 mod debrief;
 mod fault;
+mod hand_over;
 mod in_report;
 mod list;
 mod page;
@@ -43,11 +45,13 @@ use crate::{
     exit::Exit,
     headless::{Answers, load_answers},
 };
+pub use activity::recorder;
 use engine::{
     journal::{Sessions, Standing},
     system_clock,
 };
 use fault::{Fault, System, seed_for};
+pub use hand_over::take_along;
 pub use in_report::story;
 pub use list::Format;
 use practice::{Options, default_dir};
@@ -173,6 +177,7 @@ fn planned(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
         names: Vec::new(),
         surprises_from: args.surprises.clone(),
         joined: Vec::new(),
+        earlier_dirs: Vec::new(),
         surprises: surprises.unwrap_or_default(),
         happened: Vec::new(),
         result: None,
@@ -322,7 +327,9 @@ fn begin(
                 cluster.start()?;
             }
             let ready = open_on(sessions, &found, &inventory, Mode::Recovery)?;
-            record.write(sessions.dir(&ready.id)?.path())?;
+            let dir = sessions.dir(&ready.id)?;
+            record.write(dir.path())?;
+            hand_over::point_to(cluster.dir(), dir.path())?;
             session = Some(ready.id.clone());
             let _watch = watched(sessions, &ready);
             walk(sessions, ready, answers)
@@ -474,17 +481,22 @@ fn write_debrief(sessions: &Sessions, id: &str) -> anyhow::Result<()> {
     let Some((page, result)) = debriefed(sessions, id, &record, false)? else {
         return Ok(());
     };
-    let path = dir.path().join(DEBRIEF);
-    fs::write(&path, &page).with_context(|| format!("writing {}", path.display()))?;
     let record = DrillRecord {
         result: Some(result),
         ..record
     };
-    record.write(dir.path())?;
+    save_debrief(dir.path(), &record, &page)?;
     super::write_report::renew(sessions, id);
     print(&format!("\n{page}"))?;
-    tell!("debrief: {}", path.display());
-    Ok(())
+    tell!("debrief: {}", dir.path().join(DEBRIEF).display());
+    let mut earlier = record.earlier_dirs.iter();
+    earlier.try_for_each(|dir| save_debrief(dir, &record, &page))
+}
+
+fn save_debrief(dir: &std::path::Path, record: &DrillRecord, page: &str) -> anyhow::Result<()> {
+    let path = dir.join(DEBRIEF);
+    fs::write(&path, page).with_context(|| format!("writing {}", path.display()))?;
+    record.write(dir)
 }
 
 /// The page of a drill. `None` if the drill is not over.
@@ -504,10 +516,11 @@ fn debriefed(
     let fault = record.fault()?;
     let debrief =
         debrief::debrief(&records, record, &fault).context("the records contradict each other")?;
-    let result = debrief.result(&fault);
+    let noted = activity::read(sessions.dir(id)?.path());
+    let result = debrief.result(&fault, noted.as_deref());
     let earlier = list::earlier(sessions, id, &result.scenario)?;
     Ok(Some((
-        page::page(record, &fault, &debrief, &earlier),
+        page::page(record, &fault, &debrief, noted.as_deref(), &earlier),
         result,
     )))
 }
@@ -525,8 +538,16 @@ pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<
         return Ok(Exit::Done);
     };
     let id = list::resolve(&sessions, id)?;
-    let record = DrillRecord::read(sessions.dir(&id)?.path())?
+    let dir = sessions.dir(&id)?;
+    let record = DrillRecord::read(dir.path())?
         .ok_or_else(|| bad_input(format!("the session {id} is no drill")))?;
+    // A colleague has finished it, so the journal here is incomplete.
+    if dir.went_on().is_some()
+        && let Ok(page) = fs::read_to_string(dir.path().join(DEBRIEF))
+    {
+        print(&page)?;
+        return Ok(Exit::Done);
+    }
     let Some((page, _)) = debriefed(&sessions, &id, &record, reveal)? else {
         return Err(bad_input(format!(
             "the drill {id} is not finished. `firstlight resume {id}` continues it; --reveal shows its fault"

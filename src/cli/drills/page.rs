@@ -2,6 +2,7 @@
 
 use super::{
     super::page::{Page, Side},
+    activity::{self, Noted},
     debrief::{Debrief, Decision, Loss, Outage},
     fault::{Fault, System},
     reactions::Happening,
@@ -14,7 +15,13 @@ use text::words::{clock, count, duration, moment};
 const DECISIONS_MAX: usize = 6;
 
 /// Writes the page.
-pub fn page(record: &DrillRecord, fault: &Fault, debrief: &Debrief, earlier: &[String]) -> String {
+pub fn page(
+    record: &DrillRecord,
+    fault: &Fault,
+    debrief: &Debrief,
+    noted: Option<&[Noted]>,
+    earlier: &[String],
+) -> String {
     let mut page = Page::default();
     let names = if debrief.people.is_empty() {
         String::new()
@@ -33,6 +40,10 @@ pub fn page(record: &DrillRecord, fault: &Fault, debrief: &Debrief, earlier: &[S
         page.field("lost", &lost(unit, debrief));
     }
     decisions(&mut page, debrief);
+    if let Some(noted) = noted {
+        page.words("Mistyped phrases: ", &activity::mistyped_phrases(noted));
+        page.words("Help opened: ", &activity::help_pages(noted));
+    }
     section(
         &mut page,
         "Not as recommended:",
@@ -43,7 +54,7 @@ pub fn page(record: &DrillRecord, fault: &Fault, debrief: &Debrief, earlier: &[S
     section(&mut page, "Earlier drills with this fault:", earlier);
     let better = better(record, fault, debrief);
     if !better.is_empty() {
-        page.words("Better: ", &better);
+        page.words("Best recovery: ", &better);
     }
     page.words("Not judged: ", &not_judged(debrief));
     page.line("Repeat it with:");
@@ -80,7 +91,7 @@ fn lost(unit: &str, debrief: &Debrief) -> String {
         .iter()
         .any(|one| !matches!(one.kind, None | Some(What::NewestBackupDamaged)));
     let without = if has_other_surprises {
-        " without the surprises"
+        " (surprises not counted)"
     } else {
         ""
     };
@@ -103,11 +114,11 @@ fn decisions(page: &mut Page, debrief: &Debrief) {
     let took = duration(all.iter().map(|one| one.took_ms).sum());
     page.line(&if all.len() > DECISIONS_MAX {
         format!(
-            "All {} decisions together took {took}. The longest:",
+            "All {} decisions took {took}. The longest (time since the start, duration):",
             all.len()
         )
     } else {
-        format!("The decisions took {took}:")
+        format!("The decisions took {took} (time since the start, duration):")
     });
     let mut rows = Vec::new();
     for one in longest {
@@ -135,10 +146,10 @@ fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
     };
     let answers = debrief.against.iter().map(|one| {
         format!(
-            "{} {} chose \u{201c}{}\u{201d}; recommended was \u{201c}{}\u{201d}.",
-            one.question,
+            "{} chose \u{201c}{}\u{201d} at \u{201c}{}\u{201d}; recommended was \u{201c}{}\u{201d}.",
             who(&one.by),
             one.chosen,
+            one.question,
             one.recommended
         )
     });
@@ -151,7 +162,7 @@ fn happening(one: &Happening) -> String {
     let text = format!("{} {}.", clock(one.at_ms), one.what);
     let (found, missed) = match one.kind {
         Some(What::SessionKilled) => ("The next person continued it", "Nobody continued it"),
-        _ => ("The session showed it", "The session never showed it"),
+        _ => ("A step noticed it", "No step noticed it"),
     };
     let notice = match (one.kind, one.found_ms) {
         // Nothing tells which records belong to it.
@@ -161,11 +172,10 @@ fn happening(one: &Happening) -> String {
     };
     let reaction = match &one.reaction {
         Some(reaction) => {
-            let what = reaction.what.as_ref();
-            let what = what.map_or_else(String::new, |what| format!(": \u{201c}{what}\u{201d}"));
+            let after = duration(reaction.after_ms);
             format!(
-                " The reaction came after {}{what}.",
-                duration(reaction.after_ms)
+                " The reaction came after {after}: \u{201c}{}\u{201d}.",
+                reaction.what
             )
         }
         None if one.needs_reaction => " Nobody reacted to it.".to_owned(),
@@ -194,7 +204,7 @@ fn better(record: &DrillRecord, fault: &Fault, debrief: &Debrief) -> String {
     };
     if let Some(unit) = record.system.unit().filter(|_| is_up && is_best) {
         return format!(
-            "no known recovery loses fewer {unit}s than yours.{}",
+            "yours. No known recovery loses fewer {unit}s.{}",
             fault.left_to_do()
         );
     }
@@ -207,9 +217,9 @@ fn better(record: &DrillRecord, fault: &Fault, debrief: &Debrief) -> String {
 }
 
 fn not_judged(debrief: &Debrief) -> String {
-    let typing = "typing errors, which are not recorded.";
+    let talk = "how you worked together, and whom you told.";
     match debrief.speed.filter(|speed| *speed > 1.0) {
-        Some(speed) => format!("{typing} A real cluster waits {speed} times longer."),
-        None => typing.to_owned(),
+        Some(speed) => format!("{talk} A real cluster waits {speed} times longer."),
+        None => talk.to_owned(),
     }
 }

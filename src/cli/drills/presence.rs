@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::record::DrillRecord;
-use engine::journal::Record;
+use engine::journal::{Record, TAKEN_OVER};
 use runbook::model::StepId;
 use session::{Event, State, StepCondition, step_condition};
 use text::units::Stamp;
@@ -106,6 +106,9 @@ impl Waits {
         // Nobody was there before, even if the last process ended without a word.
         if let Event::Resumed { .. } = &record.event {
             self.has_person = true;
+            return;
+        }
+        if matches!(&record.event, Event::Noted { text } if text.starts_with(TAKEN_OVER)) {
             return;
         }
         if self.has_person && !self.has_begun {

@@ -26,8 +26,8 @@ pub struct Happening {
 pub struct Reaction {
     /// How long after it happened.
     pub after_ms: u64,
-    /// The step that ran again, or the question with a new answer. `None` if the host was excluded, included or repaired.
-    pub what: Option<String>,
+    /// The step that ran again, the question with a new answer, or what was done with the host.
+    pub what: String,
 }
 
 /// Lists them in the order of the surprises, and then the hosts that came back.
@@ -52,17 +52,18 @@ pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> V
         {
             seen.push(host);
             let at_ms = record.at.utc_ms;
-            let handled =
-                since(records, at_ms).find(|record| handles(&record.event, Some(host.as_str())));
+            let reaction = since(records, at_ms).find_map(|record| {
+                Some(Reaction {
+                    after_ms: passed(at_ms, record.at.utc_ms),
+                    what: handled(&record.event, host.as_str())?,
+                })
+            });
             Some(Happening {
                 kind: None,
                 what: format!("{host} came back after it had been excluded"),
                 at_ms: passed(began_ms, at_ms),
                 found_ms: Some(0),
-                reaction: handled.map(|record| Reaction {
-                    after_ms: passed(at_ms, record.at.utc_ms),
-                    what: None,
-                }),
+                reaction,
                 needs_reaction: true,
             })
         }
@@ -111,13 +112,12 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
                 let input = state.runbook().input(input);
                 Some(input.map_or_else(String::new, |(_, input)| input.title.clone()))
             }
-            _ if handles(event, host) => None,
-            _ => continue,
+            _ => host.and_then(|host| handled(event, host)),
         };
-        return Some(Reaction {
-            after_ms: passed(happened.at_ms, record.at.utc_ms),
-            what,
-        });
+        if let Some(what) = what {
+            let after_ms = passed(happened.at_ms, record.at.utc_ms);
+            return Some(Reaction { after_ms, what });
+        }
     }
     None
 }
@@ -171,12 +171,13 @@ fn has_word(text: &str, wanted: &str) -> bool {
         .any(|word| word == wanted)
 }
 
-/// True if the trainee excluded, included or repaired the host.
-fn handles(event: &Event, host: Option<&str>) -> bool {
-    match event {
-        Event::HostLeftOut { host: found, .. }
-        | Event::HostTakenIn { host: found, .. }
-        | Event::HostSeenTo { host: found, .. } => Some(found.as_str()) == host,
-        _ => false,
-    }
+/// Says whether the trainee excluded, included or repaired the host.
+fn handled(event: &Event, host: &str) -> Option<String> {
+    let (verb, found) = match event {
+        Event::HostLeftOut { host, .. } => ("Exclude", host),
+        Event::HostTakenIn { host, .. } => ("Include", host),
+        Event::HostSeenTo { host, .. } => ("Repair", host),
+        _ => return None,
+    };
+    (found.as_str() == host).then(|| format!("{verb} {host}"))
 }

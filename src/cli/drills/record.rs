@@ -3,7 +3,10 @@
 //! It never names the fault before the end: the seed stands for it. New versions may add members, and read all old
 //! files.
 
-use std::{fs, path::Path};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 
 use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
@@ -32,6 +35,9 @@ pub struct DrillRecord {
     /// The people who continued it, if Firstlight asked for their names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub joined: Vec<Joined>,
+    /// The directories of the session before `resume --from`. They get the result, too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_dirs: Vec<PathBuf>,
     /// The value of `--surprises`.
     #[serde(default)]
     pub surprises_from: Option<String>,
@@ -69,6 +75,12 @@ pub struct DrillResult {
     pub best: Option<u64>,
     /// Everyone who took part. Empty in old files.
     pub people: Vec<String>,
+    /// Answers that were not the recommended ones, overridden checks and skipped steps.
+    pub not_recommended: Option<usize>,
+    /// Mistyped phrases.
+    pub mistyped: Option<usize>,
+    /// Help pages that were opened.
+    pub help_pages: Option<usize>,
 }
 
 impl DrillRecord {

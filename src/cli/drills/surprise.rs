@@ -149,7 +149,8 @@ struct RawSurprise {
     r#while: Option<String>,
     /// It happens this long after the start of the drill, such as `5min`.
     #[serde(default)]
-    at: Option<String>,
+    #[schemars(with = "Option<String>")]
+    at: Option<serde_json::Value>,
 }
 
 impl Happened {
@@ -472,7 +473,7 @@ fn when(
     let (key, step) = match (&one.after, &one.r#while, &one.at) {
         (Some(step), None, None) => ("after", step),
         (None, Some(step), None) => ("while", step),
-        (None, None, Some(time)) => match duration_ms(time) {
+        (None, None, Some(time)) => match duration_ms(&runbook::inventory::scalar_text(time)) {
             Ok(ms) => return Some(When::At(ms)),
             Err(why) => {
                 checker.report(&path.key("at"), why, None);
@@ -486,10 +487,16 @@ fn when(
         }
     };
     if !steps.contains(step) {
-        let meant = nearest(step, steps.iter().map(String::as_str))
-            .map(|step| format!("did you mean {step}?"));
-        let message = format!("there is no step {step}; `firstlight plan` shows the steps");
-        checker.report(&path.key(key), message, meant);
+        let known = steps.iter().map(String::as_str);
+        let hint = match nearest(step, known.clone()) {
+            Some(step) => format!("did you mean {step}?"),
+            None => format!("the steps are {}", steps.join(", ")),
+        };
+        checker.report(
+            &path.key(key),
+            format!("there is no step {step}"),
+            Some(hint),
+        );
         return None;
     }
     Some(if key == "after" {
@@ -515,7 +522,8 @@ mod tests {
     #[test]
     fn mistakes_are_named_with_their_place() {
         let text = "format: 1\nsurprises:\n  - { event: host-dies, after: stop-scheduler, host: s3 }\n  \
-                    - { event: host-dies, at: 5min }\n  - { event: host-dies, host: s9, after: commit, at: 1min }\n";
+                    - { event: host-dies, at: 5min }\n  - { event: host-dies, host: s9, after: commit, at: 1min }\n  \
+                    - { event: session-killed, at: 10 }\n  - { event: session-killed, after: zzz }\n";
         let problems = load("mine.yaml", text.as_bytes()).unwrap_err().to_string();
         for says in [
             "mine.yaml:3",
@@ -523,6 +531,8 @@ mod tests {
             "`host` is missing",
             "there is no host s9",
             "exactly one of",
+            "mine.yaml:6",
+            "the steps are running-tasks, early-backups",
         ] {
             assert!(problems.contains(says), "{says}: {problems}");
         }

@@ -226,7 +226,7 @@ impl Drill {
     }
 
     fn page(&self) -> String {
-        page(&self.record, &self.fault(), &self.debrief(), &[])
+        page(&self.record, &self.fault(), &self.debrief(), None, &[])
     }
 }
 
@@ -248,7 +248,7 @@ fn a_cluster_without_any_process_is_up_again_at_the_end() {
     drill.wait(5);
     let debrief = drill.debrief();
     assert_eq!(debrief.outage, Outage::Over(30_000, true));
-    let result = debrief.result(&drill.fault());
+    let result = debrief.result(&drill.fault(), None);
     assert_eq!((result.outage_ms, result.still_down), (Some(30_000), false));
 }
 
@@ -316,7 +316,7 @@ fn only_the_time_of_an_open_question_counts() {
             ("Start every member", 0),
         ]
     );
-    assert!(drill.page().contains("The decisions took 24s:"));
+    assert!(drill.page().contains("The decisions took 24s ("));
 }
 
 #[test]
@@ -395,8 +395,29 @@ fn the_person_who_continues_is_named() {
     ] {
         assert!(page.contains(says), "{says}: {page}");
     }
-    drill.record.result = Some(debrief.result(&drill.fault()));
+    drill.record.result = Some(debrief.result(&drill.fault(), None));
     assert_eq!(drill.record.people(), ["Ann", "bob"]);
+}
+
+#[test]
+fn each_person_has_only_their_own_time_at_a_question() {
+    let mut drill = Drill::new();
+    drill.up_to_the_backup();
+    drill.wait(30);
+    drill.ask(&Command::Leave {
+        why: "the engineer left".to_owned(),
+    });
+    drill.wait(100);
+    drill.written(Event::Noted {
+        text: format!("{}root on vm", engine::journal::TAKEN_OVER),
+    });
+    drill.leave_and_resume("bob", 0);
+    drill.wait(3);
+    drill.restore("b3");
+    let debrief = drill.debrief();
+    let waited = debrief.decisions.iter().filter(|one| one.took_ms > 0);
+    let waited: Vec<_> = waited.map(|one| (one.by.as_str(), one.took_ms)).collect();
+    assert_eq!(waited, [("Ann", 30_000), ("bob", 3_000)]);
 }
 
 #[test]
@@ -426,7 +447,7 @@ fn the_reaction_to_a_surprise_is_named() {
     let debrief = drill.debrief();
     let reaction = Reaction {
         after_ms: 12_000,
-        what: Some("Which backup?".to_owned()),
+        what: "Which backup?".to_owned(),
     };
     let happening = debrief.happenings.first().unwrap();
     assert_eq!(happening.reaction, Some(reaction));

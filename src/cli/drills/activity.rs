@@ -1,0 +1,105 @@
+//! `activity.jsonl`: the phrases that the trainees mistyped and the help pages that they opened. Only drills have this
+//! file, and it never contains the typed text.
+
+use std::{
+    fs::{self, File},
+    io::Write as _,
+    os::unix::fs::OpenOptionsExt as _,
+    path::Path,
+    sync::Arc,
+};
+
+use serde::{Deserialize, Serialize};
+
+use super::record::DrillRecord;
+use ui::{Activity, OnActivity};
+
+pub const FILE: &str = "activity.jsonl";
+
+/// One line of the file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Noted {
+    pub what: Activity,
+    /// The title of the current step, if there was one.
+    pub step: Option<String>,
+}
+
+/// Returns a function that appends to the file, if the session in this directory is a drill.
+pub fn recorder(dir: &Path) -> Option<OnActivity> {
+    DrillRecord::read(dir).ok()??;
+    let mut options = File::options();
+    options.append(true).create(true).mode(0o600);
+    let file = options.open(dir.join(FILE)).ok()?;
+    Some(Arc::new(move |state, what| {
+        let step = state
+            .current()
+            .map(|step| ui::report::title(state, &step.id));
+        if let Ok(line) = serde_json::to_string(&Noted { what, step }) {
+            // A recovery must not stop for a line of its debrief.
+            drop((&file).write_all(format!("{line}\n").as_bytes()));
+        }
+    }))
+}
+
+/// Reads the file. Returns `None` if no person drove the drill.
+pub fn read(dir: &Path) -> Option<Vec<Noted>> {
+    let text = fs::read_to_string(dir.join(FILE)).ok()?;
+    let lines = text.lines();
+    Some(
+        lines
+            .filter_map(|line| serde_json::from_str(line).ok())
+            .collect(),
+    )
+}
+
+/// Counts the mistyped phrases. All other lines are help pages.
+pub fn count_mistyped(noted: &[Noted]) -> usize {
+    mistyped(noted).count()
+}
+
+fn mistyped(noted: &[Noted]) -> impl Iterator<Item = &Noted> {
+    let all = noted.iter();
+    all.filter(|one| one.what == Activity::MistypedPhrase)
+}
+
+/// Lists the steps whose phrase was mistyped.
+pub fn mistyped_phrases(noted: &[Noted]) -> String {
+    counted(
+        mistyped(noted).filter_map(|one| Some(format!("\u{201c}{}\u{201d}", one.step.as_ref()?))),
+    )
+}
+
+/// Lists the help pages that were opened, with their keys.
+pub fn help_pages(noted: &[Noted]) -> String {
+    counted(noted.iter().filter_map(|one| {
+        let name = match one.what {
+            Activity::MistypedPhrase => return None,
+            Activity::Keys => "list of keys",
+            Activity::Details => "details",
+            Activity::Evidence => "evidence",
+            Activity::ByHand => "commands by hand",
+            Activity::Preview => "preview",
+            Activity::Table => "table",
+        };
+        Some(name.to_owned())
+    }))
+}
+
+/// Lists each name once, in the order of its first use, and says how often it came.
+fn counted(names: impl Iterator<Item = String>) -> String {
+    let mut counts: Vec<(String, usize)> = Vec::new();
+    for name in names {
+        match counts.iter_mut().find(|(known, _)| *known == name) {
+            Some((_, times)) => *times += 1,
+            None => counts.push((name, 1)),
+        }
+    }
+    if counts.is_empty() {
+        return "none".to_owned();
+    }
+    let words = counts.into_iter().map(|(name, times)| match times {
+        1 => format!("{name} once"),
+        _ => format!("{name} {times} times"),
+    });
+    words.collect::<Vec<_>>().join(", ")
+}

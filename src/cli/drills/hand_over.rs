@@ -1,0 +1,70 @@
+//! Lets a drill follow its session if a colleague takes the session over with `resume --from`.
+//!
+//! The hosts have a copy of the journal, but not of the drill's own files. The practice cluster's directory therefore
+//! says where these files are.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use anyhow::Context as _;
+
+use super::{activity, join, record::DrillRecord, watch::DrillCluster};
+use crate::cli::{
+    plain,
+    session::{Ready, at_a_terminal},
+};
+use engine::journal::Sessions;
+
+/// The file in the cluster's directory that names the directory of the drill's session.
+const POINTER: &str = "drill-session";
+
+/// Notes in the cluster's directory where the files of its drill are.
+pub fn point_to(cluster: &Path, session: &Path) -> anyhow::Result<()> {
+    let path = cluster.join(POINTER);
+    fs::write(&path, session.as_os_str().as_encoded_bytes())
+        .with_context(|| format!("writing {}", path.display()))
+}
+
+/// Continues the drill of a session that was just taken over, if it is one. Without its files, the session continues as
+/// an ordinary practice.
+pub fn take_along(sessions: &Sessions, ready: &Ready) {
+    if let Err(error) = copy_files(sessions, ready) {
+        tell!("firstlight: this drill will have no surprises and no debrief: {error:#}");
+    }
+}
+
+fn copy_files(sessions: &Sessions, ready: &Ready) -> anyhow::Result<()> {
+    let Some(cluster) = DrillCluster::of(&ready.state.session.opened) else {
+        return Ok(());
+    };
+    let pointer = fs::read_to_string(cluster.dir().join(POINTER));
+    let from = PathBuf::from(pointer.unwrap_or_default());
+    if !from.ends_with(&ready.id) {
+        return Ok(());
+    }
+    let dir = sessions.dir(&ready.id)?;
+    let to = dir.path();
+    if from != to {
+        let record = DrillRecord::read(&from)?;
+        let mut record = record.with_context(|| format!("{} is gone", from.display()))?;
+        record.earlier_dirs.push(from.clone());
+        record.write(to)?;
+        if from.join(activity::FILE).exists() {
+            fs::copy(from.join(activity::FILE), to.join(activity::FILE))?;
+        }
+        point_to(cluster.dir(), to)?;
+        // The first person is no longer offered this drill.
+        let earlier = Sessions::at(from.parent().unwrap_or(&from)).dir(&ready.id)?;
+        earlier.keep_went_on("a colleague took the drill over")?;
+    }
+    if at_a_terminal() || plain::is_asked_for() {
+        join(
+            sessions,
+            &ready.id,
+            "This is a drill. Who takes over? A name, or only [Enter]: ",
+        )?;
+    }
+    Ok(())
+}

@@ -1,0 +1,52 @@
+//! Things that the engineer does on the screen without changing the session. A drill reports them in its debrief; the
+//! journal never has them.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{dialog::DialogKind, ui_state::UiState};
+use session::State;
+
+/// Something that the engineer did on the screen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Activity {
+    /// Typed a confirmation phrase wrongly.
+    MistypedPhrase,
+    /// Opened the list of keys or commands.
+    Keys,
+    /// Opened the whole step behind a decision.
+    Details,
+    /// Opened the evidence.
+    Evidence,
+    /// Opened the commands for doing a step by hand.
+    ByHand,
+    /// Opened the preview of a step.
+    Preview,
+    /// Opened a table.
+    Table,
+}
+
+/// Receives each activity, with the state of the session at that moment.
+pub type OnActivity = Arc<dyn Fn(&State, Activity) + Send + Sync>;
+
+/// Returns the help pages that are open. One can cover another.
+pub(super) fn open_pages(ui: &UiState) -> Vec<Activity> {
+    let dialog = ui.dialog.as_ref().and_then(|dialog| match dialog.kind {
+        DialogKind::Help(_) => Some(Activity::Keys),
+        DialogKind::Evidence(_) => Some(Activity::Evidence),
+        DialogKind::Manual(_) => Some(Activity::ByHand),
+        DialogKind::Preview(_) => Some(Activity::Preview),
+        _ => None,
+    });
+    let table = ui.table.as_ref().filter(|table| table.open);
+    [
+        dialog,
+        table.map(|_| Activity::Table),
+        ui.long.then_some(Activity::Details),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
