@@ -68,8 +68,7 @@ clocks:
     until: reconciled
 
 abandon: >-
-  {{ cluster.name }} {{ outputs.verdict.if_left }}. If the log is not healthy, the schedulers cannot be started by
-  accident.
+  {{ cluster.name }} {{ outputs.verdict.if_left }}.
 
 phases:
   - id: look
@@ -383,6 +382,10 @@ phases:
                     - mode: recovery
                     - { text: "{{ session.back }}", is: [none] }
                     - { text: "{{ outputs.verdict.decision }}", is: [healthy, one_replica, not_the_log] }
+              - choice: simulate
+                shown: simulate a lost log
+                means: an exercise; changes nothing
+                when: { mode: training }
               # It comes last, so that the other answers keep their numbers when a host returns.
               - choice: look again
                 means: "{{ session.back }} is back: include it, and check all logs again"
@@ -393,6 +396,58 @@ phases:
         ends:
           when: { text: "{{ inputs.course }}", is: [do not restore] }
           outcome: stopped by you after the diagnosis ({{ outputs.verdict.decision }}); nothing was changed
+
+      - id: simulated-backup
+        title: Choose a backup for the simulation
+        why: >-
+          Suppose that the log is lost now, and no replica has a copy. The cluster would go back to a backup. This step
+          only reads the file.
+        expect: The backup can be read to its last byte, and has about as many tasks as its neighbours.
+        by_hand: firstlight backup list --cluster {{ cluster.name }}
+        on: { host: "{{ inputs.simulated.host }}" }
+        when: { all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+        decision:
+          headline: "SIMULATION: the log is lost, and no replica has a copy"
+          means: >-
+            You would now stop the schedulers, isolate them from Mesos, start them with a new log, and commit a backup.
+            Firstlight does none of this.
+        danger: reads
+        confirm: key
+        timeout: 300s
+        inputs:
+          - id: simulated
+            title: Which backup would you restore?
+            type: pick
+            from: early
+            list: backups
+            value: path
+            show: [age, host, tasks, fit, impact, name]
+            default: first
+        do:
+          - backup: { path: "{{ inputs.simulated.path }}", sha256: "{{ inputs.simulated.sha256 }}" }
+            register: simulated_file
+          - impact:
+              backup: "{{ inputs.simulated.path }}"
+              sha256: "{{ inputs.simulated.sha256 }}"
+              master: "{{ cluster.master_url }}"
+            register: simulated_loss
+
+      - id: simulated-commit
+        title: End the simulation
+        why: A real restore shows the same list before the commit, so that you can tell the owners.
+        expect: You know whom you would tell, and how you would reach them.
+        by_hand: firstlight backup impact {{ inputs.simulated.path }} --cluster {{ cluster.name }}
+        when: { all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+        decision:
+          headline: "SIMULATION: {{ outputs.simulated_loss.kills_text }}"
+          means: >-
+            This is the cost of committing {{ inputs.simulated.name }}. Whom would you tell, and how? b: try another backup.
+          table: { from: simulated_loss, list: killed_jobs, show: [first, later, job, after, owners] }
+        danger: reads
+        confirm: key
+        ends:
+          when: { text: "{{ inputs.course }}", is: [simulate] }
+          outcome: simulated a restore of {{ inputs.simulated.name }}; nothing was changed
 
       - id: still-serves
         title: Confirm that a working cluster has to be stopped
@@ -1568,7 +1623,7 @@ phases:
           table: { from: doomed, list: killed_jobs, show: [first, later, job, after, owners] }
         checklist:
           - id: list-sent
-            text: "The owners have been told (m: list to send)."
+            text: "The owners have been told (m: file to send)."
             when: { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }
         danger: point_of_no_return
         confirm: { type: "overwrite {{ cluster.name }} and kill {{ outputs.doomed.kills }} tasks" }
@@ -1747,10 +1802,10 @@ phases:
             say: its HTTP port refuses connections
 
       - id: put-back
-        title: Undo this session's changes
+        title: Remove temporary changes
         why: >-
-          Firstlight undoes everything that this session changed, newest first. One forgotten flag would keep the
-          scheduler from ever reconciling.
+          Firstlight restores the original flags and firewall, newest change first. One forgotten flag would keep the
+          scheduler from ever reconciling. A committed backup stays. After an earlier abort, the old logs come back too.
         expect: Each change is undone, and compared with the original. The list is then empty.
         by_hand: >-
           Press u for the list. Undo by hand what is STILL CHANGED, newest first, and confirm each change there. What is

@@ -211,7 +211,7 @@ phases:
     title: Stop
     steps:
       - id: tools
-        title: Copy etcd's programs out of its container
+        title: Keep etcd's programs available
         why: If etcd runs in a container, its programs can be gone when it is stopped.
         expect: A copy next to the data. Programs that are installed on the host are not copied.
         by_hand: copy etcd, etcdctl and etcdutl out of the container, unless they are installed
@@ -464,7 +464,7 @@ phases:
             Start {{ cluster.name }} from {{ inputs.source.what }} of {{ inputs.source.host }}, revision
             {{ inputs.source.revision }}
           means: >-
-            You LOSE: {{ inputs.source.loss }}. Clients write to the restored data from now on. If you abort later, you lose those writes.
+            You lose {{ inputs.source.loss }}. Clients write to the restored data from now on. If you abort later, you lose those writes.
         danger: changes
         confirm: { type: "start {{ cluster.name }}" }
         idempotent: true
@@ -541,7 +541,7 @@ phases:
     always: true
     steps:
       - id: put-back
-        title: Remove temporary files, or undo the changes
+        title: Remove temporary changes
         why: >-
           After a restore, this removes temporary copies. After an abort, it puts the old data back and starts the members that were
           running before.

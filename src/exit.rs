@@ -101,7 +101,7 @@ impl Exit {
             Self::Journal => {
                 "the journal is damaged, in use by another process, or cannot be written"
             }
-            Self::EndedEarly => "ended early by decision, also if the last good log was copied",
+            Self::EndedEarly => "ended without a restore: you stopped, or the log was recovered",
             Self::Abandoned => "the session was aborted, and its changes were undone",
             Self::Left => "you left before the end: `firstlight resume` continues",
             Self::Unfit => "a backup can be read, but must not be restored",

@@ -262,7 +262,7 @@ impl Hosts {
             {
                 said.push(format!(
                     "{name} and {other} are the same machine ({}, machine-id {}): every step would run there twice. \
-                     If this is intended, set `same_machine: true` for both in the inventory",
+                     If this is intended, add `same_machine: true` below `reach: ssh:` of both hosts in the inventory",
                     identity.host_name, identity.machine_id
                 ));
             }
@@ -317,8 +317,8 @@ impl Hosts {
         }
         let others = sessions.first().map(|first| {
             format!(
-                "SOMEONE ELSE may be working on {}: {} started something there within a day and has not ended. If it \
-                 is yours, continue it with `firstlight resume {first}`",
+                "SOMEONE ELSE may be working on {}: {} ran commands there in the last 24 hours, without finishing. \
+                 To continue your own session instead: `firstlight resume {first}`",
                 some(hosts),
                 some(sessions.iter().map(|session| named(session)).collect()),
             )
@@ -580,5 +580,5 @@ fn named(session: &str) -> String {
     let [Some(year), Some(month), Some(day), Some(hour), Some(minute)] = parts else {
         return format!("session {session}");
     };
-    format!("session {session}, which began on {year}-{month}-{day} at {hour}:{minute} UTC,")
+    format!("session {session} (started {year}-{month}-{day} {hour}:{minute} UTC)")
 }

@@ -131,8 +131,10 @@ impl Lint<'_> {
                 );
             }
         }
-        let asks_nothing = step.actions.is_empty() && step.gates.is_empty();
-        if asks_nothing && step.checklist.is_empty() && step.inputs.is_empty() {
+        let does_nothing = step.actions.is_empty() && step.gates.is_empty();
+        let has_question =
+            !step.checklist.is_empty() || !step.inputs.is_empty() || step.decision.is_some();
+        if does_nothing && !has_question {
             self.warn(path, "the step has no action, no check and no question", "");
         }
     }

@@ -17,8 +17,9 @@ const SILENT: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
 /// Members whose names do not say what they are.
-const LABELS: [(&str, &str); 7] = [
+const LABELS: [(&str, &str); 8] = [
     ("active", "active tasks"),
+    ("bytes", "size"),
     ("changes", "changed:"),
     ("first", "killed"),
     ("fit", "usable"),

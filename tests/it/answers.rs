@@ -82,7 +82,7 @@ fn what_is_certain_to_be_missing_is_told_from_what_may_be() {
             "  course: restore",
             "  course: go on",
             true,
-            "`go on` is not `restore`, `do not restore` or",
+            "`go on` is not `restore`, `do not restore`, `simulate` or",
         ),
         (
             "  survivor: restore\n",

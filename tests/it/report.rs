@@ -521,7 +521,9 @@ fn a_brief_says_in_each_phase_what_matters() {
             assert!(text.contains(says), "{step}: {says:?} is not in\n{text}");
         }
         assert!(
-            text.contains("take over  root on vm leaves (q), then there: firstlight resume "),
+            text.contains(
+                "take over  root on vm presses q; then, on that machine: firstlight resume "
+            ),
             "{text}"
         );
     }

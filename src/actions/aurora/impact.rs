@@ -328,7 +328,7 @@ pub(super) fn killed_jobs(told: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Val
     let listed = told.iter().take(GROUPS_MAX).map(|(job, kills)| {
         json!({
             "job": clean::line(&job.job),
-            "after": if is_gone(job) { "GONE" } else { "stays" },
+            "after": if is_gone(job) { "GONE" } else { "" },
             "kills": kills,
             "killed": job.counts.kills(),
             "later": kills - job.counts.kills(),
@@ -432,7 +432,7 @@ pub(super) async fn beside(context: &Context<'_>, asked: &Backups, mut report: R
                     newest = match &found {
                         Ok((kills, restarts)) => {
                             format!(
-                                ": kills {}, restarts {restarts} that ended",
+                                ": kills {}, restarts {restarts} ended ones",
                                 text::words::count(*kills, "task")
                             )
                         }

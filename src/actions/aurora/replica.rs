@@ -198,10 +198,7 @@ fn checks(
         }
     }
     if replica.sound && summary.worst() == Some(Severity::Damage) {
-        found.push((
-            Finding::Fails,
-            "it must be undamaged, but is damaged".to_owned(),
-        ));
+        found.push((Finding::Fails, "it is damaged".to_owned()));
     }
     if let Some(wanted) = &replica.snapshot {
         found.extend(snapshot(wanted, summary));

@@ -160,16 +160,16 @@ fn seen(answers: &[AnswerCheck]) -> String {
         .iter()
         .map(|beside| {
             let other = if beside.contradicts {
-                format!(" (you: {})", beside.answered.word())
+                format!(" (you said {})", beside.answered.word())
             } else {
                 String::new()
             };
-            let evidence = if beside.evidence == Answer::Unsure {
-                "unknown"
-            } else {
-                beside.evidence.word()
-            };
-            format!("{} {evidence}{other}", beside.question.short())
+            let finding = beside.question.short();
+            match beside.evidence {
+                Answer::Yes => format!("{finding}{other}"),
+                Answer::No => format!("no {finding}{other}"),
+                Answer::Unsure => format!("unknown if there are {finding}{other}"),
+            }
         })
         .collect::<Vec<_>>()
         .join(", ")

@@ -28,7 +28,7 @@ pub(super) fn add_notes(
     let assigned = impact.counts.of(Fate::Assigned);
     if assigned > 0 {
         let why = format!(
-            "{assigned} running tasks are ASSIGNED in the backup: they survive only if the first explicit \
+            "running tasks that are ASSIGNED in the backup: {assigned}. They survive only if the first explicit \
              reconciliation comes within 5 minutes. Do not set -reconciliation_initial_delay higher than that"
         );
         impact.warnings.push(Note::new("assigned-runs", why));

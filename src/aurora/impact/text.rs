@@ -68,25 +68,20 @@ impl Impact {
                 )
             }
         };
-        // The name of an update contains its job and its id; the job is enough here.
-        let going_on: Vec<&str> = [&self.reverted.updates, &self.reverted.maintenance]
-            .into_iter()
-            .flat_map(|section| &section.items)
-            .filter(|item| item.change == Change::Resumes)
-            .filter_map(|item| item.name.split(' ').next())
-            .collect();
-        let what = match going_on.len() {
-            0 => return (later, String::new()),
-            1 => "1 update or drain from the backup resumes, and may kill more tasks. Pause it if you do not want that".to_owned(),
-            more => format!("{more} updates and drains from the backup resume, and may kill more tasks. Pause them if you do not want that"),
-        };
-        let (names, more) = going_on.split_at(going_on.len().min(NAMED_MAX));
-        let more = if more.is_empty() {
-            String::new()
-        } else {
-            format!(" and {} more", more.len())
-        };
-        let going_on = format!(" {what}: {}{more}.", names.join(", "));
+        let going_on: Vec<String> = [
+            ("update", &self.reverted.updates),
+            ("drain", &self.reverted.maintenance),
+        ]
+        .into_iter()
+        .filter_map(|(verb, section)| Some(format!("to {verb} {}", resumed_names(section)?)))
+        .collect();
+        if going_on.is_empty() {
+            return (later, String::new());
+        }
+        let going_on = format!(
+            " Aurora continues {}, which may kill more tasks (see `firstlight manual pause`).",
+            going_on.join(" and ")
+        );
         (later, going_on)
     }
 
@@ -105,8 +100,8 @@ impl Impact {
             ),
             (first, later) => {
                 format!(
-                    "{} will be KILLED at the first implicit reconciliation, and {later} more later",
-                    running_tasks(first)
+                    "{} will be KILLED: {first} at the first implicit reconciliation, {later} later",
+                    running_tasks(first + later)
                 )
             }
         }
@@ -404,6 +399,23 @@ fn title(fate: Fate) -> &'static str {
         Fate::Unknown => "UNKNOWN",
         Fate::Starting | Fate::PartitionedBack | Fate::Kept => "Kept",
         Fate::History => "Over",
+    }
+}
+
+/// Names the jobs or hosts whose update or drain continues after a restore.
+fn resumed_names(section: &Section) -> Option<String> {
+    // The name of an update contains its job and its id; the job is enough here.
+    let all: Vec<&str> = section
+        .items
+        .iter()
+        .filter(|item| item.change == Change::Resumes)
+        .filter_map(|item| item.name.split(' ').next())
+        .collect();
+    let (names, more) = all.split_at(all.len().min(NAMED_MAX));
+    match more.len() {
+        _ if names.is_empty() => None,
+        0 => Some(names.join(", ")),
+        more => Some(format!("{} and {more} more", names.join(", "))),
     }
 }
 

@@ -64,7 +64,7 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> VersionJudged {
         (Some(from), None) => (
             VersionFit::Unknown,
             format!(
-                "written by {from}; the version of the schedulers is unknown. Restore it with the same version"
+                "written by {from}, and not compared with the schedulers' version. Restore it with the same version"
             ),
         ),
         (None, None) => (VersionFit::Unknown, unknown_writer(backup).to_owned()),

@@ -145,7 +145,7 @@ pub(super) fn one_name_each(checker: &mut Checker<'_>, groups: &BTreeMap<GroupNa
                 .key("hosts")
                 .index(at);
             let message = format!(
-                "`{}` is the same host as `{first}`: if that is intended, write `same_machine: true` for both",
+                "`{}` is the same host as `{first}`: if that is intended, add `same_machine: true` below `reach: ssh:` of both hosts",
                 host.name
             );
             checker.report(&path.key("reach").key("ssh").key("to"), message, None);

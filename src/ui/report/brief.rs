@@ -124,7 +124,8 @@ fn line(label: &str, text: &str) -> String {
     if text.is_empty() {
         return text;
     }
-    format!("{label:<BRIEF_LABEL$}{text}\n")
+    // A long label still has a space after it.
+    format!("{:<BRIEF_LABEL$}{text}\n", format!("{label} "))
 }
 
 /// How the session ended, or why it is ending.
@@ -584,7 +585,7 @@ fn take_over(state: &State, driven: bool) -> String {
     });
     let lost = far.map(|to| format!("; if that machine is lost: firstlight resume --from {to}"));
     let leaves = if driven {
-        format!("{} leaves (q), then there", state.driver)
+        format!("{} presses q; then, on that machine", state.driver)
     } else {
         format!("as {}", state.driver)
     };

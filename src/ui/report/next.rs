@@ -125,7 +125,7 @@ pub fn start_again_where(state: &State) -> Option<String> {
     }
     // Only Aurora's practice cluster has a speed.
     if opened.inventory.cluster_var("speed").is_none() {
-        let again = "practice: this cluster stops with the session. Start over with the `firstlight practice` command that you used";
+        let again = "practice: this cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command";
         return Some(again.to_owned());
     }
     // The cluster of a scenario is in a directory with its name.

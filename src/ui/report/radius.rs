@@ -635,8 +635,8 @@ fn predicted(found: &Value) -> Vec<Line> {
     let mut lines = vec![
         Line::of(text(found, "headline")),
         Line::of(format!(
-            "of {} running tasks, {} are killed at the first implicit reconciliation, {later} at a later one, {} are kept, {others} \
-             have another fate; {} are restarted or scheduled; the fate of {} is unknown",
+            "running tasks: {}; killed at the first implicit reconciliation: {}; killed later: {later}; kept: {}; others, listed \
+             in the table of tasks: {others}; restarted or scheduled: {}; unknown: {}",
             number(found, "running"),
             number(found, "kills"),
             number(found, "kept"),

@@ -87,7 +87,7 @@ fn the_answers_of_a_diagnosis() {
     let verdict = json!({
         "decision": "reinitialize", "diagnosis": "The replicated log is lost",
         "because": "none of 3 replicas is good, and a quorum of 2 is needed",
-        "seen": "leadership unsteady: unsure, odd messages: yes, log damaged: yes",
+        "seen": "unknown if there are changing leaders, unusual messages, damaged replicas",
         "way": "restore", "way_back": "from a backup; kills what was started since", "unnamed": "none",
         "replicas": HOSTS.map(|host| json!({ "host": host, "log": "damaged", "holds": "nothing", "fit": "no" })),
     });
@@ -162,7 +162,7 @@ fn what_a_commit_destroys_for_good() {
         json!({ "job": format!("team{at}/prod/service{at}"), "first": 3, "later": 0, "after": "goes on", "owners": owner })
     };
     let doomed = json!({
-        "kills": 120, "kills_text": "120 running tasks will be KILLED at the first implicit reconciliation, and 14 more later",
+        "kills": 120, "kills_text": "134 running tasks will be KILLED: 120 at the first implicit reconciliation, 14 later",
         "gone_text": "payments/prod/refunds will be GONE: someone has to create it again.",
         "goes_on": "3 updates and drains from the backup resume, and may kill more tasks: media/prod/origin, \
                     search/prod/indexer, agent-08.".repeat(4),
@@ -172,7 +172,7 @@ fn what_a_commit_destroys_for_good() {
     shows(
         &mut fixture,
         &[
-            "14 more later",
+            "14 later",
             "payments/prod/refunds",
             "create it",
             "m shows the rest",

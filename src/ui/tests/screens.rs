@@ -65,7 +65,7 @@ const SCENES: &[Scene] = &[
 fn training_real() -> Fixture {
     let mut fixture = Fixture::new(Mode::Training, false);
     fixture.info.outage = Some(
-        "The cluster was down for 34m (median) in 3 earlier sessions, at most 41m.".to_owned(),
+        "The cluster was stopped for 34m (median) in 3 earlier sessions, at most 41m.".to_owned(),
     );
     fixture
 }

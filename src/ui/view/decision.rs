@@ -47,7 +47,7 @@ impl Room {
         ..Self::ENOUGH
     };
     /// Tried in this order until the answers are visible.
-    const LESS: [Self; 5] = [
+    const LESS: [Self; 6] = [
         Self::ENOUGH,
         Self {
             rows: 4,
@@ -62,6 +62,12 @@ impl Room {
         Self {
             rows: 2,
             hosts: 1,
+            means: 4,
+            ..Self::ENOUGH
+        },
+        Self {
+            rows: 3,
+            hosts: 0,
             means: 4,
             ..Self::ENOUGH
         },

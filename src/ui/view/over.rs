@@ -364,7 +364,7 @@ fn lost(scene: Scene<'_>, doc: &mut Doc) {
         );
         doc.put(None, ("lost     ", Role::Dim), (&say, Role::Warn));
     } else if !told_of && state.outage().is_some() {
-        doc.labelled("lost     ", Role::Plain, "no step reported a loss");
+        doc.labelled("lost     ", Role::Plain, "no check found a loss");
     }
 }
 

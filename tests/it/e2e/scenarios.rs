@@ -8,11 +8,16 @@
 
 use std::collections::BTreeSet;
 
-use firstlight::{journal::Sessions, practice::Scenario, runbook::model::Register, session::State};
+use firstlight::{
+    journal::Sessions,
+    practice::Scenario,
+    runbook::model::Register,
+    session::{Event, State},
+};
 use serde_json::Value;
 
 use super::{
-    cluster_checks::{Before, log_lines},
+    cluster_checks::{Before, leftovers, log_lines},
     rig::{Rig, WALK, answers, answers_text},
 };
 
@@ -298,6 +303,29 @@ fn whoever_does_not_restore_hears_whether_it_serves() {
             .expect(code);
         assert!(ran.err.contains(says), "{}", ran.tail());
     }
+}
+
+/// The shortest exercise predicts the losses of a restore, and leaves the cluster alone.
+#[test]
+fn a_simulated_loss_changes_nothing() {
+    let rig = Rig::up(Scenario::Healthy, 3);
+    let before = Before::of(&rig);
+    let text = answers_text(Scenario::Healthy).replace("course: restore", "course: simulate");
+    let ran = rig
+        .walk(&rig.file("simulate.yaml", &text))
+        .wait(WALK)
+        .expect(9);
+    for says in ["practice is UP", "imulated a restore of scheduler-backup-"] {
+        assert!(ran.err.contains(says), "{}", ran.tail());
+    }
+    assert_eq!(doomed(&rig, "simulated_loss").len(), 6);
+    let changes = rig
+        .events()
+        .into_iter()
+        .filter(|event| matches!(event, Event::AttemptStarted { kind, .. } if !kind.looks()));
+    assert_eq!(changes.count(), 0);
+    before.flags_are_back();
+    assert_eq!(leftovers(&rig), Vec::<std::path::PathBuf>::new());
 }
 
 #[test]

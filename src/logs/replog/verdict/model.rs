@@ -296,12 +296,12 @@ pub enum Question {
 }
 
 impl Question {
-    /// Returns the question in two or three words.
+    /// Returns the finding that the question asks about, to follow "Seen:" or "no".
     pub fn short(self) -> &'static str {
         match self {
-            Self::A1 => "leader keeps changing:",
-            Self::A2 => "unusual messages:",
-            Self::A3 => "log damaged:",
+            Self::A1 => "changing leaders",
+            Self::A2 => "unusual messages",
+            Self::A3 => "damaged replicas",
         }
     }
 
@@ -526,8 +526,8 @@ impl Verdict {
                 "is started again with the log that it had"
             }
             _ => {
-                "STAYS DOWN: if its schedulers start with this log, they can lose the rest of the data, or orphan \
-                 every task"
+                "STAYS DOWN: with this log, its schedulers could lose the rest of the data, or orphan every task. If \
+                 this session has stopped them, it blocks their start after the undo"
             }
         }
     }

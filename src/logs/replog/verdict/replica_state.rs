@@ -59,7 +59,7 @@ impl ReplicaState {
             Self::Poisoned => POISONED,
             Self::Idle => "empty",
             Self::Damaged => "damaged",
-            Self::CatchesUp => "incomplete copy",
+            Self::CatchesUp => "half copied, cannot vote",
             Self::Unknown => "unknown",
         }
     }

@@ -20,7 +20,7 @@ use crate::{
 /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
 ///   reconciliation
 /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
-/// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (what happens to the job then)
+/// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
 /// - `counts`: tasks by what happens to them
 /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
 /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
