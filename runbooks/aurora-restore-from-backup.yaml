@@ -695,6 +695,13 @@ phases:
               master: "{{ cluster.master_url }}"
               logs: logs
             register: rebuilt
+        # The file is only on this machine. Anyone who takes the session over builds it again, before a log is renamed.
+        holds_until: set-lost-aside
+        again_from: bring-back
+        gates:
+          - files: { exists: { path: "{{ outputs.rebuilt.log.path }}" } }
+            say: the new log is on this machine
+            when: { text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }
 
       - id: bring-back
         title: Recover the log, or restore a backup?

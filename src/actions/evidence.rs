@@ -229,7 +229,12 @@ impl Evidence {
         if name.contains('/') || name.starts_with('.') {
             return Err(EvidenceError::NotNamed);
         }
-        let path = self.session.join(file);
+        let here = self.session.join(file);
+        // After a take-over on the same machine, the file is still in the session's first directory.
+        let same = Path::new(self.session.file_name().unwrap_or_default()).join(file);
+        let first = text("path").map(PathBuf::from);
+        let first = first.filter(|first| first.ends_with(&same) && !here.exists() && first.is_file());
+        let path = first.unwrap_or(here);
         let mut bytes = Vec::new();
         let opened = File::open(&path).map_err(doing("opening", &path))?;
         opened

@@ -138,6 +138,7 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Known) -> Re
         ),
         Kind::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
         Kind::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster),
+        Kind::Files(Files::Exists { .. }) if at.is_none() => Report::holds("the rebuilt log is here"),
         _ => match at {
             Some(at) => seen_on(cluster, kind, at, known),
             None => panic!(
@@ -233,8 +234,10 @@ fn rebuilt_log(rebuilt: &RebuiltLog, known: &Known) -> Report {
         "no"
     };
     let begin = rebuilt.begin.as_str();
+    let mut file = around.cloned().unwrap_or_default();
+    file["path"] = json!("/sessions/rebuilt-log.bin");
     holds(json!({
-        "fit": if log.is_some() { "yes" } else { "no" }, "log": around, "begin": begin, "from": rebuilt.around.as_str(),
+        "fit": if log.is_some() { "yes" } else { "no" }, "log": file, "begin": begin, "from": rebuilt.around.as_str(),
         "loses": "nothing, as far as is known", "newer": newer, "kills_text": "NOT KNOWN", "killed_jobs": [],
     }))
 }

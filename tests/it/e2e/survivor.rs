@@ -61,6 +61,23 @@ fn copied(rig: &Rig) -> Ran {
     .wait(WALK)
 }
 
+/// The recovered log was only on the lost machine. No old log may be renamed before it is built again.
+#[test]
+#[ignore = "long"]
+fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
+    let mut rig = Rig::up(Scenario::LostQuorum, 3);
+    let before = Before::of(&rig);
+    let text = answers_text(Scenario::LostQuorum).replace("  survivor: copy\n", "");
+    rig.walk(&rig.file("asked.yaml", &text)).wait(WALK).expect(4);
+    std::fs::remove_dir_all(rig.session()).unwrap();
+    rig.state_at(&rig.path("elsewhere"));
+    let (inventory, answers) = (rig.inventory(), answers(Scenario::LostQuorum));
+    let from = ["resume", "--from", "s2", "--cluster", &inventory];
+    let how = ["--answers", &answers, "--reason", "the laptop is gone"];
+    rig.start(&[&from[..], &how].concat()).wait(WALK).expect(9);
+    before.lost_nothing(&rig);
+}
+
 /// What is advised: the session copies the log of the one replica that is left, and no task is lost.
 #[test]
 fn a_surviving_log_is_copied_to_the_others() {
