@@ -37,7 +37,6 @@ fn manifest_of(to: &str) -> String {
 /// The source and the destination of a move.
 struct Move {
     found: Option<Stat>,
-    /// The entries to move.
     entries: Vec<Entry>,
     /// The destination; inside the directory itself if that cannot be renamed.
     to: String,

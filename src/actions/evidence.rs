@@ -101,7 +101,6 @@ pub enum EvidenceError {
     Io {
         /// The attempted operation.
         doing: &'static str,
-        /// The path.
         path: String,
         /// The reason.
         why: String,
@@ -233,7 +232,8 @@ impl Evidence {
         // After a take-over on the same machine, the file is still in the session's first directory.
         let same = Path::new(self.session.file_name().unwrap_or_default()).join(file);
         let first = text("path").map(PathBuf::from);
-        let first = first.filter(|first| first.ends_with(&same) && !here.exists() && first.is_file());
+        let first =
+            first.filter(|first| first.ends_with(&same) && !here.exists() && first.is_file());
         let path = first.unwrap_or(here);
         let mut bytes = Vec::new();
         let opened = File::open(&path).map_err(doing("opening", &path))?;

@@ -37,7 +37,6 @@ pub enum AdminCall {
     PrintTasks,
     /// Removes tasks from the staged backup.
     DeleteTasks(Vec<String>),
-    /// Commits it.
     Commit,
     /// Discards the staged backup.
     Unload,
@@ -125,7 +124,6 @@ pub enum AdminError {
     /// The scheduler, or something before it, answered with another status.
     #[error("the scheduler answered aurora_admin with status {status}: {text}")]
     Status {
-        /// The status.
         status: u16,
         /// Its words.
         text: String,

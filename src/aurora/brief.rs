@@ -9,7 +9,6 @@ use super::types::{ScheduleStatus, ScheduledTask};
 /// The important fields of a task.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct TaskBrief<'a> {
-    /// Id.
     pub id: &'a str,
     /// Role of its job. Empty if the configuration does not have it, as for the next two.
     pub role: &'a str,

@@ -44,7 +44,6 @@ pub enum ClustersError {
     Key {
         /// The entry.
         cluster: String,
-        /// The key.
         key: &'static str,
         /// Its value as JSON, cut.
         value: String,

@@ -243,7 +243,6 @@ impl<'a> Cursor<'a> {
         Ok(text)
     }
 
-    /// Skips a text.
     #[inline]
     pub(crate) fn skip_text(&mut self) -> Skimmed<()> {
         let bytes = self.bytes()?;

@@ -65,7 +65,6 @@ pub enum EnsembleAddressError {
     /// The path is invalid.
     #[error("{path:?} at the end of ZooKeeper's address is not a chroot: {why}")]
     BadChroot {
-        /// The path.
         path: String,
         /// The reason.
         why: &'static str,

@@ -228,7 +228,6 @@ pub enum BadFlag {
     Time {
         /// The flag.
         name: String,
-        /// Its value.
         value: String,
         /// The reason.
         error: TimeAmountError,
@@ -248,7 +247,6 @@ pub enum BadFlag {
     Value {
         /// The flag.
         name: String,
-        /// Its value.
         value: String,
         /// The values that it accepts.
         takes: &'static str,

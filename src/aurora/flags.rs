@@ -43,7 +43,6 @@ impl Flag {
 /// Flags in the order given.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Flags {
-    /// The flags.
     pub flags: Vec<Flag>,
 }
 
@@ -132,7 +131,6 @@ pub enum TimeUnit {
     Mins,
     /// Hours.
     Hrs,
-    /// Days.
     Days,
 }
 
@@ -192,7 +190,6 @@ impl TimeUnit {
 pub struct TimeAmount {
     /// The number.
     pub value: u64,
-    /// The unit.
     pub unit: TimeUnit,
 }
 

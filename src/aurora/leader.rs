@@ -123,7 +123,6 @@ pub enum Agreement {
 /// Answer of one scheduler's `/vars`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum VarsSight {
-    /// It answered.
     Answered(Result<Lifecycle, LifecycleUnknown>),
     /// No process listens there: it certainly does not lead through this port. A scheduler that is shutting down closes
     /// it early.
@@ -158,7 +157,6 @@ pub fn by_vars(seen: &[(String, VarsSight)]) -> Sight {
 pub struct Znode {
     /// Its name, without the path.
     pub name: String,
-    /// Its data.
     pub data: Vec<u8>,
 }
 

@@ -233,7 +233,6 @@ impl History {
         self.spans.back()
     }
 
-    /// Returns all spans.
     pub fn spans(&self) -> impl Iterator<Item = &Span> {
         self.spans.iter()
     }

@@ -120,9 +120,7 @@ pub enum Op {
     RemoveTasks(Vec<String>),
     /// 8.
     SaveQuota {
-        /// The role.
         role: String,
-        /// The quota.
         quota: Box<ResourceAggregate>,
     },
     /// 9.

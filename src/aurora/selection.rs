@@ -22,7 +22,6 @@ pub enum SelectionError {
         "it selects no task: write ids separated by commas, or a query such as role=www env=prod"
     )]
     Empty,
-    /// It is too long.
     #[error("it is longer than {TEXT_BYTES_MAX} bytes: use a query")]
     TooLong,
     /// It has both ids and terms.

@@ -77,7 +77,6 @@ pub enum TBinaryError {
     TooMany {
         /// Offset.
         at: usize,
-        /// The limit.
         limit: u64,
     },
     /// Bytes after the closing one.

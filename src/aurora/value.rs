@@ -121,17 +121,13 @@ impl TType {
 /// One value.
 #[derive(Clone, Debug)]
 pub enum Value {
-    /// `bool`.
     Bool(bool),
     /// `byte` / `i8`.
     Byte(i8),
-    /// `double`.
     Double(f64),
-    /// `i16`.
     I16(i16),
     /// `i32` or an enum.
     I32(i32),
-    /// `i64`.
     I64(i64),
     /// `string`.
     Str(String),
@@ -139,11 +135,9 @@ pub enum Value {
     Binary(Vec<u8>),
     /// A struct, union or exception.
     Struct(Struct),
-    /// A map.
     Map(Map),
     /// A set, in the order of the wire.
     Set(Seq),
-    /// A list.
     List(Seq),
 }
 
@@ -240,7 +234,6 @@ impl Value {
         }
     }
 
-    /// The struct of a struct value.
     pub const fn as_struct(&self) -> Option<&Struct> {
         if let Self::Struct(fields) = self {
             Some(fields)

@@ -19,7 +19,6 @@ pub enum VarValue {
     Int(i64),
     /// Another number.
     Float(f64),
-    /// Text.
     Text(String),
 }
 

@@ -76,7 +76,6 @@ pub enum Feature {
     QueryByRole,
     /// The header that keeps a call at this scheduler.
     BypassHeader,
-    /// The binary protocol.
     BinaryProtocol,
     /// Updates of jobs by the scheduler.
     JobUpdates,

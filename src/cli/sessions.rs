@@ -23,7 +23,6 @@ pub enum SessionsError {
     /// Its records contradict each other.
     #[error("session {session}: {source}; `firstlight journal show` prints its records")]
     Fold {
-        /// The session.
         session: String,
         /// The contradiction.
         source: ApplyError,

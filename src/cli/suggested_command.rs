@@ -20,7 +20,6 @@ const NAMED_MAX: usize = 3;
 pub enum Kept {
     /// A replica's log.
     Replica,
-    /// Backups.
     Backups,
     /// Logs of a scheduler.
     Logs,

@@ -36,7 +36,6 @@ pub struct Scheduler {
     pub facts: Facts,
     /// Its flags, while it runs.
     pub flags: Option<Flags>,
-    /// Its service.
     pub service: Option<Service>,
     /// The seconds that its clock is ahead of ours, if known.
     pub ahead_secs: Option<i64>,
@@ -53,7 +52,6 @@ pub struct ClusterSurvey {
     pub ssh: Ssh,
     /// Facts about the cluster that do not come from its schedulers.
     pub facts: Facts,
-    /// Its schedulers.
     pub schedulers: Vec<Scheduler>,
     /// The names of the clusters that the schedulers belong to, if none belongs to this one.
     pub others: BTreeSet<String>,

@@ -24,7 +24,6 @@ const PLAIN: &str = "@:._-+/\\";
 pub enum ServiceControl {
     /// By a service manager that Firstlight knows.
     Managed {
-        /// The manager.
         manager: Manager,
         /// Its name for the service.
         unit: String,
@@ -33,9 +32,7 @@ pub enum ServiceControl {
     },
     /// By these commands.
     Commands {
-        /// Starts it.
         start: Vec<String>,
-        /// Stops it.
         stop: Vec<String>,
         /// Reports whether it runs.
         status: Vec<String>,

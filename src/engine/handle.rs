@@ -20,7 +20,6 @@ pub enum Health {
 /// The session at one moment.
 #[derive(Debug, Clone)]
 pub struct Snapshot {
-    /// Its state.
     pub state: Arc<State>,
     /// Whether it can change.
     pub health: Health,
@@ -29,7 +28,6 @@ pub struct Snapshot {
 /// A command with a channel for the answer.
 #[derive(Debug)]
 pub struct Ask {
-    /// The command.
     pub command: Command,
     /// Receives the new sequence number, or why the command was refused.
     pub reply: Option<oneshot::Sender<Result<u64, Refusal>>>,

@@ -13,7 +13,6 @@ pub enum LeaderTone {
     Elected,
     /// None, or more than one.
     Waits,
-    /// Unknown.
     Unknown,
     /// The inventory has no ZooKeeper, so nobody watches. Only the number of running schedulers is known.
     Unwatched,

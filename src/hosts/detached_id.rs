@@ -3,9 +3,7 @@
 /// Identifies one program of one attempt on any host. The host refuses to start it twice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DetachedId {
-    /// Id of the session.
     pub session: String,
-    /// Id of the attempt.
     pub attempt: String,
     /// Number of the program within the attempt, from 1.
     pub number: u32,

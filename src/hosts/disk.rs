@@ -22,7 +22,6 @@ const DEPTH_MAX: usize = 64;
 pub enum FileKind {
     /// A regular file.
     File,
-    /// A directory.
     Directory,
     /// A symbolic link.
     Link,

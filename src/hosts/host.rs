@@ -29,13 +29,11 @@ pub enum HostError {
     Denied {
         /// The operation.
         doing: &'static str,
-        /// The path.
         path: String,
     },
     /// The file is longer than the limit.
     #[error("{path} has {len} bytes; the limit is {limit}")]
     TooLarge {
-        /// The path.
         path: String,
         /// Size in bytes.
         len: u64,
@@ -56,7 +54,6 @@ pub enum HostError {
     /// This path must never be changed.
     #[error("refused to use {path:?}: {why}")]
     Refused {
-        /// The path.
         path: String,
         /// The reason.
         why: &'static str,
@@ -64,7 +61,6 @@ pub enum HostError {
     /// The digest is wrong.
     #[error("{path} has SHA-256 {found}, not {wanted}")]
     Digest {
-        /// The path.
         path: String,
         /// The expected digest.
         wanted: String,
@@ -88,7 +84,6 @@ pub enum HostError {
     Lost {
         /// The operation.
         doing: &'static str,
-        /// The path.
         path: String,
         /// The reason.
         why: String,
@@ -98,7 +93,6 @@ pub enum HostError {
     Io {
         /// The operation.
         doing: &'static str,
-        /// The path.
         path: String,
         /// The message of the system.
         why: String,

@@ -8,7 +8,6 @@ pub(super) const TEXT_BYTES_MAX: usize = 256;
 /// The identity of a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
-    /// Its host name.
     pub host_name: String,
     /// Its id from the installation (machine-id(5)); empty if there is none. Copies of one image may share it.
     pub machine_id: String,

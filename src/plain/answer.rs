@@ -57,7 +57,6 @@ pub enum Meant {
     Prompt(String),
     /// The engineer does not confirm; the question stays open.
     No,
-    /// Leave.
     Leave,
 }
 

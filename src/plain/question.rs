@@ -30,7 +30,6 @@ pub enum Takes {
     Secret(InputId, bool),
     /// An empty line runs the step.
     Key,
-    /// A phrase.
     Phrase,
     /// A command that solves a problem.
     WayOn,
@@ -43,7 +42,6 @@ pub struct Question {
     pub step: Option<StepId>,
     /// How it is answered.
     pub takes: Takes,
-    /// The text.
     pub text: String,
 }
 

@@ -124,7 +124,6 @@ impl Cluster {
         &self.plan
     }
 
-    /// Its inventory.
     pub fn inventory_path(&self) -> PathBuf {
         self.layout.inventory()
     }

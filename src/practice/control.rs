@@ -29,7 +29,6 @@ pub enum Ask {
     Service {
         /// The scheduler.
         host: String,
-        /// Its service.
         service: Service,
         /// The command.
         verb: Verb,
@@ -77,10 +76,7 @@ pub enum Reply {
         detail: String,
     },
     /// It could not be done.
-    Refused {
-        /// Why.
-        why: String,
-    },
+    Refused { why: String },
 }
 
 /// Returns a short path of the socket. It is valid while `dir` is open.

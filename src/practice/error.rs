@@ -57,7 +57,6 @@ pub enum PracticeError {
         what: String,
         /// How long Firstlight waited.
         seconds: u64,
-        /// Its log.
         log: PathBuf,
     },
     /// The supervisor refused or could not be asked.
@@ -83,12 +82,7 @@ pub enum PracticeError {
     },
     /// Something that is written cannot be encoded.
     #[error("encoding {what}: {why}")]
-    Encode {
-        /// What.
-        what: &'static str,
-        /// Why.
-        why: String,
-    },
+    Encode { what: &'static str, why: String },
 }
 
 impl PracticeError {

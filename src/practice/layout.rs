@@ -89,7 +89,6 @@ impl Layout {
         self.dir.join("control")
     }
 
-    /// The supervisor's log.
     pub fn supervisor_log(&self) -> PathBuf {
         self.dir.join("supervisor.log")
     }
@@ -109,7 +108,6 @@ impl Layout {
         self.master().join("kills.jsonl")
     }
 
-    /// The master's log.
     pub fn master_log(&self) -> PathBuf {
         self.master().join("mesos-master.log")
     }
@@ -143,7 +141,6 @@ impl Home {
         &self.dir
     }
 
-    /// The flags file.
     pub fn flags_file(&self) -> PathBuf {
         self.dir.join("etc/default/aurora-scheduler")
     }
@@ -163,7 +160,6 @@ impl Home {
         self.dir.join("var/lib/aurora/scheduler/db")
     }
 
-    /// The backups.
     pub fn backup_dir(&self) -> PathBuf {
         self.dir.join("var/lib/aurora/scheduler/backups")
     }

@@ -75,7 +75,6 @@ pub struct Framework {
 /// A task as the master sees it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct MasterTask {
-    /// Its id.
     pub id: String,
     /// Its name: `role/environment/job`.
     pub name: String,
@@ -119,7 +118,6 @@ pub struct Register {
 /// The answer to a registration.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Registered {
-    /// The framework's id.
     pub framework_id: String,
     /// Whether it was known before.
     pub again: bool,

@@ -64,7 +64,6 @@ pub struct Plan {
 pub struct PlannedScheduler {
     /// `s1`, `s2`, …
     pub name: String,
-    /// Its address.
     #[serde(default = "loopback")]
     pub address: String,
     /// Its HTTP port; on this machine also on [`OUTSIDE`].
@@ -101,7 +100,6 @@ pub struct StartedProcess {
 /// What runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pids {
-    /// The supervisor.
     pub supervisor: Option<StartedProcess>,
     /// The program that started the cluster, and will stop it.
     #[serde(default)]
@@ -120,7 +118,6 @@ impl Plan {
         read_json(&path)
     }
 
-    /// Writes it.
     pub fn write(&self, layout: &Layout) -> Result<(), PracticeError> {
         write_json(&layout.plan(), self)
     }

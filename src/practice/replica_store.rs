@@ -43,7 +43,6 @@ pub enum StoreError {
 /// The state that a replica reads when it opens its log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Restored {
-    /// Its status.
     pub status: Status,
     /// Highest promised proposal.
     pub promised: u64,

@@ -133,7 +133,6 @@ pub struct SavedBackup {
 /// Everything that happened.
 #[derive(Debug, Clone, PartialEq)]
 pub struct History {
-    /// The framework's id.
     pub framework_id: String,
     /// Backups, oldest first.
     pub backups: Vec<SavedBackup>,

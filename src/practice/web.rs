@@ -27,13 +27,10 @@ const NO_ANSWER: &str = "closed without an answer";
 /// A request with its whole body.
 #[derive(Debug)]
 pub struct HttpRequest {
-    /// Its method.
     pub method: Method,
     /// Its path, without the query.
     pub path: String,
-    /// Its headers.
     pub headers: HeaderMap,
-    /// Its body.
     pub body: Bytes,
     /// Who asks.
     pub from: SocketAddr,

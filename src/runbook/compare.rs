@@ -13,7 +13,6 @@ use super::{
 };
 
 impl Comparison {
-    /// The comparison in words.
     pub const fn word(self) -> &'static str {
         match self {
             Self::AtLeast => "at least",

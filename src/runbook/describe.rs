@@ -27,7 +27,6 @@ pub fn describe_on(kind: &Kind, inventory: &Inventory, host: &HostName) -> Strin
 /// The values of `cluster.*` and `host.*` for one host.
 #[derive(Debug, Clone, Copy)]
 pub struct HostLookup<'a> {
-    /// The inventory.
     pub inventory: &'a Inventory,
     /// The host. Without it, `host.*` has no values.
     pub host: Option<&'a HostName>,

@@ -22,7 +22,6 @@ pub const NODES_MAX: usize = 50_000;
 pub struct Node {
     /// The place where it begins.
     pub place: Place,
-    /// Its content.
     pub content: Content,
 }
 
@@ -31,12 +30,10 @@ pub struct Node {
 pub enum Content {
     /// A scalar as the author wrote it, with quotes and escapes resolved.
     Scalar {
-        /// Its text.
         text: String,
         /// True if it was written without quotes and not as a block.
         plain: bool,
     },
-    /// A list.
     List(Vec<Node>),
     /// A map, in the order of the file.
     Map(Vec<Entry>),
@@ -45,11 +42,8 @@ pub enum Content {
 /// One entry of a map.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Entry {
-    /// The key.
     pub key: String,
-    /// The place of the key.
     pub key_place: Place,
-    /// The value.
     pub value: Node,
 }
 

@@ -104,7 +104,6 @@ pub struct Runbook {
 /// A future event with a countdown.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Clock {
-    /// Its id.
     pub id: ItemId,
     /// The event, in a word or two.
     pub title: String,
@@ -123,7 +122,6 @@ pub struct Needs {
     pub cluster: Vec<String>,
     /// Groups, each with the host variables that it must have, and the smallest number of hosts.
     pub groups: BTreeMap<GroupName, GroupNeeds>,
-    /// Services.
     pub services: Vec<String>,
 }
 
@@ -144,9 +142,7 @@ pub struct GroupNeeds {
 /// Something to acknowledge or tick.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Item {
-    /// Its id.
     pub id: ItemId,
-    /// The text.
     pub text: Text,
     /// It is left out unless this is true. A consequence always applies.
     pub when: Option<Condition>,
@@ -155,7 +151,6 @@ pub struct Item {
 /// A part of the procedure.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Phase {
-    /// Its id.
     pub id: PhaseId,
     /// One line.
     pub title: String,
@@ -171,7 +166,6 @@ pub struct Phase {
 /// One step.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Step {
-    /// Its id.
     pub id: StepId,
     /// One line.
     pub title: String,
@@ -320,7 +314,6 @@ pub enum Danger {
 pub enum Confirm {
     /// The step runs when its turn comes. Only for steps that change nothing.
     None,
-    /// One key.
     Key,
     /// Type this phrase.
     Phrase(Text),
@@ -368,7 +361,6 @@ pub struct Shown {
 /// A kind, with the keys that a step adds to it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Action {
-    /// The kind.
     pub kind: Kind,
     /// The name under which later steps find its outputs.
     pub register: Option<Register>,
@@ -423,7 +415,6 @@ impl Undo {
 /// An action that undoes a step.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Undoing {
-    /// The kind.
     pub kind: Kind,
     /// Skipped unless this was true when the row's actions were done.
     pub when: Option<Condition>,
@@ -450,7 +441,6 @@ pub struct End {
 /// A question to the engineer.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Input {
-    /// Its id.
     pub id: InputId,
     /// The question.
     pub title: String,
@@ -513,7 +503,6 @@ pub enum InputKind {
     },
     /// A duration, such as `2h`.
     Duration,
-    /// A path.
     Path,
     /// A host of this group.
     Host(GroupName),
@@ -575,7 +564,6 @@ pub enum Condition {
     Is {
         /// The text to compare, such as `{{ outputs.verdict.initialize }}`.
         text: Text,
-        /// The values.
         values: Vec<Text>,
     },
     /// A text is more or less than another one.
@@ -604,9 +592,7 @@ pub enum Comparison {
     AtLeast,
     /// Equal or less.
     AtMost,
-    /// More.
     MoreThan,
-    /// Less.
     LessThan,
 }
 

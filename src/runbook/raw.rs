@@ -386,7 +386,6 @@ pub struct RawEnd {
 /// An entry of a step: a map with exactly one kind, and the keys that the step adds to it.
 #[derive(Debug)]
 pub struct RawEntry<With> {
-    /// The kind.
     pub kind: Kind,
     /// The other keys.
     pub with: With,

@@ -20,7 +20,6 @@ use text::units::yes_no;
 /// The result of the check.
 #[derive(Debug, Default)]
 pub struct Shape {
-    /// The problems.
     pub problems: Problems,
     /// The paths at which a value was replaced.
     pub repaired: Vec<DocPath>,

@@ -18,7 +18,6 @@ pub enum ShellError {
         "`{{{{ {name} }}}}` is {place}: move it into plain text, because its value is already quoted"
     )]
     Place {
-        /// The name.
         name: String,
         /// `within double quotes` and the like.
         place: &'static str,

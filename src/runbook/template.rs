@@ -29,7 +29,6 @@ pub const RENDERED_BYTES_MAX: usize = 256 * 1024;
 pub struct Name(Vec<String>);
 
 impl Name {
-    /// Its parts.
     pub fn parts(&self) -> Vec<&str> {
         self.0.iter().map(String::as_str).collect()
     }
@@ -150,7 +149,6 @@ pub enum RenderError {
     /// A name has no value.
     #[error("`{name}` {why}")]
     NoValue {
-        /// The name.
         name: String,
         /// The reason.
         why: LookupError,
@@ -158,7 +156,6 @@ pub enum RenderError {
     /// The value is a list, a map or empty.
     #[error("`{name}` is {what}, not a single value: name one of its members")]
     NotAScalar {
-        /// The name.
         name: String,
         /// `a list`, `a map`, `empty`.
         what: &'static str,
@@ -175,10 +172,7 @@ pub enum RenderError {
     },
     /// The value cannot be part of a command line.
     #[error("the value of `{name}` contains a NUL byte, which no command line can hold")]
-    Nul {
-        /// The name.
-        name: String,
-    },
+    Nul { name: String },
     /// The result is too long.
     #[error("the text and its values are longer than {RENDERED_BYTES_MAX} bytes")]
     TooLong,

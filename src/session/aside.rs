@@ -9,7 +9,6 @@ use runbook::{
 /// Something that was renamed and that no undo puts back.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Aside {
-    /// The host.
     pub host: HostName,
     /// Its new path.
     pub path: String,

@@ -29,16 +29,13 @@ pub enum Command {
     Begin,
     /// Tick or untick a checklist item.
     Tick {
-        /// The step.
         step: StepId,
-        /// The item.
         item: ItemId,
         /// True to tick it.
         on: bool,
     },
     /// Run the current step.
     Run {
-        /// The step.
         step: StepId,
         /// The typed phrase, if the step asks for one.
         typed: Option<String>,
@@ -48,38 +45,28 @@ pub enum Command {
         seen_seq: u64,
     },
     /// Run a failed action again on one host.
-    Retry {
-        /// The step.
-        step: StepId,
-        /// The host.
-        host: HostName,
-    },
+    Retry { step: StepId, host: HostName },
     /// End a service with SIGKILL, because it ignores its stop command.
     Kill {
-        /// The step.
         step: StepId,
-        /// The host.
         host: HostName,
         /// The engineer's reason.
         reason: String,
     },
     /// Go back to a completed step. Possible until something has been changed since.
     GoBack {
-        /// The step.
         step: StepId,
         /// The engineer's reason.
         reason: String,
     },
     /// Skip a step.
     Skip {
-        /// The step.
         step: StepId,
         /// The engineer's reason.
         reason: String,
     },
     /// Say that a step was done by hand. Its checks still run.
     ByHand {
-        /// The step.
         step: StepId,
         /// The host; `None` for all hosts on which it is not completed.
         host: Option<HostName>,
@@ -88,9 +75,7 @@ pub enum Command {
     },
     /// Count a failed check as passed.
     Override {
-        /// The step.
         step: StepId,
-        /// The host.
         host: HostName,
         /// The number of the check, counted from 0.
         gate: usize,
@@ -98,10 +83,7 @@ pub enum Command {
         reason: String,
     },
     /// Write a note into the record.
-    Note {
-        /// The text.
-        text: String,
-    },
+    Note { text: String },
     /// Say whether an action with an unknown result has happened.
     Settle {
         /// The attempt to run it.
@@ -130,21 +112,18 @@ pub enum Command {
     },
     /// Exclude a dead host.
     LeaveOut {
-        /// The host.
         host: HostName,
         /// The engineer's reason.
         reason: String,
     },
     /// Include an excluded host again.
     TakeIn {
-        /// The host.
         host: HostName,
         /// The engineer's reason.
         reason: String,
     },
     /// Say that an excluded host is repaired. Possible after the end, too.
     SeenTo {
-        /// The host.
         host: HostName,
         /// The repair that was made there.
         how: String,
@@ -175,7 +154,6 @@ pub enum Command {
         operator: String,
         /// The name of the inventory, as the operator typed it.
         name: String,
-        /// The inventory.
         inventory: Box<Inventory>,
     },
     /// The wall clock has jumped.

@@ -42,7 +42,6 @@ pub enum Effect {
 pub struct Order {
     /// Identifies the attempt in the journal, in its output file and on the host.
     pub attempt: AttemptId,
-    /// The step.
     pub step: StepId,
     /// The host on which it runs.
     pub host: HostName,
@@ -61,7 +60,6 @@ pub struct Order {
 pub struct Look {
     /// Why it runs.
     pub purpose: Purpose,
-    /// The host.
     pub host: HostName,
     /// The check, with all values filled in.
     pub kind: Kind,
@@ -78,9 +76,7 @@ pub struct Look {
 pub enum Purpose {
     /// It is one of the checks of a step.
     Gate {
-        /// The step.
         step: StepId,
-        /// The host.
         host: HostName,
         /// The number of the check, counted from 0.
         gate: usize,
@@ -104,16 +100,13 @@ pub enum Purpose {
     },
     /// To find out whether the service of an excluded host runs again.
     Back {
-        /// The host.
         host: HostName,
         /// The number of checks in a row that found no service there.
         missed: u8,
     },
     /// To find out whether the result of an earlier step has changed.
     StillSo {
-        /// The step.
         step: StepId,
-        /// The host.
         host: HostName,
         /// The number of the check, counted from 0.
         gate: usize,

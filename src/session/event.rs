@@ -38,7 +38,6 @@ pub struct Opened {
     pub runbook_sha256: String,
     /// The inventory's name, as the operator typed it.
     pub inventory_name: String,
-    /// The inventory.
     pub inventory: Inventory,
 }
 
@@ -52,7 +51,6 @@ pub enum Answer {
     Picked {
         /// The value that identifies it.
         value: String,
-        /// The entry.
         entry: Value,
     },
     /// A secret was entered. The record does not contain it.
@@ -86,10 +84,6 @@ pub struct Evidence {
 #[expect(
     clippy::large_enum_variant,
     reason = "events are few at a time; boxes in all of them would hide their fields"
-)]
-#[expect(
-    missing_docs,
-    reason = "each variant says what happened; its fields are the nouns of that sentence"
 )]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]

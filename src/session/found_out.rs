@@ -7,9 +7,7 @@ use runbook::model::{HostName, LOCAL, StepId};
 /// A step whose action was found to have happened.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FoundOut {
-    /// The step.
     pub step: StepId,
-    /// The hosts.
     pub hosts: Vec<HostName>,
     /// The finding of the check, on the first of these hosts.
     pub how: String,

@@ -21,7 +21,6 @@ pub(super) const REPAIR_IT: &str = "must be repaired when back";
 /// An excluded host.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LeftOut {
-    /// The host.
     pub host: HostName,
     /// The engineer's reason.
     pub reason: String,
@@ -38,7 +37,6 @@ pub struct LeftOut {
 /// A repair that an excluded host needs when it returns.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenEnd {
-    /// The host.
     pub host: HostName,
     /// Why it was excluded.
     pub reason: String,

@@ -110,7 +110,6 @@ pub const NOT_REACHED: &str = "nothing was done there";
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// It is done.
     Done(Report),
     /// A check immediately before it failed, so nothing was done.
     Refused {

@@ -37,7 +37,6 @@ pub enum Stream {
 pub struct OutputLine {
     /// The attempt that wrote it.
     pub attempt: AttemptId,
-    /// The host.
     pub host: HostName,
     /// The source.
     pub stream: Stream,
@@ -50,7 +49,6 @@ pub struct OutputLine {
 pub struct KeptLine<'a> {
     /// The attempt that wrote it.
     pub attempt: AttemptId,
-    /// The host.
     pub host: &'a HostName,
     /// The source.
     pub stream: Stream,

@@ -40,7 +40,6 @@ pub struct ServiceLook {
     pub host: Option<HostName>,
     /// The meaning of the check.
     pub say: String,
-    /// The finding.
     pub finding: Finding,
     /// The finding in words.
     pub seen: String,

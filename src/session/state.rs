@@ -141,7 +141,6 @@ impl Ending {
 /// The state of a step.
 #[derive(Debug, Clone)]
 pub struct StepState {
-    /// Its id.
     pub id: StepId,
     /// Its progress.
     pub status: StepStatus,
@@ -199,7 +198,6 @@ pub enum Closing {
 /// The state of a step on one host. The code calls this a row.
 #[derive(Debug, Clone)]
 pub struct Row {
-    /// The host.
     pub host: HostName,
     /// Its progress.
     pub status: RowStatus,
@@ -316,7 +314,6 @@ pub struct Seen {
 /// An attempt to run an action that has no result yet.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Attempt {
-    /// The step.
     pub step: StepId,
     /// The host of the step. An undo may run on another host.
     pub row: HostName,
@@ -347,7 +344,6 @@ pub struct UndoEntry {
     pub id: UndoId,
     /// The step that made the change.
     pub step: StepId,
-    /// The host.
     pub host: HostName,
     /// The action that undoes it, with all values filled in.
     pub kind: Kind,
@@ -364,7 +360,6 @@ pub struct UndoEntry {
 pub enum UndoStatus {
     /// It is still in place.
     Open,
-    /// It is undone.
     Undone {
         /// When it was undone.
         at: Stamp,
@@ -397,7 +392,6 @@ pub struct Note {
     pub at: Stamp,
     /// The current step at that time.
     pub step: Option<StepId>,
-    /// The text.
     pub text: String,
 }
 
@@ -406,9 +400,7 @@ pub struct Note {
 pub struct Override {
     /// When the engineer decided that.
     pub at: Stamp,
-    /// The step.
     pub step: StepId,
-    /// The host.
     pub host: HostName,
     /// The meaning of the check.
     pub gate: String,
@@ -421,9 +413,7 @@ pub struct Override {
 /// A result of an earlier step that has changed or could not be checked again, although later steps rely on it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Drift {
-    /// The step.
     pub step: StepId,
-    /// The host.
     pub host: HostName,
     /// The number of the check.
     pub gate: usize,
@@ -436,12 +426,10 @@ pub struct Drift {
 }
 
 impl State {
-    /// The runbook.
     pub fn runbook(&self) -> &Runbook {
         &self.session.runbook
     }
 
-    /// The inventory.
     pub fn inventory(&self) -> &Inventory {
         &self.session.opened.inventory
     }
@@ -456,7 +444,6 @@ impl State {
         self.session.index.get(id).copied()
     }
 
-    /// The state of a step.
     pub fn step(&self, id: &StepId) -> Option<&StepState> {
         self.steps.get(self.position(id)?).map(AsRef::as_ref)
     }

@@ -15,11 +15,8 @@ use runbook::{
 /// A service that this session started or stopped.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Switched {
-    /// The step.
     pub step: StepId,
-    /// The host.
     pub host: HostName,
-    /// The service.
     pub service: String,
     /// True if it was started.
     pub on: bool,

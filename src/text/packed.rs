@@ -3,13 +3,11 @@
 /// The format of a compressed file or an archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Packed {
-    /// `gzip`.
     Gzip,
     /// Another program that compresses single files, by its name.
     By(&'static str),
     /// `tar`, not compressed.
     Tar,
-    /// `zip`.
     Zip,
 }
 

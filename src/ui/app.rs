@@ -91,7 +91,6 @@ pub struct TuiOptions {
     pub ask_colours: Option<fn() -> Colours>,
     /// True if the terminal has a window title.
     pub window: bool,
-    /// The clock.
     pub clock: fn() -> Stamp,
     /// Events from other threads.
     pub wakes: Wakes,

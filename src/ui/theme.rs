@@ -17,7 +17,6 @@ const TEXT_CHARS_MAX: usize = 16_000;
 pub struct Theme {
     /// The symbols.
     pub signs: Signs,
-    /// The colours.
     pub colours: Colours,
 }
 
@@ -125,7 +124,6 @@ impl Theme {
         self.sign(fine, ascii)
     }
 
-    /// The symbol of a finding.
     pub fn finding_symbol(self, finding: Finding) -> char {
         match finding {
             Finding::Holds => self.sign('✓', 'v'),

@@ -37,7 +37,6 @@ pub enum ItemKind {
     Quota,
     /// Job updates, by job and id.
     JobUpdate,
-    /// Hosts.
     Host,
     /// Locks, by job.
     Lock,

@@ -169,7 +169,6 @@ impl FlagsFile {
         }
     }
 
-    /// Returns the place for a new flag.
     fn place_for_new_flag(&self) -> Option<&Region> {
         if self.form.has_command() {
             return self

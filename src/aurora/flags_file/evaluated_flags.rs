@@ -59,7 +59,6 @@ impl Question {
 /// The flags that a scheduler gets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Handed {
-    /// All its flags.
     pub flags: Flags,
     /// The words of the command line, or of the variable that holds most of them.
     words: Vec<String>,

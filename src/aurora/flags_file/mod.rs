@@ -63,10 +63,8 @@ const DIFF_CONTEXT: usize = 2;
 /// The reason why a flags file cannot be edited.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum FlagsFileError {
-    /// It is not text.
     #[error("it is not text: it contains zero bytes")]
     NotText,
-    /// Its form is unknown.
     #[error("it contains neither variables nor flags")]
     UnknownForm,
     /// It does not have the requested form.
@@ -84,12 +82,7 @@ pub enum FlagsFileError {
     #[error(
         "-{flag} may be given in {variable}, which this file does not set: edit the file that sets it"
     )]
-    Elsewhere {
-        /// The flag.
-        flag: String,
-        /// The variable.
-        variable: String,
-    },
+    Elsewhere { flag: String, variable: String },
     /// The effect of an edit is uncertain.
     #[error("it cannot be edited safely: {0}; edit it by hand")]
     Unsafe(String),
@@ -100,12 +93,7 @@ pub enum FlagsFileError {
     Twice(String),
     /// The value would need quoting that the file's reader may not undo.
     #[error("the value {value:?} of -{flag} contains characters that a shell would change")]
-    Value {
-        /// The flag.
-        flag: String,
-        /// The value.
-        value: String,
-    },
+    Value { flag: String, value: String },
     /// Quotes of several kinds in one value.
     #[error("the value of {0} has several quoted parts: edit it by hand")]
     Pieces(String),
@@ -187,7 +175,6 @@ impl FlagsFile {
         Flags::parse_args(texts.into_iter().skip(from))
     }
 
-    /// Returns its form.
     pub const fn form(&self) -> Form {
         self.form
     }

@@ -50,7 +50,6 @@ impl StartScript {
         })
     }
 
-    /// Its path.
     pub fn path(&self) -> &str {
         &self.path
     }

@@ -76,7 +76,6 @@ impl Region {
         name.contains("JAVA") || name.contains("JVM")
     }
 
-    /// Returns the flags in it.
     pub(super) fn flags(&self, text: &str) -> Vec<WrittenFlag> {
         if self.is_for_java() {
             return Vec::new();

@@ -17,7 +17,6 @@ use super::{
 pub enum CsvOf {
     /// Affected tasks.
     Tasks,
-    /// Jobs.
     Jobs,
 }
 

@@ -200,9 +200,7 @@ pub enum Truth {
     Unreachable,
     /// Ended, but no scheduler has acknowledged it.
     Ended,
-    /// Gone.
     Gone,
-    /// Unknown.
     Unknown,
 }
 

@@ -35,7 +35,6 @@ pub enum SideError {
 pub struct BackupSide {
     /// When it was taken, in milliseconds since the epoch.
     pub timestamp_ms: Option<i64>,
-    /// Framework id.
     pub framework_id: Option<String>,
     /// Version of the scheduler that wrote it, if known.
     pub build_version: Option<String>,
@@ -45,11 +44,9 @@ pub struct BackupSide {
     pub in_sql: bool,
     /// The tasks and cron jobs are stored there too, and are loaded from there.
     pub tasks_in_sql: bool,
-    /// Tasks.
     pub tasks: TaskTable,
     /// Cron jobs; up to 0.7 every stored job.
     pub cron_jobs: Vec<JobConfiguration>,
-    /// Quotas.
     pub quotas: Vec<QuotaConfiguration>,
     /// Hosts under maintenance.
     pub hosts: Vec<HostAttributes>,
@@ -172,7 +169,6 @@ impl Master {
 pub struct SchedulerSide {
     /// Name of its cluster.
     pub cluster: Option<String>,
-    /// Its version.
     pub version: Option<String>,
     /// Its tasks, in any state.
     pub tasks: Option<TaskTable>,

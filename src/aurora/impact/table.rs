@@ -18,7 +18,6 @@ struct Row {
 /// One task.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct TaskView<'a> {
-    /// Id.
     pub id: &'a str,
     /// `role/environment/name`; empty if the configuration does not contain it.
     pub job: &'a str,
@@ -28,7 +27,6 @@ pub struct TaskView<'a> {
     pub status: ScheduleStatus,
     /// Host; empty before it is assigned, like the agent.
     pub host: &'a str,
-    /// Agent.
     pub agent_id: &'a str,
     /// Contact e-mail, otherwise the user who created the job, otherwise empty.
     pub owner: &'a str,
@@ -65,7 +63,6 @@ impl TaskTable {
         self.rows.is_empty()
     }
 
-    /// Adds a task.
     pub fn add(&mut self, task: &TaskBrief<'_>) -> Result<(), Full> {
         self.job.clear();
         if !task.role.is_empty() || !task.environment.is_empty() || !task.name.is_empty() {

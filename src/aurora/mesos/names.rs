@@ -138,7 +138,6 @@ impl Names {
 /// Whether a text was new.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Put {
-    /// It is new.
     New,
     /// It existed already.
     WasThere,

@@ -8,7 +8,6 @@ use std::io::Read;
 /// Main facts about a task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskRow {
-    /// Id.
     pub id: String,
     /// `role/environment/name`; empty if the configuration does not contain it.
     pub job: String,

@@ -32,39 +32,32 @@ pub trait BriefSink {
     fn others(&mut self) -> Option<&mut dyn BriefSink> {
         None
     }
-    /// A task.
     fn task(&mut self, _task: &TaskBrief<'_>) {}
-    /// A cron job.
     fn cron_job(&mut self, job: StoredCronJob) {
         if let Some(sink) = self.others() {
             sink.cron_job(job);
         }
     }
-    /// A quota.
     fn quota(&mut self, quota: QuotaConfiguration) {
         if let Some(sink) = self.others() {
             sink.quota(quota);
         }
     }
-    /// A host.
     fn host(&mut self, host: HostAttributes) {
         if let Some(sink) = self.others() {
             sink.host(host);
         }
     }
-    /// A job update.
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
         if let Some(sink) = self.others() {
             sink.job_update(update);
         }
     }
-    /// A lock.
     fn lock(&mut self, lock: Struct) {
         if let Some(sink) = self.others() {
             sink.lock(lock);
         }
     }
-    /// A request for maintenance.
     fn maintenance_request(&mut self, request: HostMaintenanceRequest) {
         if let Some(sink) = self.others() {
             sink.maintenance_request(request);
@@ -91,7 +84,6 @@ pub enum WalkError {
     ElementTooLarge {
         /// Offset of the element.
         at: u64,
-        /// The limit.
         limit: u64,
     },
     /// An element has more values than the limit.
@@ -99,15 +91,11 @@ pub enum WalkError {
     TooManyValues {
         /// Offset of the element.
         at: u64,
-        /// The limit.
         limit: u64,
     },
     /// The stream is longer than the limit.
     #[error("longer than {limit} bytes, the limit")]
-    TooLong {
-        /// The limit.
-        limit: u64,
-    },
+    TooLong { limit: u64 },
 }
 
 /// Facts about a backup, besides its elements.

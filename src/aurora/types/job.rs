@@ -174,7 +174,6 @@ thrift_struct! {
         2 values: Option<SetOf<String>>,
     }
 
-    /// The attributes of a host.
     HostAttributes {
         /// The host.
         1 host: String,
@@ -206,7 +205,6 @@ thrift_struct! {
         2 id: String,
     }
 
-    /// The state of an update.
     JobUpdateState {
         /// State.
         1 status: Option<JobUpdateStatus>,
@@ -216,7 +214,6 @@ thrift_struct! {
         3 last_modified_timestamp_ms: Option<i64>,
     }
 
-    /// A summary of an update.
     JobUpdateSummary {
         /// Id, 0.6 to 0.8.
         1 update_id: Option<String>,
@@ -232,7 +229,6 @@ thrift_struct! {
         6 metadata: Option<SetOf<Metadata>>,
     }
 
-    /// An update.
     JobUpdate {
         /// The summary.
         1 summary: Option<JobUpdateSummary>,

@@ -323,7 +323,6 @@ pub(super) fn flat_amounts(
 }
 
 impl ScheduledTask {
-    /// Id of the task.
     pub fn id(&self) -> &str {
         &self.assigned_task.task_id
     }

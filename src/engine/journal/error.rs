@@ -43,7 +43,6 @@ pub enum Damage {
     /// It does not have the form of a record.
     #[error("it is not a record: {0}")]
     Shape(String),
-    /// It is too long.
     #[error("it is longer than {max} bytes", max = super::LINE_BYTES_MAX)]
     TooLong,
 }
@@ -76,7 +75,6 @@ pub enum JournalError {
     /// There is no complete record.
     #[error("journal {0} has no complete record: the session did nothing yet, so start a new one")]
     Empty(PathBuf),
-    /// It is too large.
     #[error("journal {path} is longer than {bytes_max} bytes: Firstlight does not read it", bytes_max = super::FILE_BYTES_MAX)]
     TooLarge {
         /// The file.
@@ -85,7 +83,6 @@ pub enum JournalError {
     /// Another process writes it.
     #[error("session {session} is driven by {by}; you can only watch it")]
     Locked {
-        /// The session.
         session: String,
         /// That process.
         by: Holder,
@@ -103,7 +100,6 @@ pub enum JournalError {
     Ambiguous {
         /// The requested id.
         word: String,
-        /// The ids.
         ids: Vec<String>,
     },
     /// The id is not allowed as the name of a directory.

@@ -50,7 +50,6 @@ pub struct Record {
     pub seq: u64,
     /// When it happened.
     pub at: Stamp,
-    /// The event.
     pub event: Event,
     /// The hash of its line.
     pub hash: LineHash,

@@ -35,7 +35,6 @@ pub struct Holder {
 }
 
 impl Holder {
-    /// This process.
     pub fn this_process(operator: &str, machine: &str, since: Stamp) -> Self {
         Self {
             pid: std::process::id(),

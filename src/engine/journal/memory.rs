@@ -12,7 +12,6 @@ use super::Disk;
 /// The error to simulate, and its time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Fault {
-    /// None.
     #[default]
     None,
     /// The disk is full after this many bytes.

@@ -24,7 +24,6 @@ const END_BYTES: u64 = 16 << 10;
 pub struct Torn {
     /// Its start in bytes, which is the length of the complete part.
     pub offset: u64,
-    /// The bytes.
     pub bytes: Vec<u8>,
     /// Why it is not a record.
     pub what: Damage,
@@ -98,7 +97,6 @@ pub(super) fn first(path: &Path) -> Option<Record> {
 
 /// The end of a finished session.
 pub(super) struct Ended {
-    /// The outcome.
     pub outcome: String,
     /// The last record. Notes may follow the end.
     pub last: Record,

@@ -47,12 +47,10 @@ pub struct SessionDir {
 }
 
 impl SessionDir {
-    /// Its path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The journal.
     pub fn journal(&self) -> PathBuf {
         self.path.join(JOURNAL)
     }
@@ -109,10 +107,7 @@ pub struct Heading {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Standing {
     /// It is over.
-    Ended {
-        /// The outcome.
-        outcome: String,
-    },
+    Ended { outcome: String },
     /// It can be resumed.
     Unfinished,
     /// Its journal is damaged.
@@ -125,7 +120,6 @@ pub enum Standing {
 /// A session in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listing {
-    /// Its id.
     pub id: String,
     /// Its start; `None` if even that is unreadable.
     pub heading: Option<Heading>,

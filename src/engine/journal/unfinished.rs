@@ -11,7 +11,6 @@ use text::units::Stamp;
 /// An unfinished session.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Unfinished {
-    /// Its id.
     pub id: String,
     /// When it was opened.
     pub at: Stamp,

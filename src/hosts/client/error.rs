@@ -45,7 +45,6 @@ pub enum ClientError {
     /// This release does not have the call.
     #[error("a scheduler of version {version} has no {method}; nothing was sent")]
     NotOffered {
-        /// The method.
         method: &'static str,
         /// The known facts about the release.
         version: String,
@@ -117,7 +116,6 @@ pub enum ClientError {
     /// The server reported an error before it called the method.
     #[error("the scheduler refused the call: {message} (type {code})")]
     Exception {
-        /// The message.
         message: String,
         /// The type of the error; 1 means that the method is unknown.
         code: i32,
@@ -132,10 +130,7 @@ pub enum ClientError {
     },
     /// The answer has no result.
     #[error("the scheduler's answer to {method} has no result")]
-    NoResult {
-        /// The method.
-        method: &'static str,
-    },
+    NoResult { method: &'static str },
     /// The answer was too long.
     #[error("the answer of {url} is longer than {limit} bytes")]
     TooLarge {

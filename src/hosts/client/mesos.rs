@@ -77,7 +77,6 @@ impl MasterOptions {
 /// A state and where it came from.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fetched {
-    /// The state.
     pub state: MasterState,
     /// The address that answered.
     pub url: String,
@@ -121,7 +120,6 @@ pub enum MasterError {
     Status {
         /// The address.
         url: String,
-        /// The status.
         status: u16,
     },
     /// The redirect is not allowed.

@@ -28,7 +28,6 @@ pub enum NetrcError {
     NoValue {
         /// Line number, from 1.
         line: usize,
-        /// The keyword.
         keyword: &'static str,
     },
     /// The text is not UTF-8.

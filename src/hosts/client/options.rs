@@ -14,9 +14,7 @@ pub const BODY_BYTES_MAX: usize = 256 << 20;
 /// User and password for HTTP Basic authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Login {
-    /// The user.
     pub user: String,
-    /// The password.
     pub password: Secret,
 }
 

@@ -30,9 +30,7 @@ pub enum Trust {
 /// The certificate chain and the key of a client, in PEM format.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The certificates.
     pub certificates: Vec<u8>,
-    /// The key.
     pub key: Vec<u8>,
 }
 

@@ -63,7 +63,6 @@ enum Certainty {
     Failure,
     /// A specific failure, unless it works later, or another line gives the reason.
     Symptom,
-    /// The reason.
     Reason,
 }
 

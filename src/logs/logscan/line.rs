@@ -34,7 +34,6 @@ pub struct Line<'a> {
     pub host: Option<&'a str>,
     /// `file.cpp:123` of glog, or the logger of logback.
     pub origin: Option<&'a str>,
-    /// The message.
     pub message: &'a str,
     /// The abbreviation of the time zone, if it has several meanings.
     pub zone: Option<SharedZone<'a>>,

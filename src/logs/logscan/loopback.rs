@@ -54,7 +54,6 @@ struct Request {
 pub struct ReplicaRequests {
     /// Loopback addresses, each with the number of its requests since a write followed one.
     unanswered: BTreeMap<SocketAddr, u64>,
-    /// The newest requests of all replicas.
     newest: VecDeque<Request>,
     /// The members of the group in the newest line that lists them, and its time.
     members: BTreeSet<SocketAddr>,

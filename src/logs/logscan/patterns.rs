@@ -509,7 +509,6 @@ pub(super) enum EmbeddedMessage {
     At(usize),
     /// A text like a message, which cannot be read.
     Perhaps,
-    /// Nothing.
     Nothing,
 }
 

@@ -33,7 +33,6 @@ const SINCE_MS: i64 = 1_262_304_000_000;
 /// A line that matches a pattern, as it was read.
 #[derive(Debug, Clone, Copy)]
 pub struct KnownLine<'a> {
-    /// The pattern.
     pub pattern: &'a Pattern,
     /// Milliseconds since the epoch.
     pub time_ms: Option<i64>,

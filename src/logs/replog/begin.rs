@@ -43,7 +43,6 @@ impl Begin {
         }
     }
 
-    /// The position.
     pub fn position(self) -> u64 {
         self.0
     }

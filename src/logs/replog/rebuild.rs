@@ -109,7 +109,6 @@ pub enum RebuildError {
         at: u64,
         /// The replica that ends later.
         name: String,
-        /// Its end.
         end: u64,
         /// Its promise.
         promised: u64,

@@ -77,7 +77,6 @@ pub struct Action {
 pub enum Record {
     /// Status and promise of the whole replica.
     Metadata {
-        /// Status.
         status: Status,
         /// Highest promised proposal.
         promised: u64,

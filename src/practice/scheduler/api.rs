@@ -31,9 +31,7 @@ mod code {
 /// The form of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// JSON.
     Json,
-    /// Binary.
     Binary,
 }
 

@@ -91,13 +91,11 @@ pub struct Core {
     pub plan: Plan,
     /// This scheduler's place.
     pub own: PlannedScheduler,
-    /// Its flags.
     pub flags: Flags,
     /// The class and the flags, as one line.
     pub command: String,
     /// When it began.
     pub started: Instant,
-    /// Its life.
     pub life: Cell<Life>,
     /// Its storage's life.
     pub storage: Cell<Storage>,
@@ -109,7 +107,6 @@ pub struct Core {
     pub staged: RefCell<Option<State>>,
     /// Its log, once opened.
     pub log: RefCell<Option<Rc<NativeLog>>>,
-    /// The election.
     pub election: RefCell<Option<Rc<Election>>>,
     /// Exported numbers that only increase.
     pub counters: RefCell<BTreeMap<&'static str, i64>>,
@@ -128,7 +125,6 @@ pub enum StorageError {
     /// It has not begun, or has ended.
     #[error("Storage is not READY")]
     NotReady,
-    /// The log.
     #[error("{0}")]
     Log(#[from] LogError),
 }

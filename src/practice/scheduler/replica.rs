@@ -30,7 +30,6 @@ pub enum Carried {
 /// A performed action, as it travels between replicas.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Performed {
-    /// Its position.
     pub position: u64,
     /// Under which proposal it was promised.
     pub promised: u64,
@@ -45,16 +44,13 @@ pub struct Performed {
 /// Asks for a promise; without a position, for the whole log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PromiseRequest {
-    /// The proposal.
     pub proposal: u64,
-    /// The position.
     pub position: Option<u64>,
 }
 
 /// Asks for a write.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WriteRequest {
-    /// The proposal.
     pub proposal: u64,
     /// Where.
     pub position: u64,
@@ -77,7 +73,6 @@ pub enum Vote {
 /// The answer to a promise or a write.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Answered {
-    /// The vote.
     pub vote: Vote,
     /// The proposal that counts.
     pub proposal: u64,
@@ -140,7 +135,6 @@ impl Replica {
         })
     }
 
-    /// Its status.
     pub fn status(&self) -> Status {
         self.status
     }

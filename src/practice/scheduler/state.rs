@@ -13,25 +13,15 @@ pub type JobKey = (String, String, String);
 
 /// The numbers of `ScheduleStatus` that the cluster uses.
 pub mod status {
-    /// PENDING
     pub const PENDING: i32 = 0;
-    /// STARTING
     pub const STARTING: i32 = 1;
-    /// RUNNING
     pub const RUNNING: i32 = 2;
-    /// FINISHED
     pub const FINISHED: i32 = 3;
-    /// FAILED
     pub const FAILED: i32 = 4;
-    /// LOST
     pub const LOST: i32 = 7;
-    /// KILLED
     pub const KILLED: i32 = 5;
-    /// KILLING
     pub const KILLING: i32 = 6;
-    /// ASSIGNED
     pub const ASSIGNED: i32 = 9;
-    /// DRAINING
     pub const DRAINING: i32 = 17;
     /// Transient states. A task that stays in one of them for too long counts as lost.
     pub const TRANSIENT: [i32; 5] = [9, 13, 12, 6, 17];
@@ -130,7 +120,6 @@ impl State {
         state
     }
 
-    /// A snapshot of the state.
     pub fn to_snapshot(&self, timestamp: i64, build: BuildInfo) -> Struct {
         let details: &[(&str, &str)] = match build {
             BuildInfo::Own => &[

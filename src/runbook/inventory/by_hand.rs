@@ -15,9 +15,7 @@ pub const SERVICE_VERBS: [&str; 4] = ["start", "stop", "hold", "release"];
 /// The values of names in the inventory's texts, for one host.
 #[derive(Debug, Clone, Copy)]
 pub struct OnHost<'a> {
-    /// The inventory.
     pub inventory: &'a Inventory,
-    /// The host.
     pub host: &'a HostName,
 }
 

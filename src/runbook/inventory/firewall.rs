@@ -90,9 +90,7 @@ impl Firewall {
 /// The name of a session's rules for one port. It contains the port, because several schedulers may share a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BlockName {
-    /// The session.
     pub session: String,
-    /// The port.
     pub port: u16,
 }
 

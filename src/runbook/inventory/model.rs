@@ -165,7 +165,6 @@ impl Ssh {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Via {
-    /// HTTP.
     #[default]
     Http,
     /// Aurora's own command for calls that only administrators may make, and HTTP for the others.
@@ -205,7 +204,6 @@ pub struct Group {
 /// A host.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Host {
-    /// Its name.
     pub name: HostName,
     /// How it is reached.
     pub reach: Reach,

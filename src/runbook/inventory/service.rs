@@ -18,9 +18,7 @@ const RUNIT_DIR: &str = "/etc/service";
 /// The commands for one service. Texts can use `cluster.*` and `host.*`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ServiceTemplates {
-    /// Starts it.
     pub start: Vec<Text>,
-    /// Stops it.
     pub stop: Vec<Text>,
     /// Exits with 0 if it runs and 3 if it does not. Any other code means unknown. With a manager, its output is read
     /// instead.
@@ -58,13 +56,10 @@ pub struct FlagCommands {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Manager {
-    /// systemd.
     Systemd,
-    /// Upstart.
     Upstart,
     /// LSB start scripts.
     Sysv,
-    /// runit.
     Runit,
     /// supervisord.
     Supervisor,
@@ -96,7 +91,6 @@ impl Manager {
         }
     }
 
-    /// Its name.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Systemd => "systemd",
@@ -111,7 +105,6 @@ impl Manager {
 /// A service with a known manager.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Managed {
-    /// The manager.
     pub manager: Manager,
     /// Its name for the service.
     pub unit: Text,

@@ -177,13 +177,11 @@ impl Change {
 
 /// A part of the inventory or a step that a kind names outside of its texts.
 pub(crate) enum Reference<'a> {
-    /// A service.
     Service(&'a Text),
     /// A group of hosts.
     Group(&'a str),
     /// A variable that every host of a group has.
     GroupVar {
-        /// The group.
         group: &'a str,
         /// The variable.
         var: &'a str,

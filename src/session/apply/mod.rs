@@ -36,19 +36,13 @@ pub enum ApplyError {
     /// The runbook has no such step, or the step is in another state.
     #[error("step {step}: {what}")]
     Step {
-        /// The step.
         step: StepId,
         /// The contradiction.
         what: &'static str,
     },
     /// The step does not run on this host.
     #[error("step {step} has no row for {host}")]
-    Row {
-        /// The step.
-        step: StepId,
-        /// The host.
-        host: HostName,
-    },
+    Row { step: StepId, host: HostName },
     /// There is no such attempt without a result.
     #[error("attempt {0} is not under way")]
     Attempt(AttemptId),
@@ -58,7 +52,6 @@ pub enum ApplyError {
     /// The host is excluded, or is not.
     #[error("host {host}: {what}")]
     Host {
-        /// The host.
         host: HostName,
         /// The contradiction.
         what: &'static str,

@@ -57,7 +57,6 @@ impl Browse {
         &self.typed
     }
 
-    /// The filter.
     pub fn filter(&self) -> &Filter {
         &self.filter
     }

@@ -34,7 +34,6 @@ impl Filter {
         }
     }
 
-    /// The terms.
     pub fn terms(&self) -> &[Term] {
         &self.terms
     }

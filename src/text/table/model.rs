@@ -168,7 +168,6 @@ impl Table {
         Ok(())
     }
 
-    /// Returns the title of the table.
     pub fn title(&self) -> &str {
         &self.title
     }

@@ -7,7 +7,6 @@ use std::{fmt, net::IpAddr};
 pub struct HostPort {
     /// Name or address, without brackets.
     pub host: String,
-    /// The port.
     pub port: u16,
 }
 

@@ -17,7 +17,6 @@ pub struct DrillTold {
 /// One of the drills that are compared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct DrillDone {
-    /// The session.
     pub session: String,
     /// The date and the participants.
     pub label: String,

@@ -38,7 +38,6 @@ impl From<Stamp> for Moment {
 pub struct Story {
     /// Version of the JSON format.
     pub format: u32,
-    /// The session.
     pub session: String,
     /// The cluster's name.
     pub cluster: String,
@@ -119,7 +118,6 @@ pub struct Story {
     pub by_hand: Vec<Remark>,
     /// Steps that had to run again.
     pub reopened: Vec<Remark>,
-    /// Notes.
     pub notes: Vec<Remark>,
     /// Actions with an unknown result.
     pub doubts: Vec<Doubt>,
@@ -235,7 +233,6 @@ pub struct Remark {
     pub step: Option<String>,
     /// The host, if it is about one.
     pub host: Option<String>,
-    /// The text.
     pub text: String,
 }
 
@@ -258,7 +255,6 @@ pub struct Answered {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Given {
-    /// A text.
     Text(String),
     /// An entry of a list.
     Picked {
@@ -295,7 +291,6 @@ pub struct Command {
     pub attempt: String,
     /// The step's title.
     pub step: String,
-    /// The host.
     pub host: String,
     /// The command.
     pub what: String,
@@ -318,11 +313,9 @@ pub struct Command {
 /// An excluded host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LeftOutHost {
-    /// The host.
     pub host: String,
     /// When it was excluded.
     pub at: Moment,
-    /// The reason.
     pub reason: String,
     /// The work to do there when it returns, in this order.
     pub todo: Vec<String>,
@@ -335,7 +328,6 @@ pub struct LeftOutHost {
 pub struct Evidence {
     /// The step's title.
     pub step: String,
-    /// The host.
     pub host: String,
     /// The meaning of the check.
     pub gate: String,
@@ -366,13 +358,11 @@ pub struct Overridden {
     pub by: String,
     /// The step's title.
     pub step: String,
-    /// The host.
     pub host: String,
     /// The meaning of the check.
     pub gate: String,
     /// The earlier result.
     pub seen: String,
-    /// The reason.
     pub reason: String,
 }
 
@@ -385,7 +375,6 @@ pub struct Doubt {
     pub attempt: String,
     /// The step's title.
     pub step: String,
-    /// The host.
     pub host: String,
     /// The command.
     pub what: String,
@@ -413,7 +402,6 @@ pub struct Drifted {
     pub at: Moment,
     /// The step's title.
     pub step: String,
-    /// The host.
     pub host: String,
     /// The meaning of the check.
     pub gate: String,
@@ -446,7 +434,6 @@ pub(super) const STILL_CHANGED: &str = "still changed";
 pub struct Changed {
     /// The step's title.
     pub step: String,
-    /// The host.
     pub host: String,
     /// The command that undoes it.
     pub undo: String,

@@ -56,7 +56,6 @@ impl Line {
 /// A part of a page.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Block {
-    /// A heading.
     Heading(String),
     /// A smaller heading.
     Below(String),
@@ -109,7 +108,6 @@ pub(super) struct Entry {
 /// A whole report.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Page {
-    /// The title.
     pub(super) title: String,
     /// Everything below it.
     pub(super) blocks: Vec<Block>,

@@ -96,7 +96,6 @@ pub struct Since {
     pub awaited: u64,
     /// Only their owners can start them again.
     pub for_good: u64,
-    /// Unknown.
     pub unknown: u64,
 }
 

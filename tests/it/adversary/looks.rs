@@ -138,7 +138,9 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Known) -> Re
         ),
         Kind::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
         Kind::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster),
-        Kind::Files(Files::Exists { .. }) if at.is_none() => Report::holds("the rebuilt log is here"),
+        Kind::Files(Files::Exists { .. }) if at.is_none() => {
+            Report::holds("the rebuilt log is here")
+        }
         _ => match at {
             Some(at) => seen_on(cluster, kind, at, known),
             None => panic!(

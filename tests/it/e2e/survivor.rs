@@ -68,7 +68,9 @@ fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
     let mut rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::LostQuorum).replace("  survivor: copy\n", "");
-    rig.walk(&rig.file("asked.yaml", &text)).wait(WALK).expect(4);
+    rig.walk(&rig.file("asked.yaml", &text))
+        .wait(WALK)
+        .expect(4);
     std::fs::remove_dir_all(rig.session()).unwrap();
     rig.state_at(&rig.path("elsewhere"));
     let (inventory, answers) = (rig.inventory(), answers(Scenario::LostQuorum));

@@ -64,9 +64,7 @@ pub enum Standing {
 /// A framework.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Framework {
-    /// Id.
     pub id: String,
-    /// Name.
     pub name: String,
     /// Its state.
     pub standing: Standing,

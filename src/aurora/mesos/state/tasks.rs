@@ -9,7 +9,6 @@ pub enum TaskState {
     Staging,
     /// Being prepared by its agent.
     Starting,
-    /// Running.
     Running,
     /// Being killed; 1.0 and later.
     Killing,
@@ -19,9 +18,7 @@ pub enum TaskState {
     Finished,
     /// Ended with an error.
     Failed,
-    /// Killed.
     Killed,
-    /// Lost.
     Lost,
     /// Rejected.
     Error,
@@ -92,11 +89,9 @@ struct Row {
 /// One task.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct TaskRef<'a> {
-    /// Id.
     pub id: &'a str,
     /// Name: `role/environment/job` for Aurora's tasks.
     pub name: &'a str,
-    /// State.
     pub state: TaskState,
     /// Agent it runs on; empty if the master does not say.
     pub agent_id: &'a str,

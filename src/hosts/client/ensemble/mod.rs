@@ -74,7 +74,6 @@ pub enum EnsembleError {
     /// The path is invalid.
     #[error("{path:?} is not a path in ZooKeeper: {why}")]
     BadPath {
-        /// The path.
         path: String,
         /// The reason.
         why: &'static str,
@@ -94,7 +93,6 @@ pub enum EnsembleError {
     NoPath {
         /// The servers.
         connect: String,
-        /// The path.
         path: String,
     },
     /// The path cannot be read.
@@ -102,7 +100,6 @@ pub enum EnsembleError {
     NotGiven {
         /// The servers.
         connect: String,
-        /// The path.
         path: String,
         /// The reason.
         why: String,
@@ -118,7 +115,6 @@ impl From<CredentialsError> for EnsembleError {
 /// A node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// Its data.
     pub data: Vec<u8>,
     /// Number of its children.
     pub children: usize,

@@ -126,7 +126,6 @@ impl<'s> LogReader<'s> {
         (record, reader.window)
     }
 
-    /// The next record.
     pub(crate) fn next_record(&mut self) -> Option<LogRecord> {
         if let Some(hidden) = self.hidden.pop() {
             return Some(hidden);

@@ -8,7 +8,6 @@ use crate::replog::older::{Older, older};
 /// A replica that is, or may be, older than the restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OldReplica {
-    /// Its host.
     pub host: String,
     /// The situation, and what the replica can do.
     pub is: String,

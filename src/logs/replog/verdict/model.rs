@@ -80,7 +80,6 @@ pub enum Mode {
 /// One replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
-    /// Its host.
     pub host: String,
     /// The contents of its directory; `None` if it could not be read.
     pub summary: Option<Summary>,
