@@ -1623,7 +1623,7 @@ phases:
         decision:
           headline: Overwrite the log. {{ outputs.doomed.kills_text }}. There is no undo.
           means: >-
-            Too much? b: choose another backup. {{ outputs.doomed.gone_text }} {{ outputs.doomed.goes_on }}
+            {{ outputs.doomed.gone_text }} {{ outputs.doomed.goes_on }} Too much? b: choose another backup.
           costs: >-
             {{ session.returned }} IS BACK, and nobody has checked its log. It may be the only good one. Press A to
             abort: another session checks all logs.

@@ -16,7 +16,7 @@ consequences:
       The members stop. Until they are back, nobody can read from or write to {{ cluster.name }}. In Kubernetes, running pods keep
       running, but nothing can be changed.
   - id: back
-    text: If you restore a snapshot, you lose every change that was made after it. The data of a member has those changes.
+    text: If you restore a snapshot, you lose every change that was made after it. Data that survived on a member may still have them.
   - id: whole
     text: The members form a new cluster. A member of the old cluster cannot join it by accident.
 

@@ -354,7 +354,7 @@ source_file() {
   elif [ $((size % 512)) != 32 ]; then what="snapshot without checksum"
   elif ! is_whole "$file" "$size"; then bad="$bad; $short is DAMAGED: its checksum is wrong"; return; fi
   case $lacks in
-    0) loss="no known revision" ;;
+    0) loss="nothing, as far as is known" ;;
     1) loss="revision $had" ;;
     unknown) loss="every change after revision $revision" ;;
     *) loss="revisions $((revision + 1)) to $had" ;;

@@ -223,7 +223,7 @@ enum Command {
         )]
         because: Option<String>,
     },
-    /// Print a session's status in ten lines for the incident chat.
+    /// Print a session's short status for the incident channel.
     #[command(visible_alias = "status")]
     Brief {
         /// The session's id, the beginning or end of it, or `last`. Without it, the newest unfinished session, or else

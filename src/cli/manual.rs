@@ -155,7 +155,8 @@ pub(super) fn manual(topic: Option<&Topic>) -> Option<String> {
     Some(text.text().to_owned()).filter(|text| !text.is_empty())
 }
 
-/// Prints the passages of a page that contain `word`, below the name of the page and the nearest heading.
+/// Prints the passages of a page that contain `word`, below the name of the page and the nearest heading. If that
+/// heading contains the word, prints its whole section.
 fn print_passages(page: Page, word: &str, text: &mut Text) {
     let wanted = word.to_lowercase();
     let (mut heading, mut printed) = (String::new(), String::new());
@@ -165,7 +166,7 @@ fn print_passages(page: Page, word: &str, text: &mut Text) {
                 .trim_start_matches(['#', ' '])
                 .clone_into(&mut heading);
         }
-        if !block.contains(&wanted) {
+        if !block.contains(&wanted) && !heading.to_lowercase().contains(&wanted) {
             continue;
         }
         if printed != heading {
@@ -321,6 +322,11 @@ mod tests {
         assert!(found.starts_with("== quickstart: 1. Test ssh"), "{found}");
         assert!(found.contains("== hosts: Over ssh"), "{found}");
         assert!(found.contains("== security: What is trusted"), "{found}");
+        let section = manual(Some(&parse("pause"))).unwrap();
+        assert!(
+            section.contains("Nobody can reach the schedulers"),
+            "{section}"
+        );
         assert_eq!(manual(Some(&parse("no-such-word"))), None);
     }
 }

@@ -18,7 +18,7 @@ const HELP: &str = "\
 :h               how to do it by hand, with the commands for each host
 :e               the evidence;  :t  the saved tables
 :list            every answer to the question
-:B               the status in ten lines, for the incident channel
+:B               a short status, for the incident channel
 :hand WHY        you did it by hand; Firstlight still runs the checks
 :retry [HOST]    run again what failed
 :kill HOST WHY   end with SIGKILL a service that ignores its stop command

@@ -136,7 +136,7 @@ table! {
     Note ['n'] MAIN "note"
         "Write a note into the session record.";
     Brief ['B'] STEPS "brief"
-        "Show the status of the session in ten lines, to paste into the incident channel.";
+        "Show a short status of the session, to paste into the incident channel.";
     Copy ['y'] [Walk Over Read] "copy"
         "Copy the commands of the selected host to the clipboard.";
     NextRow [Tab] MAIN "next"

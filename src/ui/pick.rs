@@ -17,14 +17,15 @@ const SILENT: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
 /// Members whose names do not say what they are.
-const LABELS: [(&str, &str); 8] = [
+const LABELS: [(&str, &str); 9] = [
     ("active", "active tasks"),
     ("bytes", "size"),
     ("changes", "changed:"),
-    ("first", "killed"),
+    ("first", "kills"),
     ("fit", "usable"),
     ("holds", "has"),
     ("impact", "running tasks"),
+    ("later", "+later"),
     ("version", "written by Aurora"),
 ];
 /// Most characters of one detail.

@@ -16,6 +16,8 @@ pub const ABORT_WORDS: [&str; 2] = ["abort", "abandon"];
 // Keys that confirm nothing.
 pub const NOT_DRAWN: &str =
     "that key came before this was on the screen; read it, then press it again";
+pub const TEXT_NOT_DRAWN: &str =
+    "that key came before your text was shown; read it, then press it again";
 pub const NOW_SEEN: &str = "this item was out of sight: read it, then press space again";
 pub const MORE_BELOW: &str = "there is more below: PgDn shows it";
 pub const HELD_DOWN: &str = "a key that is held down does not confirm";

@@ -250,7 +250,7 @@ impl Outcome {
                 self.killed.count,
                 "killed at the first reconciliation, as confirmed",
             ),
-            (later, "killed later, as predicted"),
+            (later, "more, as predicted"),
             (
                 self.killed_assigned,
                 "killed because their status came too late (ASSIGNED in the backup)",

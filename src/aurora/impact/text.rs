@@ -69,17 +69,17 @@ impl Impact {
             }
         };
         let going_on: Vec<String> = [
-            ("update", &self.reverted.updates),
-            ("drain", &self.reverted.maintenance),
+            ("updating", &self.reverted.updates),
+            ("draining", &self.reverted.maintenance),
         ]
         .into_iter()
-        .filter_map(|(verb, section)| Some(format!("to {verb} {}", resumed_names(section)?)))
+        .filter_map(|(verb, section)| Some(format!("{verb} {}", resumed_names(section)?)))
         .collect();
         if going_on.is_empty() {
             return (later, String::new());
         }
         let going_on = format!(
-            " Aurora continues {}, which may kill more tasks (see `firstlight manual pause`).",
+            " Aurora will resume {}, which may kill more tasks (see `firstlight manual pause`).",
             going_on.join(" and ")
         );
         (later, going_on)

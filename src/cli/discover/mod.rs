@@ -21,6 +21,7 @@ use super::{
     locate::{self, Before},
 };
 use crate::{discovery::ClusterSurvey, exit::Exit};
+use runbook::inventory::Reach;
 
 /// Options of `discover`.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -100,6 +101,17 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
             break seen;
         }
     };
+    let local = seen
+        .schedulers
+        .iter()
+        .filter(|one| one.reach == Reach::Local);
+    let local: Vec<&str> = local.map(|one| one.name.as_str()).collect();
+    if args.ssh_config.is_some() && !local.is_empty() {
+        tell!(
+            "firstlight: ssh is not used for the schedulers on this machine: {}. To use it, change their `reach` in the inventory",
+            local.join(", ")
+        );
+    }
     write::write(args, &before, &crate::discovery::draft(&seen))
 }
 

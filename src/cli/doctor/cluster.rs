@@ -143,8 +143,8 @@ async fn leader(
         .iter()
         .filter(|(_, vars)| vars.lifecycle().is_ok_and(Lifecycle::leads));
     let leads: Vec<&str> = leads.map(|(name, _)| name.as_str()).collect();
-    let own = match leads.as_slice() {
-        [one] => format!("{one} leads"),
+    let leader = match leads.as_slice() {
+        [one] => one,
         [] if said.is_empty() => {
             return row(Checked::Leader, State::Unknown, "no scheduler answers");
         }
@@ -180,7 +180,7 @@ async fn leader(
         }
     };
     let Some((connect, path)) = serverset else {
-        return row(Checked::Leader, State::Well, own);
+        return row(Checked::Leader, State::Well, format!("{leader} leads"));
     };
     let look = Serverset {
         connect: Text(connect),
@@ -191,12 +191,17 @@ async fn leader(
     let report = doctor
         .look(&HostName::from(LOCAL), Kind::Serverset(look))
         .await;
-    let state = match report.finding {
-        Finding::Holds => State::Well,
-        Finding::Fails => State::NotWell,
-        Finding::Unknown => State::Unknown,
+    let (state, does) = match report.finding {
+        Finding::Holds => (State::Well, "leads"),
+        Finding::Fails => (State::NotWell, "is elected, but not serving"),
+        Finding::Unknown => (State::Unknown, "is elected"),
     };
-    row(Checked::Leader, state, format!("{own}; {}", report.seen)).mending(NOT_ADVERTISED)
+    row(
+        Checked::Leader,
+        state,
+        format!("{leader} {does}; {}", report.seen),
+    )
+    .mending(NOT_ADVERTISED)
 }
 
 /// Finds the newest backup on any host that is safe to restore. Each scheduler has only the backups that it wrote.

@@ -314,6 +314,10 @@ fn submit(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> Vec<Request> 
         text::HELD_DOWN
     } else if dialog.answers_frame(pressed.read) || matches!(dialog.kind, DialogKind::Search(_)) {
         return dialog.kind.clone().content().submit(world, ui);
+    } else if dialog.kind.content().takes_fast_typing()
+        && dialog.first_drawn.is_some_and(|at| at <= pressed.read)
+    {
+        text::TEXT_NOT_DRAWN
     } else if ui.facts.dialog_read {
         text::NOT_DRAWN
     } else {

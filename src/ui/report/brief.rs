@@ -483,7 +483,8 @@ fn asks(state: &State, context: &Context<'_>, model: &Step) -> String {
         return format!("{title}{typed}{offered}");
     };
     let headline = context.show(&decision.headline);
-    let headline = if headline.starts_with(title) {
+    // A headline that begins with the same verb says what the title says.
+    let headline = if headline.split(' ').next() == title.split(' ').next() {
         headline
     } else {
         format!("{title}: {headline}")

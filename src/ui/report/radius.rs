@@ -699,7 +699,7 @@ fn happened(found: &Value) -> Vec<Line> {
         .iter()
         .filter_map(Value::as_str)
         .take(TASKS_MAX);
-    lines.extend(gone.map(|task| Line::of("gone: ").code(task)));
+    lines.extend(gone.map(|task| Line::of("lost: ").code(task)));
     let later = known_count(found, "killed_later");
     if later > 0 {
         lines.push(Line::of(format!(

@@ -39,8 +39,9 @@ impl ReplicaState {
                 .map_or_else(|| "not read".to_owned(), holds_in_short),
             fit: match self {
                 Self::Good => Answer::Yes,
-                Self::Unknown | Self::CatchesUp => Answer::Unsure,
+                Self::Unknown => Answer::Unsure,
                 Self::Astray
+                | Self::CatchesUp
                 | Self::Old
                 | Self::Blank
                 | Self::Poisoned
