@@ -1,9 +1,5 @@
 //! Chooses the wizard's characters and colours for this terminal.
 
-use std::time::Duration;
-
-use terminal_colorsaurus::{QueryOptions, ThemeMode, theme_mode};
-
 use crate::ui::{Colours, Signs, Theme};
 
 /// Text for `--help`.
@@ -14,16 +10,12 @@ Environment variables for the wizard:
   FIRSTLIGHT_ASCII  only ASCII characters
 ";
 
-/// Longest wait for the terminal's background colour. A distant terminal needs time, and a late answer would be read as
-/// keys.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
-
 /// Returns whether this is Linux's own console, which has no window title and few characters.
 pub fn is_console() -> bool {
     variable("TERM").as_deref() == Some("linux")
 }
 
-/// Returns the theme. `ask_colours` can find better colours.
+/// Returns the theme, until the terminal tells its background.
 pub fn theme() -> Theme {
     let signs = if variable("FIRSTLIGHT_ASCII").is_some() || !speaks_utf8() {
         Signs::Ascii
@@ -50,18 +42,9 @@ fn chosen_colours() -> Option<Colours> {
     }
 }
 
-/// Returns how to ask the terminal for its background, if the environment does not choose the colours.
-pub fn ask_colours() -> Option<fn() -> Colours> {
-    chosen_colours().is_none().then_some(colours_of_terminal)
-}
-
-fn colours_of_terminal() -> Colours {
-    let mut options = QueryOptions::default();
-    options.timeout = ANSWERS_WITHIN;
-    match theme_mode(options) {
-        Ok(ThemeMode::Light) => Colours::Light,
-        Ok(ThemeMode::Dark) | Err(_) => Colours::Dark,
-    }
+/// Returns whether to ask the terminal for its background: the environment does not choose the colours.
+pub fn ask_colours() -> bool {
+    chosen_colours().is_none()
 }
 
 /// Returns an environment variable that is not empty.

@@ -24,7 +24,7 @@ use super::{
     rows::{self, Loaded},
     terminal::{self, Screen},
     text,
-    theme::{Colours, Theme},
+    theme::Theme,
     title, touch,
     ui_state::{Facts, UiState},
     view::{self, Info, Scene},
@@ -83,12 +83,12 @@ pub type Reread = Arc<dyn Fn(&State) -> Result<Vec<String>, String> + Send + Syn
 pub type StillToDo = Arc<dyn Fn(&State, &HostName) -> Option<String> + Send + Sync>;
 
 /// Options of the wizard.
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct TuiOptions {
     /// Colours and symbols.
     pub theme: Theme,
-    /// Asks the terminal for its background. This can take a second, so the first frame is drawn before. No other
-    /// thread may read keys meanwhile.
-    pub ask_colours: Option<fn() -> Colours>,
+    /// True if the colours follow the terminal's background.
+    pub ask_colours: bool,
     /// True if the terminal has a window title.
     pub window: bool,
     pub clock: fn() -> Stamp,
@@ -125,7 +125,7 @@ impl TuiOptions {
     pub fn new(clock: fn() -> Stamp, wakes: Wakes) -> Self {
         Self {
             theme: Theme::default(),
-            ask_colours: None,
+            ask_colours: false,
             window: true,
             clock,
             wakes,
@@ -151,10 +151,9 @@ pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
     let TuiOptions { wakes, .. } = &options;
     let remote = wakes.remote.clone();
     let mut app = App::new(handle, options)?;
-    if app.draw().is_err() {
+    if app.options.ask_colours && app.screen.ask_background().is_err() || app.draw().is_err() {
         return Ok(TuiEnd::TerminalLost);
     }
-    app.ask_colours();
     watch_snapshots(app.snapshots.clone(), remote)?;
     let Ok(input) = Input::start(app.remote().sender(), app.started) else {
         return Ok(TuiEnd::TerminalLost);
@@ -244,16 +243,6 @@ impl App {
             works: None,
             back: 0,
         })
-    }
-
-    /// Adapts the colours to the terminal's background. An answer that comes too late must not be read as keys.
-    fn ask_colours(&mut self) {
-        if let Some(ask) = self.options.ask_colours {
-            let colours = ask();
-            terminal::flush_input();
-            self.dirty |= colours != self.options.theme.colours;
-            self.options.theme.colours = colours;
-        }
     }
 
     fn remote(&self) -> &Remote {
@@ -389,7 +378,11 @@ impl App {
                     decide::run_confirmed(world, ui)
                 })?;
             }
-            Wake::Flags => {}
+            Wake::Background(colours) if self.options.ask_colours => {
+                self.options.theme.colours = colours;
+                self.dirty = true;
+            }
+            Wake::Background(_) | Wake::Flags => {}
             Wake::Lost => self.end = Some(TuiEnd::TerminalLost),
         }
         Ok(())

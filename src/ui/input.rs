@@ -15,7 +15,11 @@ use rustix::{
     termios::{OptionalActions, tcgetattr, tcsetattr},
 };
 
-use super::{terminal::Tty, wake::Wake};
+use super::{
+    background::{AnswerFilter, Heard},
+    terminal::Tty,
+    wake::Wake,
+};
 
 /// How often the size is checked. A signal to another thread does not end a wait.
 const WAIT: Timespec = Timespec {
@@ -97,6 +101,7 @@ fn read(
     sender: &SyncSender<Wake>,
     started: Instant,
 ) -> io::Result<()> {
+    let mut filter = AnswerFilter::default();
     loop {
         let mut fds = [
             PollFd::new(tty, PollFlags::IN),
@@ -119,7 +124,11 @@ fn read(
         while event::poll(Duration::ZERO)? {
             heard = true;
             let wake = match event::read()? {
-                Event::Key(key) => Wake::Key(key, read),
+                Event::Key(key) => match filter.take(key) {
+                    Heard::Key => Wake::Key(key, read),
+                    Heard::Part => continue,
+                    Heard::Answer(colours) => Wake::Background(colours),
+                },
                 Event::Paste(text) => Wake::Paste(text),
                 Event::Resize(..) => Wake::Resize,
                 Event::Mouse(event) => Wake::Mouse(event, read),

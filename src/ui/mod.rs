@@ -12,6 +12,7 @@ mod activity;
 mod app;
 mod available_keys;
 mod back;
+mod background;
 mod correct;
 mod decide;
 mod dialog;

@@ -159,6 +159,13 @@ impl Screen {
         Write::flush(out)
     }
 
+    /// Asks for the background colour. The answer comes with the keys.
+    pub(super) fn ask_background(&mut self) -> io::Result<()> {
+        let out = self.terminal.backend_mut();
+        out.write_all(super::background::QUERY.as_bytes())?;
+        Write::flush(out)
+    }
+
     /// Sets the window title.
     pub(super) fn entitle(&mut self, title: &str) -> io::Result<()> {
         if self.title.as_ref().is_none_or(|known| known == title) {

@@ -12,7 +12,7 @@ use std::{
 
 use crossterm::event::{KeyEvent, MouseEvent};
 
-use super::rows::Loaded;
+use super::{rows::Loaded, theme::Colours};
 use session::Refusal;
 
 /// The size of the channel. People do not type this many keys ahead, and a paste is a single event.
@@ -26,6 +26,8 @@ pub(super) enum Wake {
     /// A click or the wheel, and when.
     Mouse(MouseEvent, Duration),
     Paste(String),
+    /// The terminal has told its background.
+    Background(Colours),
     /// The terminal has another size.
     Resize,
     /// The engine's answer to a command.

@@ -9,6 +9,7 @@ use std::{
 
 use rustix::process::Signal;
 
+use crate::e2e::rig::{SHORT, wait_for};
 use crate::screen::{PROGRAM, Terminal, program};
 
 /// One host, and four steps that need nothing but files below ROOT.
@@ -200,6 +201,25 @@ fn a_wizard_that_was_stopped_and_continued_draws_itself_again() {
     terminal.signal(Signal::TERM);
     assert_eq!(terminal.code(), 11, "{}", terminal.text());
     terminal.is_restored();
+}
+
+/// A serial console never tells its background, and a distant terminal tells it late.
+#[test]
+fn keys_work_at_once_and_the_background_may_be_told_later() {
+    let place = Place::new();
+    let args = ["start", "trouble.yaml", "--cluster", "attic.yaml"];
+    let mut terminal = place.open(&args, &[("FIRSTLIGHT_THEME", "")]);
+    terminal.wait("r starts the session");
+    terminal.press("r");
+    terminal.wait("Start the session?");
+    assert!(terminal.heard().contains("\u{1b}]11;?"));
+    let dark_red = "38;5;124";
+    assert!(!terminal.heard().contains(dark_red));
+    terminal.press("\u{1b}]11;rgb:ffff/ffff/ffff\u{1b}\\");
+    wait_for("other colours", SHORT, || {
+        terminal.heard().contains(dark_red).then_some(())
+    });
+    assert!(terminal.text().contains("Start the session?"));
 }
 
 /// A terminal that hangs up continues its programs, too: there is nothing left to draw on.

@@ -1,0 +1,123 @@
+//! Asks the terminal for its background colour (OSC 11). The answer arrives among the keys, at any time or never, so the
+//! wizard does not wait for it and loses no key.
+
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+
+use super::theme::Colours;
+
+/// The question.
+pub(super) const QUERY: &str = "\u{1b}]11;?\u{1b}\\";
+/// An answer such as `11;rgb:ffff/ffff/ffff` is shorter than this.
+const ANSWER_MAX: usize = 40;
+
+/// The meaning of a key event.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Heard {
+    /// The engineer pressed it.
+    Key,
+    /// It is a part of the terminal's answer.
+    Part,
+    /// It ends the answer.
+    Answer(Colours),
+}
+
+/// Separates the terminal's answer from the keys. crossterm reports `ESC ]` as Alt-`]`, and the rest as letters.
+#[derive(Debug, Default)]
+pub(super) struct AnswerFilter {
+    answer: Option<String>,
+    /// A slow line can deliver the `ESC` alone.
+    after_esc: bool,
+    is_answered: bool,
+}
+
+impl AnswerFilter {
+    pub(super) fn take(&mut self, key: KeyEvent) -> Heard {
+        let after_esc = std::mem::replace(&mut self.after_esc, key.code == KeyCode::Esc);
+        let (alt, control) = (
+            key.modifiers.contains(KeyModifiers::ALT),
+            key.modifiers.contains(KeyModifiers::CONTROL),
+        );
+        let Some(mut answer) = self.answer.take() else {
+            if key.code == KeyCode::Char(']') && (alt || after_esc) && !self.is_answered {
+                self.answer = Some(String::new());
+                return Heard::Part;
+            }
+            return Heard::Key;
+        };
+        match key.code {
+            // The answer ends with `ESC \` or with BEL, which is Ctrl-G.
+            KeyCode::Char('\\') => {}
+            KeyCode::Char('g') if control => {}
+            KeyCode::Esc if !answer.is_empty() => {
+                self.answer = Some(answer);
+                return Heard::Part;
+            }
+            KeyCode::Char(letter) if !control && continues(&answer, letter) => {
+                answer.push(letter);
+                self.answer = Some(answer);
+                return Heard::Part;
+            }
+            _ => return Heard::Key,
+        }
+        self.is_answered = true;
+        Heard::Answer(colours(&answer).unwrap_or(Colours::Dark))
+    }
+}
+
+/// True if an answer can continue with this letter.
+fn continues(answer: &str, letter: char) -> bool {
+    match "11;".chars().nth(answer.len()) {
+        Some(wanted) => letter == wanted,
+        None => {
+            answer.len() < ANSWER_MAX && (letter.is_ascii_hexdigit() || "rg:/".contains(letter))
+        }
+    }
+}
+
+/// Reads `11;rgb:RRRR/GGGG/BBBB`. Each part has one to four hexadecimal digits.
+fn colours(answer: &str) -> Option<Colours> {
+    let (_, parts) = answer.split_once(':')?;
+    let mut parts = parts.split('/');
+    let mut brightness = 0.0;
+    for weight in [0.299, 0.587, 0.114] {
+        let part = parts.next()?;
+        let most = 16_f64.powi(part.len() as i32) - 1.0;
+        brightness += weight * f64::from(u16::from_str_radix(part, 16).ok()?) / most;
+    }
+    Some(if brightness > 0.5 {
+        Colours::Light
+    } else {
+        Colours::Dark
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the letters that count as keys, and the answer. `^` is Esc alone.
+    fn heard(letters: &str) -> (String, Option<Colours>) {
+        let (mut filter, mut keys, mut found) = (AnswerFilter::default(), String::new(), None);
+        for letter in letters.chars() {
+            let code = match letter {
+                '^' => KeyCode::Esc,
+                letter => KeyCode::Char(letter),
+            };
+            match filter.take(KeyEvent::from(code)) {
+                Heard::Key => keys.push(letter),
+                Heard::Part => {}
+                Heard::Answer(colours) => found = Some(colours),
+            }
+        }
+        (keys, found)
+    }
+
+    #[test]
+    fn an_answer_in_pieces_is_no_key() {
+        let light = heard("x^]11;rgb:ffff/ffff/dddd^\\y");
+        assert_eq!(light, ("x^y".to_owned(), Some(Colours::Light)));
+        let dark = heard("^]11;rgb:1/2/3^\\^]");
+        assert_eq!(dark, ("^^]".to_owned(), Some(Colours::Dark)));
+        assert_eq!(heard("]11;rgb:"), ("]11;rgb:".to_owned(), None));
+    }
+}
