@@ -17,7 +17,7 @@ const SILENT: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
 /// Members whose names do not say what they are.
-const LABELS: [(&str, &str); 9] = [
+const LABELS: [(&str, &str); 10] = [
     ("active", "active tasks"),
     ("bytes", "size"),
     ("changes", "changed:"),
@@ -26,6 +26,7 @@ const LABELS: [(&str, &str); 9] = [
     ("holds", "has"),
     ("impact", "running tasks"),
     ("later", "+later"),
+    ("loss", "you lose"),
     ("version", "written by Aurora"),
 ];
 /// Most characters of one detail.

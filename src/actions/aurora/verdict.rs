@@ -156,23 +156,28 @@ pub(super) fn parse_quorum<T: std::str::FromStr>(text: &Text) -> Result<T, Strin
 
 /// Returns what the evidence says about each question.
 fn seen(answers: &[AnswerCheck]) -> String {
-    answers
-        .iter()
-        .map(|beside| {
-            let other = if beside.contradicts {
-                format!(" (you said {})", beside.answered.word())
-            } else {
-                String::new()
-            };
-            let finding = beside.question.short();
-            match beside.evidence {
-                Answer::Yes => format!("{finding}{other}"),
-                Answer::No => format!("no {finding}{other}"),
-                Answer::Unsure => format!("unknown if there are {finding}{other}"),
-            }
-        })
-        .collect::<Vec<_>>()
-        .join(", ")
+    let (mut found, mut absent, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    for check in answers {
+        let mut finding = check.question.short().to_owned();
+        if check.contradicts {
+            finding = format!("{finding} (you said {})", check.answered.word());
+        }
+        match check.evidence {
+            Answer::Yes => found.push(finding),
+            Answer::No => absent.push(format!("no {finding}")),
+            Answer::Unsure => unknown.push(finding),
+        }
+    }
+    found.append(&mut absent);
+    let known = if found.is_empty() {
+        "nothing".to_owned()
+    } else {
+        found.join(", ")
+    };
+    if unknown.is_empty() {
+        return known;
+    }
+    format!("{known}. Unknown: {}", unknown.join(", "))
 }
 
 /// Returns how many tasks the Mesos master knew, if it was asked.

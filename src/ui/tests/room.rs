@@ -87,7 +87,7 @@ fn the_answers_of_a_diagnosis() {
     let verdict = json!({
         "decision": "reinitialize", "diagnosis": "The replicated log is lost",
         "because": "none of 3 replicas is good, and a quorum of 2 is needed",
-        "seen": "unknown if there are changing leaders, unusual messages, damaged replicas",
+        "seen": "unusual messages, damaged replicas. Unknown: changing leaders",
         "way": "restore", "way_back": "from a backup; kills what was started since", "unnamed": "none",
         "replicas": HOSTS.map(|host| json!({ "host": host, "log": "damaged", "holds": "nothing", "fit": "no" })),
     });
