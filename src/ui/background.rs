@@ -5,8 +5,8 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::theme::Colours;
 
-/// The question.
-pub(super) const QUERY: &str = "\u{1b}]11;?\u{1b}\\";
+/// The question. It ends with BEL, which more terminals know than `ESC \`.
+pub(super) const QUERY: &str = "\u{1b}]11;?\u{7}";
 /// An answer such as `11;rgb:ffff/ffff/ffff` is shorter than this.
 const ANSWER_MAX: usize = 40;
 
