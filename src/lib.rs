@@ -96,9 +96,8 @@
 //! | - [`replog`] | reads LevelDB and the replicated log, and judges the replicas | no |
 //! | - [`logscan`] | reads logs of schedulers and Mesos: counts, elections | no |
 //! | [`hosts`] | access to machines: programs, files, processes | yes |
-//! | - [`client`] | calls to schedulers, the Mesos master and ZooKeeper | network |
-//! | - [`forensics`] | opens a replica's directory for `replog`, for reading only, and collects facts about it | disk |
 //! | [`actions`] | runs and predicts actions, with one file for each kind | yes |
+//! | - [`client`] | calls to schedulers, the Mesos master and ZooKeeper | network |
 //! | [`practice`] | the practice cluster: schedulers, master, damage | yes |
 //! | [`ui`] | the wizard: terminal, keymap, views | terminal |
 //! | - [`report`] | the report of a session in Markdown, HTML and JSON, and a summary in ten lines | no |
@@ -123,6 +122,7 @@
 //!   passed some time ago does not count.
 
 pub use ::actions;
+pub use ::actions::client;
 pub use ::aurora;
 pub use ::aurora::{backups, impact, mesos};
 pub mod cli;
@@ -132,7 +132,6 @@ pub use ::engine::journal;
 pub mod exit;
 pub mod headless;
 pub use ::hosts;
-pub use ::hosts::{client, forensics};
 pub use ::logs::{logscan, replog};
 pub mod plain;
 pub use ::practice;

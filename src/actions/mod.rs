@@ -8,13 +8,11 @@
 //! survives a lost connection and, for some kinds, the end of this process. Retries, waiting between checks,
 //! and all knowledge of steps, journals and screens belong to other crates.
 
-// Every match lists all variants, so that new ones are not forgotten.
-#![warn(clippy::wildcard_enum_match_arm)]
-
 mod action;
 mod ahead;
 mod aside;
 mod aurora;
+pub mod client;
 mod command;
 mod context;
 mod copy_dir;

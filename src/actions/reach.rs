@@ -7,11 +7,11 @@ use std::{collections::BTreeMap, io::Read as _, path::PathBuf, sync::Arc, time::
 
 use async_trait::async_trait;
 
-use aurora::{admin::AdminRan, secret::Secret};
-use hosts::client::{
+use crate::client::{
     AdminTool, CA_BYTES_MAX, ClientError, ClientOptions, Credentials, EnsembleAccess,
     EnsembleError, Login, RunCommand, SecretSource, Trust, read_secret,
 };
+use aurora::{admin::AdminRan, secret::Secret};
 use hosts::{End, Host, Hosts, Quiet, Run, Stop};
 use runbook::{
     inventory::{Api, Inventory, Password, Via},

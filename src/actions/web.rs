@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use reqwest::{Method, redirect::Policy};
 
 use super::reach::read_pem;
-use hosts::client::{Identity, Trust, http_builder, https_builder};
+use crate::client::{Identity, Trust, http_builder, https_builder};
 
 /// Longest time to connect.
 const CONNECT_MAX: Duration = Duration::from_secs(5);

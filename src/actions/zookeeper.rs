@@ -10,8 +10,8 @@ use super::{
     context::{Context, finding},
     reach::ensemble_access,
 };
+use crate::client::{EnsembleAccess, EnsembleReader, Node};
 use aurora::leader::Znode;
-use hosts::client::{EnsembleAccess, EnsembleReader, Node};
 use hosts::{Precondition, clean};
 use runbook::kind::Zookeeper;
 use session::Report;

@@ -1,6 +1,6 @@
 //! Aurora's data formats: Thrift, the API, flags, backups and entries of the replicated log.
 //!
-//! All functions are pure: they use no clock, network, files or randomness. `hosts::client` makes the calls.
+//! All functions are pure: they use no clock, network, files or randomness. `actions::client` makes the calls.
 
 pub mod admin;
 pub mod api;

@@ -25,8 +25,8 @@ use super::{
     settle, start, unused_options,
 };
 use crate::{exit::Exit, headless::ANSWERS_HELP};
+use actions::client::{ClientError, EnsembleError};
 use engine::journal::JournalError;
-use hosts::client::{ClientError, EnsembleError};
 use runbook::{Mode, Problems};
 
 /// The runbook that `start` and `plan` use if none is named.
@@ -356,7 +356,7 @@ pub fn main() -> ExitCode {
         cli.command,
         Some(Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_))
     ) {
-        hosts::client::tell_waits(|text| tell!("firstlight: {text}"));
+        actions::client::tell_waits(|text| tell!("firstlight: {text}"));
     }
     match dispatch(cli.command) {
         Ok(code) => ExitCode::from(code),

@@ -8,11 +8,11 @@ use super::{
 };
 use crate::exit::Exit;
 use ::text::clean;
+use actions::client::{Client, LeaderHealth};
 use aurora::{
     vars::Vars,
     version::{Feature, Support},
 };
-use hosts::client::{Client, LeaderHealth};
 
 /// Returns the text. An answer from another cluster is an error.
 pub fn cluster(name: &str) -> anyhow::Result<String> {

@@ -15,13 +15,13 @@ use super::{
     own_runbooks,
 };
 use crate::exit::Exit;
+use actions::client::{Client, ClientOptions, Credentials, EnsembleAccess, serverset};
 use actions::{client_options, tool, unreadable};
 use aurora::{
     clusters::{self, ClusterEntry, Way},
     leader::{Advertised, Sight, VarsSight, advertised, by_vars},
 };
 use engine::journal::{Sessions, sessions_root};
-use hosts::client::{Client, ClientOptions, Credentials, EnsembleAccess, serverset};
 use hosts::{Hosts, user_name};
 use jiff::tz::TimeZone;
 use runbook::shipped::{Named, RUNBOOKS};

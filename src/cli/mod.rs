@@ -33,7 +33,7 @@ mod help;
 mod helper;
 mod intact_copy;
 mod locate;
-mod log;
+pub mod log;
 mod manual;
 mod output;
 mod own_runbooks;

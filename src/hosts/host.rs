@@ -327,7 +327,7 @@ pub trait Host: Debug + Send + Sync {
     async fn connect(&self, at: &str, within: Duration) -> Answer;
 
     /// Returns a replica's directory for the log reader.
-    fn log_source(&self, path: &str) -> Box<dyn logs::replog::Source + Send>;
+    fn log_source(&self, path: &str) -> Box<dyn text::directory::Source + Send>;
 }
 
 /// Returns the parent directory of an absolute path.

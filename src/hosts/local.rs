@@ -23,9 +23,9 @@ use super::{
     Output, Precondition, Proc, Ran, Run, Stat, Stop, Written, child, disk, identity, processes,
     shell::ShellHost,
 };
-use crate::forensics::Disk;
-use logs::replog::{FileEntry, Source, SourceError};
+use crate::Disk;
 use runbook::model::HostName;
+use text::directory::{FileEntry, Source, SourceError};
 
 /// This machine, with its name in the inventory.
 #[derive(Debug)]

@@ -7,23 +7,24 @@
 
 mod capture;
 mod child;
-pub mod client;
 mod detached_id;
 mod disk;
 mod exec_stub;
-pub mod forensics;
+pub mod file_locks;
 mod frame;
 pub mod helper;
 mod host;
 mod identity;
 pub mod line;
 mod local;
+mod local_dir;
 mod precondition;
 mod processes;
 mod set;
 pub mod shell;
 pub mod ssh;
 mod stop;
+pub mod tls;
 
 pub use child::{End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
 pub use detached_id::DetachedId;
@@ -32,6 +33,7 @@ pub use exec_stub::{EXEC_STUB, exec_stub};
 pub use host::{Answer, Aside, Change, Host, HostError, Site, above};
 pub use identity::Identity;
 pub use local::LocalHost;
+pub use local_dir::Disk;
 pub use precondition::{PID_FILE_BYTES_MAX, Precondition};
 pub use processes::Proc;
 pub use set::{Hosts, Login, ReachEvent, Reached};

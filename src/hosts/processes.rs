@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use super::{HostError, disk::io_error};
-pub(super) use crate::forensics::{holder_in, mounted, numbers};
+pub(super) use crate::file_locks::{holder_in, mounted, numbers};
 
 /// Maximum number of processes; far above the usual `pid_max`.
 const PROCESSES_MAX: usize = 262_144;

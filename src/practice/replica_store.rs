@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::FlockOperation;
 
 use super::layout::has_space;
-pub use hosts::forensics::Disk as Directory;
+pub use hosts::Disk as Directory;
 use logs::replog::{
     Action, ActionKind, Begin, Changes, METADATA_KEY, Record, Status, Values, Writer, begun_files,
     decode, encode_action, encode_metadata, initialized_files, inspect, key_of,

@@ -5,9 +5,6 @@
 //! the safety rules. `schema` and `plan` describe a runbook. There is no I/O here. The engine does not know Aurora's
 //! procedure, which is data in `runbooks/`.
 
-// A new kind, or a new way in which something can end, must be considered in every match.
-#![warn(clippy::wildcard_enum_match_arm)]
-
 pub mod check;
 mod check_input;
 pub mod checker;

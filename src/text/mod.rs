@@ -1,8 +1,9 @@
-//! Functions for texts that people read: cleaning, wording and line breaks.
+//! The basics of all other packages: texts for people, units, tables, digests, and the bytes of a directory.
 
 pub mod clean;
 pub mod decode;
 pub mod digest;
+pub mod directory;
 mod packed;
 pub mod phrase;
 pub mod table;

@@ -24,7 +24,7 @@ use firstlight::{
         log_entry::{LogEntry, Op, Transaction},
         types::{ScheduledTask, TaskEvent},
     },
-    forensics::Disk,
+    hosts::Disk,
     replog::{
         Action, ActionKind, Changes, Files, METADATA_KEY, Status, Writer, encode_action,
         encode_metadata, inspect, key_of,

@@ -10,11 +10,11 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use firstlight::forensics::{Disk, surround};
 use firstlight::practice::replica_store::ReplicaStore;
 use firstlight::replog::{
     FileEntry, FileSort, Files, Lock, Severity, Source, SourceError, Span, Status, Summary, inspect,
 };
+use firstlight::{cli::log::surround, hosts::Disk};
 
 use crate::replog::directory;
 

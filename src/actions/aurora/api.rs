@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use text::digest::Sha256;
 
 use super::{committed, staged_table};
+use crate::client::{Answer, Client, ClientError, ClientOptions, Sent};
 use crate::{
     action::{Action, NOT_A_LOOK, NOT_AN_ACTION},
     client_options,
@@ -25,7 +26,6 @@ use aurora::{
     types::{ScheduledTask, TaskQuery},
 };
 use hosts::Precondition;
-use hosts::client::{Answer, Client, ClientError, ClientOptions, Sent};
 use runbook::{kind::Aurora, text::Text};
 use session::{Finding, Prediction, Report};
 

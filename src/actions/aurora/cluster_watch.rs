@@ -9,7 +9,7 @@ use tokio::{net::TcpStream, sync::Notify, time::timeout};
 
 use super::roster::text_var;
 use crate::World;
-use hosts::client::mesos::{MasterOptions, running_tasks};
+use crate::client::mesos::{MasterOptions, running_tasks};
 
 /// Host variable with the address of a scheduler's port.
 const PORT_VAR: &str = "http_at";

@@ -13,6 +13,7 @@ use tokio::{
 };
 
 use super::roster::{learn, roster, text_var};
+use crate::client::{EnsembleAccess, follow};
 use crate::{
     World,
     action::Probe,
@@ -22,7 +23,6 @@ use crate::{
 };
 use aurora::leadership::{History, LeaderStanding, Sighting};
 use engine::system_clock;
-use hosts::client::{EnsembleAccess, follow};
 use hosts::{Precondition, clean};
 use runbook::{
     kind::Leadership,

@@ -13,12 +13,12 @@ use async_trait::async_trait;
 use serde_json::{Map, Value, json};
 use tokio::time::Instant;
 
+use crate::client::mesos::{MasterOptions, fetch_state};
 use crate::{
     action::Probe,
     context::{Context, finding},
 };
 use aurora::mesos::state::{Framework, MasterState, Standing};
-use hosts::client::mesos::{MasterOptions, fetch_state};
 use hosts::{Precondition, clean};
 use runbook::{kind::Master, model::Register};
 use session::Report;

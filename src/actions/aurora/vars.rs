@@ -6,9 +6,9 @@ use async_trait::async_trait;
 use serde_json::{Map, Value};
 
 use super::api::client;
+use crate::client::ClientError;
 use crate::{action::Probe, context::Context};
 use hosts::Precondition;
-use hosts::client::ClientError;
 use runbook::{kind::Vars, text::Text};
 use session::{Finding, Report};
 

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use actions::client::{Client, ClientOptions};
 use aurora::impact::{BackupSide, Master, SchedulerSide, TaskTable};
 use aurora::{
     brief::TaskBrief,
     types::{JobUpdateQuery, MaintenanceMode, TaskQuery},
     version::AuroraVersion,
 };
-use hosts::client::{Client, ClientOptions};
 
 /// Longest time for one call: a large cluster's tasks are some hundred megabytes.
 const CALL_TIME: Duration = Duration::from_mins(3);

@@ -14,9 +14,9 @@ use super::{
 };
 use crate::cli::locate::Before;
 use crate::discovery::{ClusterSurvey, Facts, Rank, Scheduler, of_flags, release};
+use actions::client::{Client, ClientOptions};
 use actions::client_options;
 use aurora::{flags::Flags, vars::Vars};
-use hosts::client::{Client, ClientOptions};
 use hosts::{Host, Hosts};
 use runbook::inventory::{Inventory, Reach};
 

@@ -6,12 +6,12 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 use super::DiscoverArgs;
 use crate::cli::locate::{self, Before};
 use crate::discovery::{Facts, Rank, is_host};
+use actions::client::{EnsembleReader, serverset};
 use actions::ensemble_access;
 use aurora::{
     clusters::Way,
     leader::{Member, Znode, ballot_host, ballots},
 };
-use hosts::client::{EnsembleReader, serverset};
 use runbook::{
     inventory::{Inventory, Reach, Ssh, SshReach},
     model::GroupName,

@@ -5,10 +5,10 @@ use std::time::Duration;
 use super::{Doctor, LEADERLESS, LOOK_MAX, NOT_ADVERTISED, VarsByHost, row};
 use crate::discovery::{Checked, Row, State, UsableBackup};
 use ::text::{clean, words};
+use actions::client::{EnsembleError, serverset};
 use actions::{advertised, backup_paths_in, backup_report_of, ensemble_access, master_state};
 use aurora::backups::BackupReport;
 use aurora::{flags::TimeAmount, leader::Sight, vars::Lifecycle};
-use hosts::client::{EnsembleError, serverset};
 use logs::replog::group_size;
 use runbook::{
     kind::{Kind, LogGroup, Presence, Serverset},

@@ -9,12 +9,12 @@ use super::{Doctor, NOT_LOOKED_AT, scheduler_log, stale_replicas};
 use crate::cli::discover::printed;
 use crate::discovery::{CLOCK_SECS_MAX, Checked, MachineFacts, Row, State, clock, release};
 use ::text::words;
+use actions::client::Client;
 use actions::{compared, late_commands};
 use aurora::{
     vars::{Lifecycle, Vars},
     version::AuroraVersion,
 };
-use hosts::client::Client;
 use hosts::{FileKind, Host, above};
 use logs::replog::verdict::Replica;
 use runbook::{

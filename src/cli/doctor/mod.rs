@@ -28,10 +28,10 @@ use super::{
 };
 use crate::discovery::{CheckUp, Checked, Row, State};
 use crate::exit::Exit;
+use actions::client::ClientOptions;
 use actions::{Secrets, World, client_options, look};
 use aurora::vars::Vars;
 use hosts::Hosts;
-use hosts::client::ClientOptions;
 use logs::replog::verdict::OLD_REMEDY;
 use runbook::{
     inventory::{Helper, Inventory, scalar_text},

@@ -15,7 +15,7 @@ use crate::{
     exit::Exit,
 };
 use ::text::words;
-use hosts::forensics::Disk;
+use hosts::Disk;
 use logs::replog::{
     Inspection, MesosView, Span, Summary, content::Line, inspect_as, spans_of, subtract,
     verdict::one_line,

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::inspect::without_end_slashes;
 use crate::cli::args::bad_input;
-use hosts::forensics::Disk;
+use hosts::Disk;
 use logs::replog::{Begin, BeginError, OldEnds, Summary, inspect};
 
 /// Largest file with the output of `log inspect`.

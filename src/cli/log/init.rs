@@ -18,7 +18,7 @@ use crate::{
     exit::Exit,
 };
 use ::text::words;
-use hosts::forensics::Disk;
+use hosts::Disk;
 use logs::replog::{Begin, Finding, Severity, Status, begun_files, initialized_files, inspect};
 use text::digest::sha256_hex;
 

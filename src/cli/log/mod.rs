@@ -17,9 +17,11 @@ mod report;
 mod scan;
 mod scan_text;
 mod source;
+mod surroundings;
 mod text;
 
 pub use args::{LogCommand, after_help, run};
 pub use report::schema;
 pub use scan::scan_schema;
 pub(in crate::cli) use source::is_surely_log;
+pub use surroundings::surround;

@@ -17,6 +17,7 @@ use std::{
 use clap::Args;
 
 use super::inspect::without_end_slashes;
+use super::surroundings::user_and_group;
 use crate::{
     cli::{
         args::{EndsWith, bad_input},
@@ -25,7 +26,6 @@ use crate::{
     exit::Exit,
 };
 use ::text::words;
-use hosts::forensics::user_and_group;
 use logs::replog::LOST;
 
 /// Mode of the files, as a replica creates them.

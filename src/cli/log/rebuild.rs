@@ -7,6 +7,7 @@ use std::path::Path;
 use clap::Args;
 use serde_json::json;
 
+use super::surroundings::surround;
 use super::{
     first_position::BeginArgs,
     inspect::without_end_slashes,
@@ -21,7 +22,7 @@ use crate::{
     exit::Exit,
 };
 use ::text::words;
-use hosts::forensics::{Disk, surround};
+use hosts::Disk;
 use logs::replog::{
     Lock, Part, RebuildError, Rebuilt, Span, Summary, describe, inspect, positions, recover,
     verdict::one_line,

@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, path::Path};
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
 
+use super::surroundings::surround;
 use crate::exit::Exit;
-use hosts::forensics::{Disk, surround};
+use hosts::Disk;
 use logs::logscan::{HostLogSummary, leadership, messages};
 use logs::replog::{
     ComparedReplica, Comparison, Inspection, Lock, NOT_A_LOG, Profile, ReplicaGroup, Severity,

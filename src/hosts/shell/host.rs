@@ -33,8 +33,8 @@ use crate::{
     line::{Line, LocalLine},
     processes,
 };
-use logs::replog::Source;
 use runbook::model::HostName;
+use text::directory::Source;
 
 /// Maximum length of a name with its metadata in a list; a name has at most 255 bytes, a path some more.
 const ENTRY_BYTES: usize = 1024;

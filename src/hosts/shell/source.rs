@@ -20,7 +20,7 @@ use super::{
     text::{reading_script, word},
 };
 use crate::{Entry, FileKind, HostError, line::Line};
-use logs::replog::{FileEntry, Source, SourceError};
+use text::directory::{FileEntry, Source, SourceError};
 
 /// Maximum size of a copied directory; a replicated log usually has some ten million bytes, more after years
 /// without a snapshot.

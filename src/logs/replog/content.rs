@@ -19,9 +19,9 @@ use super::positions::Span;
 use super::record::ActionKind;
 use super::restore::{ActionAt, Payloads};
 use super::scheduler_state::{BadOp, Held, State};
-use super::source::Source;
 use aurora::log_entry::{EntryClass, Frame, LogEntry, LogEntryError, Op, Transaction, classify};
 use aurora::snapshot::brief_operations;
+use text::directory::Source;
 
 /// Snapshots listed; the log normally holds one.
 const SNAPSHOTS_MAX: usize = 64;

@@ -15,7 +15,7 @@ use super::positions::{Span, positions};
 use super::rebuild;
 use super::record::Status;
 use super::restore::{ActionAt, Payloads, ReplicaRestore};
-use super::source::{FileEntry, Source, SourceError};
+use text::directory::{FileEntry, Source, SourceError};
 
 /// The view of a real replica after it opened the directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

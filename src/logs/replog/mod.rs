@@ -21,7 +21,6 @@ mod rebuild;
 mod record;
 mod restore;
 mod scheduler_state;
-mod source;
 mod surroundings;
 pub mod verdict;
 mod writer;
@@ -45,9 +44,9 @@ pub use record::{
 };
 pub use restore::ActionAt;
 pub use scheduler_state::{Held, HeldQuota, HeldUpdate};
-pub use source::{FileEntry, Files, Source, SourceError};
 pub use surroundings::Account;
 pub use surroundings::{FileFacts, FileSort, Lock, Surroundings};
+pub use text::directory::{FileEntry, Files, Source, SourceError};
 pub use writer::{Changes, Values, Writer, begun_files, files_around, initialized_files};
 
 /// Returns how many replicas belong to a quorum size: Mesos expects a group in which the quorum is the smallest

@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    Files, Source,
     begin::{Begin, OldEnds},
     content::Replay,
     finding::listed,
@@ -19,7 +20,6 @@ use super::{
     positions::{Span, count, describe, spans_of, subtract},
     record::{Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of},
     restore::{ActionAt, Payloads},
-    source::{Files, Source},
     verdict::one_line,
     writer::LogFiles,
 };

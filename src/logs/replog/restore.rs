@@ -12,7 +12,7 @@ use super::leveldb::{Recall, Stored, ValuePlace, Visibility};
 use super::positions::{Positions, Span, count, spans_of, subtract, subtract_from_all};
 use super::rebuild;
 use super::record::{Action, ActionKind, Key, Record, Status, key};
-use super::source::Source;
+use text::directory::Source;
 
 /// One action that Mesos sees.
 #[derive(Debug, Clone)]

@@ -10,7 +10,7 @@ use super::leveldb::{self, Entries, Profile, Recall, TableMeta, Visibility};
 use super::record::{
     Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of,
 };
-use super::source::Source;
+use text::directory::Source;
 
 /// Returns the files of a log that `mesos-log initialize` has just created, without LevelDB's text log. The
 /// write-ahead log has the same 40 bytes every time.

@@ -49,7 +49,7 @@ pub struct Driver {
 impl Driver {
     /// A driver that has not begun.
     pub fn new(core: Rc<Core>) -> Result<Self, PracticeError> {
-        let client = hosts::client::http_builder()
+        let client = hosts::tls::http_builder()
             .map_err(PracticeError::Control)?
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())

@@ -73,7 +73,7 @@ impl NativeLog {
         let mut replica = Replica::open(path)?;
         let own = at.libprocess_at();
         replica.own = format!("log-replica(1)@{own}");
-        let client = hosts::client::http_builder()
+        let client = hosts::tls::http_builder()
             .map_err(PracticeError::Control)?
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())

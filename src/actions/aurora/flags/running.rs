@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{MASTER, compare, is_same_path, log, masked, store::ResolvedFlags, values};
+use crate::client::ClientError;
 use crate::{
     aurora::vars,
     context::Context,
@@ -14,7 +15,6 @@ use aurora::{
     flags::{Flags as Given, MasterAddress},
     flags_file::FlagsFile,
 };
-use hosts::client::ClientError;
 use hosts::{Answer, Host};
 use runbook::{kind::Flags, text::Text};
 use session::{Finding, Report};

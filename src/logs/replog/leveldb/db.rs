@@ -16,7 +16,7 @@ use super::wal::{self, LogReader};
 use crate::replog::digest::digest;
 use crate::replog::finding::{Finding, Findings, Severity};
 use crate::replog::record::{self, Record};
-use crate::replog::source::{FileEntry, Source, SourceError};
+use text::directory::{FileEntry, Source, SourceError};
 
 /// Numbers that may be in use although the manifest does not show them yet: one for a log, one for a table.
 const UNTOLD_NUMBERS: u64 = 2;

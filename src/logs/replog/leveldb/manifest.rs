@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::bytes::Cursor;
 use super::wal::{Drop, LogReader};
-use crate::replog::source::SourceError;
+use text::directory::SourceError;
 
 /// Number of levels in the library; an edit with a higher one is corrupt.
 const LEVELS: u32 = 7;

@@ -6,7 +6,7 @@ use super::db::ValuePlace;
 use super::table;
 use super::wal::LogReader;
 use super::window::{Piece, Window};
-use crate::replog::source::Source;
+use text::directory::Source;
 
 /// Bytes to read ahead: most callers read values in the order of the file.
 const AHEAD: usize = 128 << 10;

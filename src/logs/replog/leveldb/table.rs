@@ -6,7 +6,7 @@
 
 use super::bytes::Cursor;
 use super::window::{Piece, Window};
-use crate::replog::source::SourceError;
+use text::directory::SourceError;
 
 /// Footer: two handles padded to 40 bytes, then the magic number.
 const FOOTER: u64 = 48;

@@ -12,7 +12,7 @@ use super::window::Window;
 use crate::replog::finding::{Finding, Severity};
 use crate::replog::positions::{Positions, Span, describe};
 use crate::replog::record::{self, Key, Record};
-use crate::replog::source::{FileEntry, Source};
+use text::directory::{FileEntry, Source};
 
 /// Bytes to read ahead for all open tables together, and for one table.
 const AHEAD_TOTAL: usize = 4 << 20;

@@ -12,7 +12,7 @@ use super::table::crc_masked;
 use super::window::Window;
 use crate::replog::positions::{Span, spans_of};
 use crate::replog::record::{self, Key};
-use crate::replog::source::{Source, SourceError};
+use text::directory::{Source, SourceError};
 
 /// Blocks of the log format.
 const BLOCK: usize = 32 * 1024;

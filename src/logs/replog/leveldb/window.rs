@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
-use crate::replog::source::{Source, SourceError};
+use text::directory::{Source, SourceError};
 
 /// Reads ranges of one file. Bytes after the end of the file are missing from the result.
 pub(crate) struct Window<'s> {

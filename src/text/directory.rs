@@ -1,8 +1,7 @@
-//! Interface to the bytes of a replica's directory.
+//! Interface to the bytes of a directory, for parsers that do no I/O themselves.
 //!
-//! The reader never accesses a disk itself. The caller provides a [`Source`] for a local directory, a copy or
-//! another host, and reports what it could not read. If a replica is running, two reads may give different
-//! results.
+//! The caller provides a [`Source`] for a local directory, a copy or another host. If a program writes to the
+//! directory, two reads may give different results.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +29,7 @@ pub enum SourceError {
     /// Neither the directory nor its parent exists.
     #[error("neither the directory nor its parent exists")]
     NoParent,
-    /// This user is not allowed to read it; the scheduler's user may be.
+    /// This user is not allowed to read it; another user may be.
     #[error("permission denied")]
     Denied,
     /// The path is not a directory.
@@ -57,7 +56,7 @@ pub enum SourceError {
 
 impl SourceError {
     /// Returns the text of the system error that the real program would get.
-    pub(crate) fn reason(&self) -> String {
+    pub fn reason(&self) -> String {
         let words = match self {
             Self::NotFound | Self::NoParent => "No such file or directory",
             Self::Denied => "Permission denied",
@@ -72,7 +71,7 @@ impl SourceError {
     }
 }
 
-/// A replica's directory as bytes.
+/// A directory as bytes.
 pub trait Source {
     /// The directory, as the real program would print it in errors.
     fn path(&self) -> &str;

@@ -1,8 +1,8 @@
 //! Limits, credentials and other settings of a client.
 
+use super::Trust;
 use super::command::AdminTool;
 use super::credentials;
-use super::tls::Trust;
 use aurora::secret::Secret;
 use aurora::version::AuroraVersion;
 use std::time::Duration;

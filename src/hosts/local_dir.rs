@@ -1,6 +1,6 @@
-//! Reads a replica's directory on this machine.
+//! Reads a directory on this machine, such as the data of a service, without disturbing the service.
 //!
-//! Files are opened for reading only, relative to the directory, through links as a replica does, and without
+//! Files are opened for reading only, relative to the directory, through links as the service does, and without
 //! changing their access time if possible. Only regular files are read. `LOCK` is empty and is never opened:
 //! closing it would release a lock that this process may hold (fcntl(2)). Opened files stay open for a while,
 //! so that a table can still be read after a running replica deletes it.
@@ -17,7 +17,7 @@ use rustix::{
     io::Errno,
 };
 
-use logs::replog::{FileEntry, Source, SourceError};
+use text::directory::{FileEntry, Source, SourceError};
 
 use crate::lock;
 

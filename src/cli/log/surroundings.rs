@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path};
 
-use crate::forensics::locks::{holder_in, mounted, numbers};
+use hosts::file_locks::{holder_in, mounted, numbers};
 use rustix::fs::{AtFlags, CWD, FileType, Stat, StatVfsMountFlags, statat, statvfs};
 
 use logs::replog::{Account, FileFacts, FileSort, Lock, Surroundings};
