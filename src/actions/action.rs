@@ -1,4 +1,4 @@
-//! Traits of actions and checks, and which one implements each kind.
+//! Traits of actions and checks.
 
 use async_trait::async_trait;
 
@@ -7,15 +7,14 @@ use super::{
     left_behind::Standing,
 };
 use hosts::Precondition;
-use runbook::kind::Kind;
 use session::{Prediction, Report};
 
-pub(super) const NOT_A_LOOK: &str = "this kind changes something and cannot be used as a check";
-pub(super) const NOT_AN_ACTION: &str = "this kind only checks and cannot be used as an action";
+pub(crate) const NOT_A_LOOK: &str = "this kind changes something and cannot be used as a check";
+pub(crate) const NOT_AN_ACTION: &str = "this kind only checks and cannot be used as an action";
 
-/// Implements a kind that can change something. [`Kind::looks`] says whether a kind only checks.
+/// Implements a kind that can change something. `Kind::looks` says whether a kind only checks.
 #[async_trait]
-pub(super) trait Action: Sync {
+pub(crate) trait Action: Sync {
     /// Checks once. The error is the reason why nothing could be seen.
     async fn look(&self, context: &Context<'_>) -> Result<Report, String>;
 
@@ -44,7 +43,7 @@ pub(super) trait Action: Sync {
 
 /// Implements a kind that only checks.
 #[async_trait]
-pub(super) trait Probe: Sync {
+pub(crate) trait Probe: Sync {
     /// See [`Action::look`].
     async fn look(&self, context: &Context<'_>) -> Result<Report, String>;
 
@@ -75,16 +74,3 @@ impl<P: Probe> Action for P {
         Probe::preconditions(self, context, report)
     }
 }
-
-macro_rules! define {
-    ($($name:literal $Kind:ident $purpose:literal,)*) => {
-        /// Returns the implementation of a kind.
-        pub(super) fn action_of(kind: &Kind) -> &dyn Action {
-            match kind {
-                $(Kind::$Kind(kind) => kind,)*
-            }
-        }
-    };
-}
-
-runbook::every_kind!(define);

@@ -13,12 +13,13 @@ use std::{
 use async_trait::async_trait;
 use tokio::io::AsyncRead;
 
+use crate::kinds::{Files, Typed, typed};
 use hosts::{
-    Answer, Aside, Attributes, Change, Claim, Entry, FileContent, FileKind, Host, HostError, Hosts,
-    Identity, Output, Proc, Ran, Run, Stat, Stop, Written, above, lock,
+    Answer, Aside, Attributes, Claim, Entry, FileContent, FileKind, Host, HostError, Hosts,
+    Identity, Output, Proc, Ran, Replacement, Run, Stat, Stop, Written, above, lock,
 };
 use runbook::{
-    kind::{Files, Kind},
+    kind::{Command, Kind},
     model::HostName,
     plan::describe,
     text::{Slot, Text},
@@ -135,7 +136,9 @@ impl Before {
     ) -> Result<(Place, usize), HostError> {
         let (mut name, mut path, mut since) = (name.clone(), path.to_owned(), 0);
         for (at, (host, kind)) in self.actions.iter().enumerate().take(count).rev() {
-            let Kind::Files(files) = kind else { continue };
+            let Typed::Files(files) = typed(kind) else {
+                continue;
+            };
             if *host != name {
                 continue;
             }
@@ -216,8 +219,8 @@ impl Before {
             .take(count)
             .skip(since)
             .filter(|(on, _)| on == name);
-        for (_, kind) in
-            later.filter(|(_, kind)| matches!(kind, Kind::Command(command) if !command.reads))
+        for (_, kind) in later
+            .filter(|(_, kind)| matches!(typed(kind), Typed::Command(command) if !command.reads))
         {
             let words = words(kind);
             let is_meant = names(&words, path);
@@ -255,8 +258,8 @@ fn below<'p>(path: &'p str, of: &str) -> Option<&'p str> {
 /// Returns the words of a command, without the program and its directory.
 fn words(kind: &Kind) -> Vec<String> {
     let mut kind = kind.clone();
-    let is_line = matches!(&kind, Kind::Command(command) if command.shell.is_some());
-    if let Kind::Command(command) = &mut kind {
+    let is_line = matches!(typed(&kind), Typed::Command(command) if command.shell.is_some());
+    if let Some(command) = kind.get_mut::<Command>() {
         command.cwd = None;
     }
     let mut texts = Vec::new();
@@ -317,7 +320,9 @@ impl HostAhead {
     fn concerned(&self, path: &str) -> Vec<String> {
         let mut found = Vec::new();
         for kind in self.before.on(self.host.name()) {
-            let Kind::Files(files) = kind else { continue };
+            let Typed::Files(files) = typed(kind) else {
+                continue;
+            };
             let paths: Vec<&str> = match files {
                 Files::MoveAside { path, to } => {
                     std::iter::once(path).chain(to).map(Text::as_str).collect()
@@ -473,7 +478,7 @@ impl Host for HostAhead {
         Self::refused(from)
     }
 
-    async fn replace(&self, path: &str, _: &Change<'_>) -> Result<(), HostError> {
+    async fn replace(&self, path: &str, _: &Replacement<'_>) -> Result<(), HostError> {
         Self::refused(path)
     }
 

@@ -14,12 +14,14 @@ use serde_json::json;
 
 use super::{
     context::{ActionError, ActionResult, Context, nothing_changed, partly_done},
-    files::{DETAIL_LINES, ENTRIES_MAX, amount, guard, shown, stat},
     left_behind::{self, Standing},
     needs::{self, Need},
 };
+use crate::kinds::{
+    aside_within,
+    files::{DETAIL_LINES, ENTRIES_MAX, amount, guard, shown, stat},
+};
 use hosts::{Aside, Attributes, Entry, FileKind, Host, Site, Stat, above, bytes_of, is_beside};
-use runbook::kind::aside_within;
 use session::{Finding, KEPT_AT, Prediction, Report};
 
 /// Maximum number of bytes to digest for a manifest. More would turn a quick rename into minutes.

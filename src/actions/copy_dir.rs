@@ -3,17 +3,18 @@
 //! Each file gets its name only when its digest is right, and identical files are kept. So an interrupted copy
 //! can be continued.
 
+use std::sync::Arc;
+
 use serde_json::json;
 
 use super::{
     context::{ActionError, ActionResult, Context, nothing_changed, partly_done},
-    files::{ENTRIES_MAX, amount, guard, shown},
     needs::{self, Need},
 };
+use crate::kinds::files::{ENTRIES_MAX, amount, guard, shown};
 use hosts::{Attributes, Entry, FileKind, Host, Site, above, bytes_of};
 use runbook::model::HostName;
 use session::{Finding, Prediction, Report};
-use std::sync::Arc;
 
 /// The source and what already exists at the destination.
 struct Copy {

@@ -18,20 +18,17 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use text::digest::sha256_hex;
 use tokio::time::timeout;
 
 use super::{
-    action::action_of,
     context::{ActionError, Context, nothing_changed},
     write_whole,
 };
+use crate::kinds::{Files, Service, Typed, action_of, typed};
 use hosts::{Host, Stat, is_beside};
-use runbook::{
-    kind::{Files, Kind, Service},
-    model::Register,
-};
+use runbook::{kind::Kind, model::Register};
 use session::KEEPER;
+use text::digest::sha256_hex;
 
 /// Maximum number of entries to compare below a path; with more, only the inode is compared.
 const ENTRIES_MAX: usize = 10_000;
@@ -167,14 +164,14 @@ pub(super) async fn before(context: &Context<'_>, kind: &Kind) {
         }
         left.below = left.below.filter(|_| !left.is_open);
         // Moving back compares the path with the notes, so they must remain valid.
-        left.is_open |= !matches!(kind, Kind::Files(Files::MoveBack { .. }));
+        left.is_open |= !matches!(typed(kind), Typed::Files(Files::MoveBack { .. }));
         write(context, &left);
     }
 }
 
 /// Updates the notes after an action, for all paths of its host from which something was moved away.
 pub(super) async fn after(context: &Context<'_>, kind: &Kind) {
-    let goes_on = kind.can_reattach() && !matches!(kind, Kind::Service(Service::Stop(_)));
+    let goes_on = kind.can_reattach() && !matches!(typed(kind), Typed::Service(Service::Stop(_)));
     for left in places(context)
         .into_iter()
         .filter(|left| left.others.is_none())

@@ -1,5 +1,4 @@
-//! Executes the actions and checks of runbooks: one file per kind, with the same name as the kind's definition
-//! in `runbook::kind`.
+//! Executes the actions and checks of runbooks: [`kinds`] lists them, and each has its own file.
 //!
 //! Each action ends as done, refused, failed, unknown or cancelled, and each check as passed, failed or
 //! unknown. Every kind has a time limit, can be stopped, and can predict its effect by only reading.
@@ -13,23 +12,15 @@ mod ahead;
 mod aside;
 mod aurora;
 pub mod client;
-mod command;
 mod context;
 mod copy_dir;
-mod edit;
 mod evidence;
-mod files;
-mod firewall;
-mod http;
 mod journal_copies;
+pub mod kinds;
 mod left_behind;
 mod live;
 mod needs;
-mod one_of;
-mod port;
-mod possible;
 mod prediction_copies;
-mod process;
 mod reach;
 mod readable;
 mod remote_look;
@@ -37,18 +28,13 @@ mod restarts;
 mod run;
 mod save_deleted;
 mod secrets;
-mod service;
 mod session_mark;
 mod sink;
 mod slow;
 mod spellings;
-mod tally;
-mod undo;
-mod wait;
 mod web;
 mod world;
 mod written;
-mod zookeeper;
 
 pub use self::aurora::{
     backups::{paths_in as backup_paths_in, read_and_digest, report_of as backup_report_of},
@@ -62,6 +48,7 @@ pub use evidence::write_whole;
 pub use evidence::{Evidence, EvidenceError, Kept, Tag};
 pub use hosts::{Stop, Stopper};
 pub use journal_copies::{JournalCopies, MARK_GONE};
+pub use kinds::service::hold::{Mark, held_by};
 pub use live::Live;
 pub use prediction_copies::bring_predictions;
 pub use reach::{client_options, ensemble_access, tool};
@@ -69,7 +56,6 @@ pub use readable::{Unreadable, unreadable};
 pub use remote_look::{answer, compared};
 pub use run::{attempt, look, predict, predict_within, reattach};
 pub use secrets::{Secrets, keep_memory_private};
-pub use service::hold::{Mark, held_by};
 pub use session_mark::{Begun, FoundMark, MarkPlaces, SessionMark, mark_paths};
 pub use sink::Sink;
 pub use slow::late_commands;

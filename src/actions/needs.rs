@@ -71,7 +71,7 @@ pub(super) async fn missing(
     if ran.end != End::Exited(0) {
         return Err(ActionError::Unseen(format!(
             "the requirements there are unknown: {}",
-            super::command::ended(&ran, &run)
+            crate::kinds::command::ended(&ran, &run)
         )));
     }
     Ok(hosts::clean::lines(&ran.stdout, needs.len()))

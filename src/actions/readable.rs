@@ -10,8 +10,10 @@ use reqwest::Url;
 
 use super::{
     aurora::log_source::{JOURNAL, ZONE_VAR},
-    port::address,
     reach::{client_options, digest_of},
+};
+use crate::kinds::{
+    Files, Master, Port, Process, Service, Typed, Vars, port::address, typed,
     zookeeper::NO_ENSEMBLE,
 };
 use ::aurora::{
@@ -23,7 +25,7 @@ use hosts::Hosts;
 use runbook::{
     Mode,
     inventory::{Inventory, OnHost, Password},
-    kind::{Files, Format, Kind, Master, Port, Process, Service, Vars},
+    kind::{Format, Kind},
     model::{Condition, GroupName, HostName, LOCAL, Runbook, Step, Target},
     problem::DocPath,
     template::{self, Name},
@@ -104,9 +106,9 @@ fn moved_with_backups(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadabl
     let (mut moved, mut dirs) = (Vec::new(), Vec::new());
     for (_, step) in runbook.steps() {
         for action in &step.actions {
-            if let Kind::Files(Files::MoveAside { path, .. }) = &action.kind {
+            if let Typed::Files(Files::MoveAside { path, .. }) = typed(&action.kind) {
                 moved.push((step, path));
-            } else if let Kind::Backups(asked) = &action.kind {
+            } else if let Typed::Backups(asked) = typed(&action.kind) {
                 dirs.push(&asked.dir);
             }
         }
@@ -157,15 +159,15 @@ fn real_masters(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable> {
                 .iter()
                 .chain(step.gates.iter().map(|gate| &gate.kind))
             {
-                let (Kind::Port(Port::NoMasterAt(at) | Port::MasterAt(at))
-                | Kind::Master(Master { url: at, .. })) = kind
+                let (Typed::Port(Port::NoMasterAt(at) | Port::MasterAt(at))
+                | Typed::Master(Master { url: at, .. })) = typed(kind)
                 else {
                     continue;
                 };
                 let masters = template::render(at, &names)
                     .ok()
                     .map(|text| masters_at(text.trim()));
-                if matches!(kind, Kind::Port(Port::NoMasterAt(_))) {
+                if matches!(typed(kind), Typed::Port(Port::NoMasterAt(_))) {
                     none.push((step, at, host.clone(), masters));
                 } else {
                     real.extend(masters.into_iter().flatten());
@@ -217,8 +219,8 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
             continue;
         };
         for gate in &step.gates {
-            let (Kind::Port(Port::Open(at) | Port::Closed(at)) | Kind::Vars(Vars { url: at, .. })) =
-                &gate.kind
+            let (Typed::Port(Port::Open(at) | Port::Closed(at))
+            | Typed::Vars(Vars { url: at, .. })) = typed(&gate.kind)
             else {
                 continue;
             };
@@ -254,11 +256,11 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
 
 /// Finds a service whose process cannot be identified, although a step checks whether it runs.
 fn unseen_process(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unreadable> {
-    let Kind::Process(
+    let Typed::Process(
         Process::Present(name)
         | Process::Absent(name)
         | Process::AbsentEverywhere { service: name, .. },
-    ) = kind
+    ) = typed(kind)
     else {
         return None;
     };
@@ -274,7 +276,7 @@ fn unseen_process(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unr
 
 /// Finds a service whose status command always succeeds: after a stop it would still seem to run.
 fn status_of_nothing(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unreadable> {
-    let Kind::Service(Service::Running(name) | Service::Stopped(name)) = kind else {
+    let Typed::Service(Service::Running(name) | Service::Stopped(name)) = typed(kind) else {
         return None;
     };
     let service = inventory

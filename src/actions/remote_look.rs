@@ -20,11 +20,11 @@ use super::{
     aurora::{backup, backups, log_lines, log_source, rebuilt_log, replica, unknown_tasks},
     context::{Context, Programs},
 };
+use crate::kinds::{Backup, Backups, LogLines, Replica};
 use ::aurora::backups::BackupReport;
 use hosts::{self, LocalHost, Output, Quiet, Stop, clean, lock};
 use runbook::{
     inventory::{Group, Host, Inventory, Reach},
-    kind::{Backup, Backups, LogLines, Replica},
     model::{GroupName, HostName, LOCAL},
 };
 use session::{AttemptId, Known, OutputStore, Report, Stream};

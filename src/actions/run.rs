@@ -7,12 +7,13 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
     Secrets, Sink, Tag, World,
-    action::{NOT_A_LOOK, action_of},
+    action::NOT_A_LOOK,
     ahead::Before,
     context::{Context, Programs, time_text},
     left_behind,
     slow::late_commands,
 };
+use crate::kinds::action_of;
 use hosts::{Host, Stop};
 use runbook::{kind::Kind, model::HostName, text::Slot};
 use session::{Finding, Known, Look, Order, Outcome, Prediction, Purpose, Report};

@@ -25,9 +25,12 @@ use crate::{
     exit::Exit,
     headless::{Answers, Gaps, PlanBinding, SecretPlace, form, gaps, load_answers, too_late},
 };
-use actions::{Secrets, World, keep_memory_private, look, predict_within};
-use engine::journal::Sessions;
-use engine::system_clock;
+use actions::{
+    Secrets, World, keep_memory_private,
+    kinds::{Typed, typed},
+    look, predict_within,
+};
+use engine::{journal::Sessions, system_clock};
 use runbook::{
     Mode,
     inventory::Inventory,
@@ -232,7 +235,11 @@ fn check_binding(
 /// Returns whether a dry run passes the outputs of this check to later steps. Checks of Aurora need files that only a
 /// session has.
 fn passes_outputs_on(kind: &Kind) -> bool {
-    kind.looks() && matches!(kind, Kind::Command(_) | Kind::Http(_) | Kind::Tally(_))
+    kind.looks()
+        && matches!(
+            typed(kind),
+            Typed::Command(_) | Typed::Http(_) | Typed::Tally(_)
+        )
 }
 
 /// Stores the outputs of a step's checks under the names that later steps use.

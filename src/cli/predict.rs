@@ -3,7 +3,7 @@
 //! Values that depend on later steps are shown as in the runbook.
 
 use runbook::{
-    kind::{Kind, MISSING_PROGRAMS, Possible},
+    kind::{Kind, MISSING_PROGRAMS},
     model::{Condition, HostName, LOCAL, Step, Target},
     plan::describe,
     template::render_known_kind,
@@ -94,13 +94,7 @@ pub async fn step(
         }
         let programs = needed_programs(state, &host, &[step]);
         if !programs.is_empty() {
-            let needed = Possible {
-                steps: Vec::new(),
-                actions: Vec::new(),
-                programs,
-                checks: Vec::new(),
-            }
-            .into();
+            let needed = Kind::programs_exist(programs);
             let prediction = predict(&host, &needed, before).await;
             if let Some((_, missing)) = prediction.would.split_once(MISSING_PROGRAMS) {
                 let missing = missing
@@ -132,7 +126,7 @@ fn tell(
 ) {
     let is_early = kind.looks() && before.iter().any(|(_, kind)| !kind.looks());
     // A scheduler answers differently after the earlier steps.
-    let is_certain = !is_early && !Kind::AURORA.contains(&kind.name());
+    let is_certain = !is_early && kind.system().is_none();
     let why = prediction
         .would
         .strip_prefix("would ")

@@ -10,7 +10,6 @@ use super::{drills, start::LOOKED_INTO};
 use engine::journal::{
     self, JournalError, LineHash, Listing, Record, Sessions, Standing, Torn, utc_text,
 };
-use runbook::kind::{Kind, Service};
 use session::{ApplyError, SEE_TO_IT, State};
 use text::clean;
 
@@ -88,10 +87,7 @@ pub(super) fn left_changes(state: &State) -> Option<String> {
             .actions
             .iter()
             .rev()
-            .find_map(|action| match &action.kind {
-                Kind::Service(Service::Stop(service)) => Some(service.as_str()),
-                _ => None,
-            });
+            .find_map(|action| Some(action.kind.stopped_service()?.as_str()));
         let (service, title) = (service.unwrap_or("a service"), clean::line(&step.title));
         format!("{service} is STOPPED since \u{201c}{title}\u{201d}")
     });

@@ -114,7 +114,7 @@ pub enum Answer {
 
 /// New content of a file.
 #[derive(Debug, Clone, Copy)]
-pub struct Change<'a> {
+pub struct Replacement<'a> {
     /// The content that was read and must still be there; `None` if there was no file.
     pub seen: Option<&'a [u8]>,
     /// The new content.
@@ -230,7 +230,7 @@ pub trait Host: Debug + Send + Sync {
 
     /// Replaces a file's content like [`Host::write_atomic`], but only if it is still as it was read. Saves the
     /// old content first if requested, and reads the new content back.
-    async fn replace(&self, path: &str, change: &Change<'_>) -> Result<(), HostError>;
+    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<(), HostError>;
 
     /// Returns the metadata of a path without following links; `None` if it does not exist.
     async fn stat(&self, path: &str) -> Result<Option<Stat>, HostError>;

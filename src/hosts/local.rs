@@ -19,9 +19,9 @@ use tokio::{
 };
 
 use super::{
-    Answer, Aside, Attributes, Change, Claim, Entry, FileContent, Host, HostError, Identity,
-    Output, Precondition, Proc, Ran, Run, Stat, Stop, Written, child, disk, identity, processes,
-    shell::ShellHost,
+    Answer, Aside, Attributes, Claim, Entry, FileContent, Host, HostError, Identity, Output,
+    Precondition, Proc, Ran, Replacement, Run, Stat, Stop, Written, child, disk, identity,
+    processes, shell::ShellHost,
 };
 use crate::Disk;
 use runbook::model::HostName;
@@ -198,7 +198,7 @@ impl Host for LocalHost {
         self.shell()?.write_atomic(path, from, like, sha256).await
     }
 
-    async fn replace(&self, path: &str, change: &Change<'_>) -> Result<(), HostError> {
+    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<(), HostError> {
         self.has_space(path)?;
         self.shell()?.replace(path, change).await
     }

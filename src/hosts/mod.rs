@@ -30,7 +30,7 @@ pub use child::{End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
 pub use detached_id::DetachedId;
 pub use disk::{Attributes, Entry, FileContent, FileKind, Stat, Written, bytes_of, user_name};
 pub use exec_stub::{EXEC_STUB, exec_stub};
-pub use host::{Answer, Aside, Change, Host, HostError, Site, above};
+pub use host::{Answer, Aside, Host, HostError, Replacement, Site, above};
 pub use identity::Identity;
 pub use local::LocalHost;
 pub use local_dir::Disk;

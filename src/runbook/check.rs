@@ -6,7 +6,7 @@
 
 use super::{
     checker::Checker,
-    kind::Kind,
+    kind::{Command, Kind},
     locate::{Node, locate},
     model::{
         Action, Clock, Comparison, Condition, Confirm, Danger, Decision, End, Gate, GroupName,
@@ -554,7 +554,7 @@ impl Checker<'_> {
                 "`reads`, but its action `{}` may change something",
                 action.kind.name()
             );
-            let suggestion = if matches!(action.kind, Kind::Command(_)) {
+            let suggestion = if action.kind.get::<Command>().is_some() {
                 "write `reads: true` in the command if it changes nothing"
             } else {
                 "write `changes` or more"
@@ -666,7 +666,7 @@ impl Checker<'_> {
 
     fn undo_action(&mut self, raw: RawEntry<RawUndoing>, path: &DocPath) -> Undoing {
         let kind = self.kind(raw.kind, path);
-        if matches!(kind, Kind::Undo(_)) {
+        if kind.undoes() {
             self.report(path, "an undo cannot contain another one", None);
         }
         Undoing {
@@ -745,7 +745,9 @@ impl Checker<'_> {
 
     fn must_look(&mut self, kind: &Kind, path: &DocPath, what: &str) {
         if !kind.looks() {
-            let suggestion = matches!(kind, Kind::Command(_))
+            let suggestion = kind
+                .get::<Command>()
+                .is_some()
                 .then(|| "write `reads: true` in the command if it changes nothing".to_owned());
             let message = format!(
                 "{what} can only check, but this `{}` may change something",
@@ -757,7 +759,7 @@ impl Checker<'_> {
 
     /// Checks the values of a kind.
     fn kind(&mut self, kind: Kind, path: &DocPath) -> Kind {
-        kind.spec().check(self, &path.key(kind.name()));
+        kind.check(self, &path.key(kind.name()));
         kind
     }
 }

@@ -94,7 +94,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports a text that is empty or has placeholders.
-    pub(crate) fn plain(&mut self, text: &str, path: &DocPath) {
+    pub fn plain(&mut self, text: &str, path: &DocPath) {
         self.filled(text, path);
         if text.contains("{{") {
             self.report(path, "placeholders are not allowed here", None);
@@ -102,7 +102,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports an id that is used twice.
-    pub(crate) fn unique<'t>(&mut self, what: &str, ids: impl Iterator<Item = (DocPath, &'t str)>) {
+    pub fn unique<'t>(&mut self, what: &str, ids: impl Iterator<Item = (DocPath, &'t str)>) {
         let mut seen = BTreeSet::new();
         for (path, id) in ids {
             if !seen.insert(id) {
@@ -116,7 +116,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Returns a time in milliseconds, or the default if there is none.
-    pub(crate) fn time(
+    pub fn time(
         &mut self,
         text: Option<&str>,
         default_ms: u64,
@@ -135,7 +135,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the written part of an address with `http`.
-    pub(crate) fn url(&mut self, url: &Text, path: &DocPath) {
+    pub fn url(&mut self, url: &Text, path: &DocPath) {
         let literal = url.as_str().split("{{").next().unwrap_or_default();
         let fits = "http://".starts_with(literal) && literal.len() < url.as_str().len()
             || literal.starts_with("http://");
@@ -152,14 +152,14 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the written part of an address with `http` or `https`.
-    pub(crate) fn web_url(&mut self, url: &Text, path: &DocPath) {
+    pub fn web_url(&mut self, url: &Text, path: &DocPath) {
         if !url.as_str().starts_with("https://") {
             self.url(url, path);
         }
     }
 
     /// Checks a time, unless it contains a placeholder.
-    pub(crate) fn literal_time(&mut self, text: &Text, path: &DocPath) {
+    pub fn literal_time(&mut self, text: &Text, path: &DocPath) {
         if !text.as_str().contains("{{") {
             self.time(Some(text.as_str()), 0, true, path);
         }

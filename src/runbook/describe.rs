@@ -13,12 +13,12 @@ use crate::inventory::Inventory;
 
 /// Describes a kind in one line. A service is shown by its name; [`describe_on`] shows its commands.
 pub fn describe(kind: &Kind) -> String {
-    kind.spec().describe()
+    kind.describe()
 }
 
 /// Describes a kind on a host in one line, with the inventory's commands for a service.
 pub fn describe_on(kind: &Kind, inventory: &Inventory, host: &HostName) -> String {
-    kind.spec().describe_on(&HostLookup {
+    kind.describe_on(&HostLookup {
         inventory,
         host: Some(host),
     })
@@ -34,7 +34,7 @@ pub struct HostLookup<'a> {
 
 impl HostLookup<'_> {
     /// Returns a command of the inventory as a person types it on the host.
-    pub(crate) fn command_line(&self, argv: &[Text]) -> String {
+    pub fn command_line(&self, argv: &[Text]) -> String {
         let words: Vec<String> = argv
             .iter()
             .map(|text| template::render_known(text, self))
@@ -66,7 +66,7 @@ impl Lookup for HostLookup<'_> {
 }
 
 /// Joins words into a line that a POSIX shell splits into the same words.
-pub(crate) fn command_line<'a>(words: impl Iterator<Item = &'a str>) -> String {
+pub fn command_line<'a>(words: impl Iterator<Item = &'a str>) -> String {
     let quoted = words.map(|word| {
         // The name of an unknown value, such as `<host.port>`, is a word here, not a redirection.
         let is_unknown = word.starts_with('<') && word.ends_with('>') && word.contains('.');
@@ -79,6 +79,6 @@ pub(crate) fn command_line<'a>(words: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Quotes a text as one word for a shell.
-pub(crate) fn quoted(text: &Text) -> String {
+pub fn quoted(text: &Text) -> String {
     command_line(std::iter::once(text.as_str()))
 }

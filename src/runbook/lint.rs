@@ -7,7 +7,7 @@
 
 use super::{
     check::{has_inverse, load_runbook},
-    kind::{Command, Files, Kind},
+    kind::{Command, Kind, Role},
     locate::locate,
     model::{Confirm, Danger, InputKind, Runbook, Step, Undo},
     names::steps,
@@ -192,7 +192,7 @@ impl Lint<'_> {
             let replaces = step
                 .actions
                 .iter()
-                .any(|action| matches!(action.kind, Kind::Files(Files::MoveAside { .. })));
+                .any(|action| action.kind.role() == Some(Role::SetsAside));
             if replaces && step.undo.why_not().is_none() && !runbook.is_settled(&step.id) {
                 let message = format!(
                     "the renamed file replaces the new one at the end, because `{}` undoes everything",
@@ -318,7 +318,7 @@ impl Lint<'_> {
         let changes = step
             .actions
             .iter()
-            .any(|action| !action.kind.looks() && !matches!(action.kind, Kind::Undo(_)));
+            .any(|action| !action.kind.looks() && !action.kind.undoes());
         if changes && step.gates.is_empty() {
             let message = "the step changes something, but no gate checks the result";
             self.error(path, message, "add `gates`");
@@ -353,7 +353,7 @@ impl Lint<'_> {
         for (at, action) in step.actions.iter().enumerate() {
             let mut kind = action.kind.clone();
             kind.settle_names("lint");
-            if !kind.looks() && kind.did_it_happen().is_none() && !matches!(kind, Kind::Undo(_)) {
+            if !kind.looks() && kind.did_it_happen().is_none() && !kind.undoes() {
                 let message = "if its answer is lost, only a person can tell whether it happened";
                 let suggestion =
                     "add `in_doubt`, or `idempotent: true` if repeating it does no harm";
@@ -392,7 +392,7 @@ impl Lint<'_> {
             .map(|(at, kind)| (path.key("guard").index(at), kind));
         let kinds: Vec<(DocPath, &Kind)> = actions.chain(gates).chain(guards).collect();
         for (path, kind) in kinds {
-            if let Kind::Command(command) = kind {
+            if let Some(command) = kind.get::<Command>() {
                 self.command(command, &path.key("command"));
             }
         }

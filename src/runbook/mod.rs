@@ -9,7 +9,7 @@ pub mod check;
 mod check_input;
 pub mod checker;
 pub mod compare;
-mod describe;
+pub mod describe;
 pub mod inventory;
 pub mod kind;
 pub mod lint;

@@ -248,7 +248,7 @@ impl Step {
     /// True if it undoes the changes of other steps.
     pub fn runs_undo(&self) -> bool {
         let mut actions = self.actions.iter();
-        actions.any(|action| matches!(action.kind, Kind::Undo(_)))
+        actions.any(|action| action.kind.undoes())
     }
 
     /// Returns its actions and checks.

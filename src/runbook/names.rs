@@ -456,7 +456,7 @@ impl<'a> Names<'a, '_> {
             let path = DocPath(path.0.iter().cloned().chain(relative.0).collect());
             self.register(&Register::from(register), &path, scope);
         }
-        kind.spec().references(&mut |keys, reference| {
+        kind.references(&mut |keys, reference| {
             let path = keys.iter().fold(own.clone(), |path, key| path.key(key));
             self.reference(&reference, &path, scope);
         });

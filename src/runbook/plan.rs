@@ -17,7 +17,7 @@ use serde_json::Value;
 pub use super::describe::{HostLookup, describe, describe_on};
 use super::{
     Mode,
-    kind::{Command, Kind},
+    kind::{Command, Kind, Possible},
     model::{
         Condition, Confirm, Danger, Gate, HostName, Input, InputId, InputKind, LOCAL, Order, Phase,
         Runbook, Step, StepId, Target, Undo, With,
@@ -667,7 +667,7 @@ impl Planner<'_> {
     }
 
     fn kind(&self, kind: &Kind, host: Option<&HostName>) -> String {
-        let mut shown = if let Kind::Possible(possible) = kind {
+        let mut shown = if let Some(possible) = kind.get::<Possible>() {
             possible
                 .titled(|id| Some(self.runbook.step(&StepId::from(id))?.title.as_str()))
                 .into()
@@ -682,7 +682,7 @@ impl Planner<'_> {
             },
         );
         match self.inventory {
-            Some(inventory) => shown.spec().describe_on(&HostLookup { inventory, host }),
+            Some(inventory) => shown.describe_on(&HostLookup { inventory, host }),
             None => describe(&shown),
         }
     }

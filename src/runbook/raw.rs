@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, de::DeserializeOwned, de::Error as _};
 use serde_json::{Map, Value, json};
 
 use super::{
-    kind::{Command, Kind},
+    kind::{Command, Kind, catalog},
     locate::{Content, Node},
     model::{Danger, Order},
     problem::Place,
@@ -396,7 +396,7 @@ impl<'de, With: DeserializeOwned> Deserialize<'de> for RawEntry<With> {
         let entries = Map::deserialize(from)?;
         let (kind, with): (Map<_, _>, Map<_, _>) = entries
             .into_iter()
-            .partition(|(key, _)| Kind::NAMES.contains(&key.as_str()));
+            .partition(|(key, _)| catalog().named(key).is_some());
         Ok(Self {
             kind: serde_json::from_value(Value::Object(kind)).map_err(D::Error::custom)?,
             with: serde_json::from_value(Value::Object(with)).map_err(D::Error::custom)?,
@@ -410,15 +410,16 @@ impl<With: JsonSchema> JsonSchema for RawEntry<With> {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let mut properties = Kind::schemas(generator);
+        let mut properties = catalog().schemas(generator);
         let mut schema = With::json_schema(generator);
         if let Some(Value::Object(own)) = schema.remove("properties") {
             properties.extend(own);
         }
         let description = schema.remove("description").unwrap_or_default();
-        let one_kind = Kind::NAMES
+        let one_kind = catalog()
+            .kinds
             .iter()
-            .map(|name| json!({ "required": [name] }))
+            .map(|kind| json!({ "required": [kind.name] }))
             .collect();
         schema.insert("properties".to_owned(), Value::Object(properties));
         schema.insert("description".to_owned(), description);

@@ -5,7 +5,10 @@ use std::fmt::Write as _;
 
 use serde_json::{Map, Value};
 
-use super::{kind::Kind, schema::runbook_schema};
+use super::{
+    kind::{KindType, catalog},
+    schema::runbook_schema,
+};
 
 /// The parts of a runbook, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[
@@ -48,13 +51,12 @@ pub fn page() -> String {
     }
     for (name, title) in ENTRIES {
         page.part(title, page.definition(name), &|key| {
-            !Kind::NAMES.contains(&key)
+            catalog().named(key).is_none()
         });
     }
-    page.kinds("Kinds", &|name| !Kind::AURORA.contains(&name));
-    page.kinds("Kinds for Aurora and Mesos", &|name| {
-        Kind::AURORA.contains(&name)
-    });
+    for kinds in catalog().kinds.chunk_by(|a, b| a.system == b.system) {
+        page.kinds(kinds);
+    }
     page.text.replace("\n\n\n", "\n\n")
 }
 
@@ -89,10 +91,13 @@ impl<'a> Page<'a> {
         self.keys(schema, wanted);
     }
 
-    fn kinds(&mut self, title: &str, wanted: &dyn Fn(&str) -> bool) {
-        self.line(&format!("\n## {title}"));
+    fn kinds(&mut self, kinds: &[KindType]) {
+        match kinds.first().and_then(|kind| kind.system) {
+            Some(system) => self.line(&format!("\n## Kinds for {system}")),
+            None => self.line("\n## Kinds"),
+        }
         let action = properties(self.definition("RawAction"));
-        for name in Kind::NAMES.iter().filter(|name| wanted(name)) {
+        for KindType { name, .. } in kinds {
             let Some(schema) = action.and_then(|kinds| kinds.get(*name)) else {
                 continue;
             };

@@ -2,7 +2,7 @@
 
 use super::{Finding, KEPT_AT, RowStatus, State, UndoStatus};
 use runbook::{
-    kind::{Files, Kind},
+    kind::Role,
     model::{HostName, Undo},
 };
 
@@ -31,12 +31,8 @@ pub fn aside(state: &State) -> Vec<Aside> {
         }
         _ => None,
     });
-    let moved = for_good.filter_map(|entry| match &entry.kind {
-        Kind::Files(Files::MoveBack {
-            from,
-            absent: false,
-            ..
-        }) => Some((entry.host.clone(), from.as_str().to_owned())),
+    let moved = for_good.filter_map(|entry| match entry.kind.role()? {
+        Role::Restores { from, .. } => Some((entry.host.clone(), from?.as_str().to_owned())),
         _ => None,
     });
     moved
@@ -77,11 +73,10 @@ pub fn kept_copies(state: &State) -> Vec<(HostName, String)> {
             };
             for action in model.actions.iter().take(done) {
                 let runs = context.comes(action.when.as_ref()).unwrap_or(false);
-                if let Kind::Files(Files::CopyDir {
-                    to,
-                    from_host: None,
-                    ..
-                }) = &action.kind
+                if let Some(Role::Creates {
+                    path: to,
+                    is_backup: true,
+                }) = action.kind.role()
                     && runs
                     && let Ok(path) = context.text(to)
                 {
@@ -102,12 +97,13 @@ fn removed(state: &State, host: &HostName, path: &str) -> Option<String> {
     let context = super::Context::new(state, host);
     state.steps.iter().find_map(|step| {
         let (row, (_, model)) = (step.row(host)?, state.step_model(&step.id)?);
-        let at = model.actions.iter().position(|action| match &action.kind {
-            Kind::Files(Files::Remove { path: gone, .. }) => {
-                context.text(gone).is_ok_and(|gone| gone == path)
-            }
-            _ => false,
-        })?;
+        let at = model
+            .actions
+            .iter()
+            .position(|action| match action.kind.role() {
+                Some(Role::Deletes(gone)) => context.text(gone).is_ok_and(|gone| gone == path),
+                _ => false,
+            })?;
         let is_done = row.next > at || matches!(row.status, RowStatus::Done { .. });
         is_done.then(|| format!("removed by \u{201c}{}\u{201d}", model.title))
     })
@@ -126,10 +122,8 @@ fn missed(state: &State, host: &HostName, path: &str) -> Option<String> {
             .map(move |(at, gate)| (step, at, gate))
     });
     let looks = looks.filter_map(|(step, at, gate)| {
-        let (there, of) = match &gate.order.kind {
-            Kind::Files(Files::Exists { path, .. }) => (Finding::Holds, path),
-            Kind::Files(Files::Absent { path, .. }) => (Finding::Fails, path),
-            _ => return None,
+        let Role::ExpectsPath { path: of, exists } = gate.order.kind.role()? else {
+            return None;
         };
         if of.as_str() != path {
             return None;
@@ -144,7 +138,7 @@ fn missed(state: &State, host: &HostName, path: &str) -> Option<String> {
         (finding != Finding::Unknown).then_some((
             again.is_some(),
             seen.last.utc_ms,
-            finding == there,
+            (finding == Finding::Holds) == exists,
         ))
     });
     let (.., is_there) = looks.max_by_key(|(again, at, _)| (*again, *at))?;

@@ -7,12 +7,11 @@ use serde_json::Value;
 use super::{
     Answer, LeftOut, State,
     later::{is_named, later_actions, later_checks, needed_programs},
-    state::Ending,
-    state::Life,
+    state::{Ending, Life},
 };
 use runbook::{
     Mode, compare,
-    kind::{Capture, Kind},
+    kind::Kind,
     model::{
         Choice, Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target,
     },
@@ -55,7 +54,7 @@ impl<'a> Context<'a> {
     pub fn kind(&self, kind: &Kind) -> Result<Kind, RenderError> {
         let mut kind = kind.clone();
         template::render_kind(&mut kind, self)?;
-        if let Kind::Possible(possible) = &mut kind {
+        if let Some(possible) = kind.later_steps() {
             possible.actions = later_actions(self.state, self.host, &possible.steps);
             let steps: Vec<&Step> = self
                 .state
@@ -414,8 +413,7 @@ impl<'a> Context<'a> {
                 .map(|action| (&action.register, &action.kind));
             let gates = step.gates.iter().map(|gate| (&gate.register, &gate.kind));
             actions.chain(gates).any(|(own, kind)| {
-                own.as_ref().is_some_and(|own| own.as_str() == register)
-                    && matches!(kind, Kind::Command(command) if command.capture == Capture::Json)
+                own.as_ref().is_some_and(|own| own.as_str() == register) && kind.prints_outputs()
             })
         })
     }

@@ -81,10 +81,6 @@ pub struct Evidence {
 }
 
 /// An event.
-#[expect(
-    clippy::large_enum_variant,
-    reason = "events are few at a time; boxes in all of them would hide their fields"
-)]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Event {

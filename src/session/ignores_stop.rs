@@ -2,7 +2,7 @@
 
 use super::{Event, Refusal, RowStatus, State, UndoEntry, command::says_something, decide::Draft};
 use runbook::{
-    kind::{Kind, Service},
+    kind::Kind,
     model::{HostName, StepId},
 };
 
@@ -19,18 +19,12 @@ impl State {
         let (_, model) = self
             .step_model(step)
             .filter(|_| why.contains(IGNORES_STOP))?;
-        let (service, start) = match &model.actions.get(row.next)?.kind {
-            Kind::Service(Service::Stop(service)) => (service, false),
-            Kind::Service(Service::Restart(service)) => (service, true),
+        let action = &model.actions.get(row.next)?.kind;
+        if action.undoes() {
             // An abort stops again what the session had started.
-            Kind::Undo(_) => match &self.still_changed().next()?.kind {
-                Kind::Service(Service::Stop(service)) => (service, false),
-                _ => return None,
-            },
-            _ => return None,
-        };
-        let service = service.clone();
-        Some(Service::Kill { service, start }.into())
+            return self.still_changed().next()?.kind.forced();
+        }
+        action.forced()
     }
 }
 
@@ -60,7 +54,7 @@ impl Draft {
         self.emit(Event::Noted {
             text: format!("SIGKILL on {host}: {reason}"),
         })?;
-        if let Kind::Undo(_) = action.kind {
+        if action.kind.undoes() {
             let entry = self.state.still_changed().next().cloned();
             return entry.map_or(Ok(()), |entry| {
                 self.undo_entry(id, &model, next, UndoEntry { kind, ..entry })

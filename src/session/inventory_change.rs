@@ -168,8 +168,8 @@ fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory)
         .map(|action| &action.kind)
         .filter(|kind| !kind.looks())
     {
-        if matches!(kind, Kind::Firewall(_)) && old.firewall != new.firewall {
-            return Some("the firewall has changed".to_owned());
+        if let Some(setting) = kind.changed_setting(old, new) {
+            return Some(format!("{setting} has changed"));
         }
         // Only what the undo needs counts; values that were only read may change.
         let mut taken_back = kind.clone();

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{Context, State, StepState, state::StepStatus};
 use runbook::{
     inventory::OnHost,
-    kind::{Foreknown, Kind, LaterAction, LaterCheck, NeededProgram, Service},
+    kind::{Foreknown, Kind, LaterAction, LaterCheck, NeededProgram},
     model::{Condition, HostName, InputId, LOCAL, Step, Target, Undo},
     template::{self, Lookup, LookupError, render_known_kind},
 };
@@ -36,7 +36,7 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
                 .into_iter()
                 .filter(|action| {
                     !unasked
-                        || matches!(&action.known, Foreknown::Whole(kind) if !action.perhaps && changes_files(kind))
+                        || matches!(&action.known, Foreknown::Whole(kind) if !action.perhaps && kind.changes_files())
                 })
                 .map(|action| LaterAction { unasked, ..action }),
         );
@@ -46,11 +46,6 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
 
 pub(super) fn is_named(step: &Step, ids: &[String]) -> bool {
     ids.iter().any(|id| id == step.id.as_str())
-}
-
-/// True for actions that can affect later actions on files.
-fn changes_files(kind: &Kind) -> bool {
-    matches!(kind, Kind::Files(_) | Kind::Command(_)) && !kind.looks()
 }
 
 /// The programs that steps need on a host, each with the first step that needs it. Programs that an earlier step may
@@ -104,28 +99,13 @@ fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
 }
 
 fn programs_of(state: &State, host: &HostName, kind: &Kind) -> Vec<String> {
-    let Kind::Service(service) = kind else {
-        // The arguments may be unknown yet, but the program usually is not.
-        let mut kind = kind.clone();
-        render_known_kind(&mut kind, &Context::new(state, host));
-        return kind.programs();
-    };
-    let inventory = state.inventory();
-    let Some(templates) = inventory.services.get(service.service().as_str()) else {
-        return Vec::new();
-    };
-    let commands = match service {
-        Service::Start(_) => [&templates.start, &templates.status],
-        Service::Restart(_) => [&templates.start, &templates.stop],
-        _ => [&templates.stop, &templates.status],
-    };
-    let names = OnHost { inventory, host };
-    let programs = commands
-        .into_iter()
-        .filter_map(|argv| template::render(argv.first()?, &names).ok());
-    programs
-        .filter(|program| program.starts_with('/') || !program.contains('/'))
-        .collect()
+    // The arguments may be unknown yet, but the program usually is not.
+    let mut kind = kind.clone();
+    render_known_kind(&mut kind, &Context::new(state, host));
+    kind.programs(&OnHost {
+        inventory: state.inventory(),
+        host,
+    })
 }
 
 /// The checks of these steps on a host that can already run now.
@@ -146,7 +126,7 @@ fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAct
     for action in &step.actions {
         let comes = step_comes.min(applies(state, host, action.when.as_ref()));
         // Checks that predict something themselves run later.
-        if comes == Needed::No || matches!(action.kind, Kind::Possible(_)) {
+        if comes == Needed::No || action.kind.predicts_steps() {
             continue;
         }
         let known = match Context::new(state, host).kind(&action.kind) {

@@ -5,9 +5,9 @@ use super::{
     Effect, Event, Finding, Known, LeftOut, Look, Purpose, Refusal, Report, State, decide::Draft,
 };
 use runbook::{
-    kind::{Files, Kind, Process, Service},
+    describe::HostLookup,
+    kind::{Role, catalog},
     model::{Danger, HostName, Step, StepId},
-    plan::describe_on,
     text::Text,
 };
 
@@ -53,7 +53,14 @@ impl State {
         );
         let stop = self
             .main_service()
-            .map(|name| describe_on(&Kind::Service(Service::Stop(name)), self.inventory(), host));
+            .and_then(|name| self.inventory().services.get(name.as_str()))
+            .map(|service| {
+                HostLookup {
+                    inventory: self.inventory(),
+                    host: Some(host),
+                }
+                .command_line(&service.stop)
+            });
         let stop = stop.unwrap_or_default();
         // Do not offer an abort during an abort: the engineer already knows, and another session can read the log. Do
         // not offer one after a change that cannot be undone either, because it would lead to the same question.
@@ -124,7 +131,7 @@ fn wants_all_stopped(model: &Step) -> bool {
     model
         .guard
         .iter()
-        .any(|check| matches!(check, Kind::Process(Process::AbsentEverywhere { .. })))
+        .any(|check| check.role() == Some(Role::ExpectsAllStopped))
 }
 
 impl Draft {
@@ -148,8 +155,8 @@ impl Draft {
             return;
         }
         let kind = match self.state.main_service() {
-            Some(service) => Kind::Process(Process::Absent(service)),
-            None => Kind::Files(Files::Exists { path: "/".into() }),
+            Some(service) => (catalog().has_no_process)(service),
+            None => (catalog().host_answers)(),
         };
         let (purpose, host) = (
             Purpose::Back {

@@ -3,7 +3,7 @@
 
 use super::{Closing, Context, Ending, Finding, Row, RowStatus, State, StepState, StepStatus};
 use runbook::{
-    kind::{Kind, Process},
+    kind::Role,
     model::{HostName, LOCAL, Step},
 };
 
@@ -236,7 +236,7 @@ impl State {
 
     fn looks_for_stopped(&self, model: &Step, step: &StepState) -> bool {
         model.gates.iter().any(|gate| {
-            let Kind::Process(Process::Present(service)) = &gate.kind else {
+            let Some(Role::ExpectsRunning(service)) = gate.kind.role() else {
                 return false;
             };
             step.rows.iter().all(|row| {

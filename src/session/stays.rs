@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt};
 use super::{RowStatus, State, StepState, UndoStatus, state::Row, undo::PUT_BACK};
 use runbook::{
     CHANGES_NOTHING,
-    kind::{Files, Kind},
+    kind::{Kind, Role},
     model::{Danger, HostName, LOCAL, Step, Undo},
 };
 
@@ -58,7 +58,6 @@ impl State {
 
     /// True once this session may have changed the cluster, even if the changes are undone: by an action, or by a
     /// person's work.
-    /// that a person does.
     pub fn has_changed_anything(&self) -> bool {
         self.has_run_a_change() || !self.changed_by_hand().is_empty()
     }
@@ -124,16 +123,16 @@ impl State {
 
     fn is_kind_replaced(&self, model: &Step, host: &HostName, kind: &Kind) -> bool {
         let at = self.position(&model.id);
-        let place = match kind {
-            Kind::Service(service) => {
+        let place = match kind.role() {
+            Some(Role::Starts(service) | Role::Stops(service) | Role::Blocks { service, .. }) => {
                 let mut switched = self
                     .switched
                     .iter()
                     .filter(|one| &one.host == host && self.position(&one.step) > at);
-                return switched.any(|one| one.service == service.service().as_str())
+                return switched.any(|one| one.service == service.as_str())
                     || self.has_own_cleanup();
             }
-            Kind::Files(Files::Copy { to, .. } | Files::CopyDir { to, .. }) => Some(to),
+            Some(Role::Creates { path, .. }) => Some(path),
             _ => kind.keeps(),
         };
         let Some(Ok(place)) = place.map(|place| super::Context::new(self, host).text(place)) else {
@@ -143,8 +142,8 @@ impl State {
             .undo
             .iter()
             .filter(|entry| &entry.host == host && self.position(&entry.step) < at);
-        earlier.any(|entry| match &entry.kind {
-            Kind::Files(Files::MoveBack { to, .. }) => {
+        earlier.any(|entry| match entry.kind.role() {
+            Some(Role::Restores { to, .. }) => {
                 !matches!(
                     entry.status,
                     UndoStatus::Left { .. } | UndoStatus::Settled { .. }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{Stamp, State};
 use ::text::words::moment;
 use runbook::{
-    kind::{Kind, Service},
+    kind::{Kind, Role},
     model::{Danger, HostName, Step, StepId},
 };
 
@@ -39,29 +39,15 @@ impl Switched {
         from: Stamp,
         to: Stamp,
     ) -> Option<Self> {
-        let Kind::Service(service) = kind else {
-            return None;
+        let (service, on) = match kind.role()? {
+            Role::Starts(service) => (service, true),
+            Role::Stops(service) => (service, false),
+            _ => return None,
         };
-        let on = match service {
-            Service::Start(_) | Service::Restart(_) => true,
-            Service::Stop(_) => false,
-            Service::Kill { start, .. } => *start,
-            Service::Hold { .. }
-            | Service::Release { .. }
-            | Service::Running(_)
-            | Service::Stopped(_)
-            | Service::Held { .. }
-            | Service::Free { .. } => return None,
-        };
-        let (step, host, service) = (
-            step.clone(),
-            host.clone(),
-            service.service().as_str().to_owned(),
-        );
         Some(Self {
-            step,
-            host,
-            service,
+            step: step.clone(),
+            host: host.clone(),
+            service: service.to_string(),
             on,
             from,
             to,
@@ -85,10 +71,7 @@ impl State {
                 .flat_map(|model| &model.actions);
             step.is_done()
                 && actions.any(|action| {
-                    matches!(
-                        action.kind,
-                        Kind::Service(Service::Hold { stays: true, .. })
-                    )
+                    matches!(action.kind.role(), Some(Role::Blocks { stays: true, .. }))
                 })
         });
         held.flat_map(|step| &step.rows)

@@ -7,7 +7,7 @@ use super::{
     state::{Attempt, State, UndoEntry, UndoStatus},
 };
 use runbook::{
-    kind::{self, Kind},
+    kind::Kind,
     model::{
         Action, Condition, Confirm, Danger, HostName, Order, Phase, PhaseId, Runbook, Step, StepId,
         Target, Undo, With,
@@ -114,7 +114,7 @@ fn put_back() -> Step {
         with: vec![With::Abandon],
         decision: None,
         actions: vec![Action {
-            kind: Kind::Undo(kind::Undo::Everything),
+            kind: Kind::undo_everything(),
             register: None,
             when: None,
         }],

@@ -11,11 +11,18 @@ use std::{
     time::{Duration, Instant},
 };
 
+use serde_json::json;
+use tempfile::TempDir;
+
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, look, predict},
+    actions::{
+        Secrets, Sink, Stop, World, attempt,
+        kinds::{Files, Http, Port, Process, Service},
+        look, predict,
+    },
     inventory::Inventory,
     runbook::{
-        kind::{Command, Files, Http, Kind, Port, Process, Service},
+        kind::{Command, Kind},
         model::{HostName, InputId, LOCAL, StepId},
         text::{ShellText, Text},
     },
@@ -23,8 +30,6 @@ use firstlight::{
         AttemptId, Finding, Known, Look, Order, Outcome, OutputStore, Purpose, Report, Stream,
     },
 };
-use serde_json::json;
-use tempfile::TempDir;
 
 const TIMEOUT_MS: u64 = 10_000;
 
@@ -166,11 +171,11 @@ fn shell(line: &str) -> Command {
 }
 
 fn run(line: &str) -> Kind {
-    Kind::Command(shell(line))
+    Kind::from(shell(line))
 }
 
 fn reads(line: &str) -> Kind {
-    Kind::Command(Command {
+    Kind::from(Command {
         reads: true,
         ..shell(line)
     })
@@ -200,7 +205,7 @@ async fn commands_end_as_what_they_are() {
         (run("true"), "done"),
         (run("echo no >&2; exit 4"), "failed: exit code 4: no"),
         (
-            Kind::Command(Command {
+            Kind::from(Command {
                 ok: vec![4],
                 ..shell("exit 4")
             }),
@@ -209,16 +214,13 @@ async fn commands_end_as_what_they_are() {
         (run("kill -9 $$"), "in doubt: killed by signal 9"),
         (run("/no/such/program"), "failed: exit code 127"),
         (
-            Kind::Command(Command {
+            Kind::from(Command {
                 argv: vec![Text::from("/no/such/program")],
                 ..Command::default()
             }),
             "failed: exit code 127: firstlight: cannot run /no/such/program",
         ),
-        (
-            Kind::Command(Command::default()),
-            "failed: neither a program",
-        ),
+        (Kind::from(Command::default()), "failed: neither a program"),
         (reads("exit 1"), "failed: exit code 1"),
         (reads("exit 0"), "done"),
     ];
@@ -239,7 +241,7 @@ async fn what_a_command_prints_becomes_outputs() {
     use firstlight::runbook::kind::Capture;
     let bench = Bench::new();
     let with = |line: &str, capture| {
-        Kind::Command(Command {
+        Kind::from(Command {
             capture,
             ..shell(line)
         })
@@ -381,7 +383,7 @@ async fn secrets_reach_the_environment_and_nothing_else() {
         .put(InputId::from("password"), "hunter2".to_owned());
     let mark = Text::from("\u{27e6}secret:password\u{27e7}");
     let env = BTreeMap::from([("PASSWORD".to_owned(), mark.clone())]);
-    let kind = Kind::Command(Command {
+    let kind = Kind::from(Command {
         env,
         ..shell("test \"$PASSWORD\" = hunter2 && echo it is $PASSWORD")
     });
@@ -389,7 +391,7 @@ async fn secrets_reach_the_environment_and_nothing_else() {
     assert_eq!(report.details, ["it is ***"]);
     assert!(bench.lines(Stream::Out).contains(&"it is ***".to_owned()));
     assert!(!String::from_utf8_lossy(&fs::read(bench.path("output")).unwrap()).contains("hunter2"));
-    let argv = Kind::Command(Command {
+    let argv = Kind::from(Command {
         argv: vec![Text::from("echo"), mark],
         ..Command::default()
     });
@@ -404,7 +406,7 @@ async fn secrets_reach_the_environment_and_nothing_else() {
 #[tokio::test]
 async fn guards_come_first() {
     let bench = Bench::new();
-    let here = Kind::Files(Files::Exists {
+    let here = Kind::from(Files::Exists {
         path: bench.text("here"),
     });
     let touch = run(&format!("touch {}", bench.text("done")));
@@ -433,21 +435,21 @@ async fn guards_come_first() {
 async fn services_and_their_processes() {
     let bench = Bench::new();
     let daemon = || Text::from("daemon");
-    let present = || Kind::Process(Process::Present(daemon()));
-    let absent = || Kind::Process(Process::Absent(daemon()));
-    let running = || Kind::Service(Service::Running(daemon()));
+    let present = || Kind::from(Process::Present(daemon()));
+    let absent = || Kind::from(Process::Absent(daemon()));
+    let running = || Kind::from(Service::Running(daemon()));
     assert_eq!(bench.look(present()).await.finding, Finding::Fails);
     assert_eq!(bench.look(running()).await.finding, Finding::Fails);
     let foreseen = predict(
         &bench.world,
         &HostName::from(LOCAL),
-        &Kind::Service(Service::Start(daemon())),
+        &Kind::from(Service::Start(daemon())),
         &Known::new(),
         &[],
     )
     .await;
     assert!(foreseen.would.contains("does not run"), "{foreseen:?}");
-    bench.done(Kind::Service(Service::Start(daemon()))).await;
+    bench.done(Kind::from(Service::Start(daemon()))).await;
     until("it runs", || {
         fs::read_to_string(bench.path("pid")).is_ok_and(|text| text.ends_with('\n'))
     })
@@ -456,9 +458,9 @@ async fn services_and_their_processes() {
     assert_eq!(bench.look(absent()).await.finding, Finding::Fails);
     assert_eq!(bench.look(running()).await.finding, Finding::Holds);
     let pid = pid_in(&bench.path("pid"));
-    bench.done(Kind::Service(Service::Stop(daemon()))).await;
+    bench.done(Kind::from(Service::Stop(daemon()))).await;
     until("it ended", || !alive(pid)).await;
-    let everywhere = Kind::Process(Process::AbsentEverywhere {
+    let everywhere = Kind::from(Process::AbsentEverywhere {
         service: daemon(),
         group: "all".to_owned(),
     });
@@ -486,21 +488,21 @@ async fn services_and_their_processes() {
     assert_eq!(bench.look(absent()).await.finding, Finding::Unknown);
     assert_eq!(
         bench
-            .look(Kind::Process(Process::Absent(Text::from("matched"))))
+            .look(Kind::from(Process::Absent(Text::from("matched"))))
             .await
             .finding,
         Finding::Holds
     );
     assert_eq!(
         bench
-            .look(Kind::Service(Service::Running(Text::from("matched"))))
+            .look(Kind::from(Service::Running(Text::from("matched"))))
             .await
             .finding,
         Finding::Unknown
     );
     assert_eq!(
         bench
-            .look(Kind::Process(Process::Absent(Text::from("nobody"))))
+            .look(Kind::from(Process::Absent(Text::from("nobody"))))
             .await
             .finding,
         Finding::Unknown
@@ -514,16 +516,16 @@ async fn ports_are_open_closed_or_unknown() {
     let at = Text(listener.local_addr().unwrap().to_string());
     let port = Text(listener.local_addr().unwrap().port().to_string());
     assert_eq!(
-        bench.look(Kind::Port(Port::Open(at.clone()))).await.finding,
+        bench.look(Kind::from(Port::Open(at.clone()))).await.finding,
         Finding::Holds
     );
     assert_eq!(
-        bench.look(Kind::Port(Port::Open(port))).await.finding,
+        bench.look(Kind::from(Port::Open(port))).await.finding,
         Finding::Holds
     );
     assert_eq!(
         bench
-            .look(Kind::Port(Port::Closed(at.clone())))
+            .look(Kind::from(Port::Closed(at.clone())))
             .await
             .finding,
         Finding::Fails
@@ -558,7 +560,7 @@ async fn ports_are_open_closed_or_unknown() {
         ("file:///etc/mesos/zk".to_owned(), Finding::Unknown),
     ] {
         let report = bench
-            .look(Kind::Port(Port::NoMasterAt(Text::from(address.as_str()))))
+            .look(Kind::from(Port::NoMasterAt(Text::from(address.as_str()))))
             .await;
         assert_eq!(report.finding, wanted, "{address}: {}", report.seen);
         assert!(!report.seen.contains("secret"));
@@ -566,18 +568,18 @@ async fn ports_are_open_closed_or_unknown() {
     drop(listener);
     assert_eq!(
         bench
-            .look(Kind::Port(Port::Closed(at.clone())))
+            .look(Kind::from(Port::Closed(at.clone())))
             .await
             .finding,
         Finding::Holds
     );
     assert_eq!(
-        bench.look(Kind::Port(Port::Open(at))).await.finding,
+        bench.look(Kind::from(Port::Open(at))).await.finding,
         Finding::Fails
     );
     assert_eq!(
         bench
-            .look(Kind::Port(Port::Open(Text::from("nowhere"))))
+            .look(Kind::from(Port::Open(Text::from("nowhere"))))
             .await
             .finding,
         Finding::Unknown
@@ -608,7 +610,7 @@ fn http(url: &str) -> Http {
 
 #[tokio::test]
 async fn http_keeps_failed_in_doubt_and_unknown_apart() {
-    use firstlight::runbook::kind::Method;
+    use firstlight::actions::kinds::Method;
     let bench = Bench::new();
     let ok = server("HTTP/1.1 200 OK\r\nContent-Length: 8\r\nConnection: close\r\n\r\n{\"a\": 1}");
     let redirect = server(
@@ -630,10 +632,10 @@ async fn http_keeps_failed_in_doubt_and_unknown_apart() {
         ),
     ];
     for (url, seen, ended) in cases {
-        let report = bench.look_for(Kind::Http(http(url)), 700).await;
+        let report = bench.look_for(Kind::from(http(url)), 700).await;
         assert_eq!(report.finding, seen, "{url}: {report:?}");
         let order = bench.order(
-            Kind::Http(Http {
+            Kind::from(Http {
                 method: Method::Post,
                 ..http(url)
             }),
@@ -648,17 +650,17 @@ async fn http_keeps_failed_in_doubt_and_unknown_apart() {
         };
         assert_eq!(found, ended, "{url}");
     }
-    let contains = Kind::Http(Http {
+    let contains = Kind::from(Http {
         contains: Some(Text::from("\"b\"")),
         ..http(&ok)
     });
     assert_eq!(bench.look(contains).await.finding, Finding::Fails);
-    let capture = Kind::Http(Http {
+    let capture = Kind::from(Http {
         capture: firstlight::runbook::kind::Capture::Json,
         ..http(&ok)
     });
     assert_eq!(bench.look(capture).await.outputs, json!({ "a": 1 }));
-    let redirected = bench.look(Kind::Http(http(&redirect))).await;
+    let redirected = bench.look(Kind::from(http(&redirect))).await;
     assert!(
         redirected.seen.contains("307 to http://127.0.0.1:1/"),
         "{}",
@@ -676,7 +678,7 @@ async fn a_look_ends_in_time_and_is_unknown() {
     let child = pid_in(&bench.path("child"));
     until("what the look started is gone", || !alive(child)).await;
     assert!(started.elapsed() < Duration::from_secs(5));
-    let wait: Kind = Kind::Wait(firstlight::runbook::kind::Wait {
+    let wait: Kind = Kind::from(firstlight::actions::kinds::Wait {
         r#for: Text::from("1ms"),
     });
     assert_eq!(bench.look(wait).await.finding, Finding::Holds);
@@ -701,7 +703,7 @@ async fn what_a_killed_move_left_half_written_goes_with_the_next() {
         .for_each(|name| fs::write(bench.path(name), "{}").unwrap());
     let to = Some(bench.text("db.aside-SESSION-a7"));
     bench
-        .done(Kind::Files(Files::MoveAside {
+        .done(Kind::from(Files::MoveAside {
             path: bench.text("db"),
             to,
         }))
@@ -730,7 +732,7 @@ async fn a_directory_moves_aside_and_back() {
     let foreseen = predict(
         &bench.world,
         &HostName::from(LOCAL),
-        &Kind::Files(aside.clone()),
+        &Kind::from(aside.clone()),
         &Known::new(),
         &[],
     )
@@ -738,7 +740,7 @@ async fn a_directory_moves_aside_and_back() {
     assert_eq!(foreseen.possible, Finding::Holds, "{foreseen:?}");
     assert!(foreseen.would.contains("2 files, 15 bytes"), "{foreseen:?}");
     assert!(log.join("CURRENT").exists(), "a prediction moved something");
-    bench.done(Kind::Files(aside.clone())).await;
+    bench.done(Kind::from(aside.clone())).await;
     assert_eq!(fs::read_dir(&log).unwrap().count(), 0);
     assert_eq!(
         fs::metadata(&log).unwrap().permissions().mode() & 0o7777,
@@ -755,13 +757,13 @@ async fn a_directory_moves_aside_and_back() {
     );
     assert!(
         bench
-            .failed(Kind::Files(aside))
+            .failed(Kind::from(aside))
             .await
             .contains("already exists")
     );
     // Something was made in its place: it goes aside in its turn.
     fs::write(log.join("NEW"), "new").unwrap();
-    let back = Kind::Files(Files::MoveBack {
+    let back = Kind::from(Files::MoveBack {
         from: bench.text("db.aside"),
         to: bench.text("db"),
         left: None,
@@ -801,7 +803,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
     };
     assert!(
         bench
-            .done(Kind::Files(save.clone()))
+            .done(Kind::from(save.clone()))
             .await
             .seen
             .contains("nothing to save"),
@@ -818,7 +820,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
     let foreseen = predict(
         &bench.world,
         &HostName::from(LOCAL),
-        &Kind::Files(save.clone()),
+        &Kind::from(save.clone()),
         &Known::new(),
         &[],
     )
@@ -827,7 +829,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
         foreseen.would.contains("would save 2 deleted files"),
         "{foreseen:?}"
     );
-    let report = bench.done(Kind::Files(save.clone())).await;
+    let report = bench.done(Kind::from(save.clone())).await;
     assert_eq!(report.outputs["to"], bench.text("a log.deleted").0);
     for (name, text) in files {
         assert_eq!(
@@ -843,7 +845,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
     );
     drop(held);
     assert_eq!(
-        bench.done(Kind::Files(save)).await.outputs["to"],
+        bench.done(Kind::from(save)).await.outputs["to"],
         "none",
         "it is gone with the process"
     );
@@ -865,7 +867,7 @@ async fn paths_that_must_not_be_touched_are_not() {
         link.as_str(),
     ] {
         let to = Some(bench.text("away"));
-        let aside = Kind::Files(Files::MoveAside {
+        let aside = Kind::from(Files::MoveAside {
             path: Text::from(path),
             to,
         });
@@ -873,7 +875,7 @@ async fn paths_that_must_not_be_touched_are_not() {
             bench.failed(aside).await.contains("refused to change"),
             "{path}"
         );
-        let remove = Kind::Files(Files::Remove {
+        let remove = Kind::from(Files::Remove {
             path: Text::from(path),
             only_if_sha256: None,
         });
@@ -950,7 +952,7 @@ async fn a_copy_has_its_name_only_when_it_is_whole() {
     fs::write(bench.path("from"), "content").unwrap();
     let digest = "ed7002b439e9ac845f22357d822bac1444730fbdb6016d3ec9432297b9ec9f73";
     let copy = |sha256: &str, to: &str| {
-        Kind::Files(Files::Copy {
+        Kind::from(Files::Copy {
             from: bench.text("from"),
             from_host: Some(Text::from("s1")),
             to: bench.text(to),
@@ -970,7 +972,7 @@ async fn a_copy_has_its_name_only_when_it_is_whole() {
     );
     assert_eq!(fs::read_to_string(bench.path("to")).unwrap(), "content");
     assert_eq!(bench.done(copy(digest, "to")).await.outputs["copied"], "no");
-    let same = Kind::Files(Files::Same {
+    let same = Kind::from(Files::Same {
         path: bench.text("to"),
         sha256: Text::from(digest),
     });
@@ -983,7 +985,7 @@ async fn a_copy_has_its_name_only_when_it_is_whole() {
             .await
             .contains("other content")
     );
-    let remove = Kind::Files(Files::Remove {
+    let remove = Kind::from(Files::Remove {
         path: bench.text("to"),
         only_if_sha256: Some(Text::from(digest)),
     });
@@ -1114,7 +1116,7 @@ async fn what_a_killed_write_left_goes_with_its_undo() {
     let (file, keep) = (bench.text("defaults"), bench.text("keep"));
     let undos = [
         kind(json!({ "flags": { "restore": { "file": file, "keep": keep, "set": set } } })),
-        Kind::Files(Files::Remove {
+        Kind::from(Files::Remove {
             path: bench.text("keep"),
             only_if_sha256: None,
         }),

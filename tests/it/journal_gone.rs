@@ -10,18 +10,17 @@ use std::{
     thread,
 };
 
+use crate::journal::{at, opened};
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt},
+    actions::{Secrets, Sink, Stop, World, attempt, kinds::Files},
     journal::{Holder, Journal, JournalError, Sessions},
     runbook::{
-        kind::{Files, Kind},
+        kind::Kind,
         model::{HostName, LOCAL, StepId},
         text::Text,
     },
     session::{AttemptId, Event, Known, Order, Outcome},
 };
-
-use crate::journal::{at, opened};
 
 const ID: &str = "20260301-040506-west-7k2m";
 

@@ -6,19 +6,23 @@ use std::{
     sync::Arc,
 };
 
+use serde_json::json;
+
+use crate::replog::directory;
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, Stop, World, attempt, predict},
+    actions::{
+        Evidence, Secrets, Sink, Stop, World, attempt,
+        kinds::{Files, Typed, typed},
+        predict,
+    },
     inventory::Inventory,
     runbook::{
-        kind::{Files, Kind},
+        kind::Kind,
         model::{HostName, LOCAL, Register, StepId},
         text::Text,
     },
     session::{AttemptId, Finding, KEEPER, Known, Order, Outcome, Report},
 };
-use serde_json::json;
-
-use crate::replog::directory;
 
 fn world() -> World {
     let inventory: Inventory = serde_json::from_value(json!({
@@ -48,8 +52,8 @@ fn keeper(host: &str, log: &Path) -> Known {
 }
 
 async fn done_on(world: &World, host: &str, kind: Kind) -> Report {
-    let known = match &kind {
-        Kind::Files(Files::MoveBack { to, .. }) => keeper(host, Path::new(to.as_str())),
+    let known = match typed(&kind) {
+        Typed::Files(Files::MoveBack { to, .. }) => keeper(host, Path::new(to.as_str())),
         _ => Known::new(),
     };
     let order = Order {

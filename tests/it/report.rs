@@ -6,22 +6,23 @@
 
 use std::{fs, io::Write as _, path::PathBuf};
 
+use serde_json::{Value, json as value};
+
+use crate::session::sim::{Sim, World, report};
 use firstlight::{
+    actions::kinds::{Typed, typed},
     cli::sessions::{self, journal_show, journal_verify},
     journal::{
         Head, Journal, LineHash, MemoryDisk, Record, Sessions, TAKEN_OVER, encode, read, session_id,
     },
     report::{Story, brief, html, json, markdown, tell},
-    runbook::{Mode, kind::Kind, model::HostName},
+    runbook::{Mode, model::HostName},
     session::{
         AttemptId, Command, Event, Given, Look, Order, Outcome, Purpose, Report, RowStatus, State,
         StepStatus, UndoStatus,
     },
     units::Stamp,
 };
-use serde_json::{Value, json as value};
-
-use crate::session::sim::{Sim, World, report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -91,18 +92,18 @@ struct Troubled;
 
 impl World for Troubled {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        match (&order.kind, order.host.as_str()) {
-            (Kind::Service(_), "s2") => Outcome::InDoubt {
+        match (typed(&order.kind), order.host.as_str()) {
+            (Typed::Service(_), "s2") => Outcome::InDoubt {
                 why: "no answer for 30s".to_owned(),
             },
-            (Kind::Command(_), _) => Outcome::Done(
+            (Typed::Command(_), _) => Outcome::Done(
                 Report::holds("changed `it` <b>well</b>")
                     .with_outputs(
                         value!({ "ratio": 0.1, "lost": ["task-1", { "id": "task-2|x" }] }),
                     )
                     .with_details(vec!["| a | table |".to_owned()]),
             ),
-            (kind, host) => Outcome::Done(report(kind, host)),
+            (_, host) => Outcome::Done(report(&order.kind, host)),
         }
     }
 

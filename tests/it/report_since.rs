@@ -1,16 +1,12 @@
 //! What a brief and a report say of things that a later look has answered.
 
+use crate::session::sim::{Sim, World, report};
 use firstlight::{
+    actions::kinds::{Files, Typed, typed},
     report::{brief, markdown, tell},
-    runbook::{
-        Mode,
-        kind::{Files, Kind},
-        model::HostName,
-    },
+    runbook::{Mode, model::HostName},
     session::{Command, Look, Order, Outcome, Report, kept_aside},
 };
-
-use crate::session::sim::{Sim, World, report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -80,18 +76,18 @@ struct Late {
 
 impl World for Late {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        match (&order.kind, order.host.as_str()) {
-            (Kind::Files(Files::Remove { .. }), "s2") => Outcome::Failed {
+        match (typed(&order.kind), order.host.as_str()) {
+            (Typed::Files(Files::Remove { .. }), "s2") => Outcome::Failed {
                 why: "permission denied".to_owned(),
             },
-            (kind, host) => Outcome::Done(report(kind, host)),
+            (_, host) => Outcome::Done(report(&order.kind, host)),
         }
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        match (&look.kind, look.host.as_str()) {
-            (Kind::Port(_), "s3") if !self.is_closed => Report::unknown("no answer"),
-            (kind, host) => report(kind, host),
+        match (typed(&look.kind), look.host.as_str()) {
+            (Typed::Port(_), "s3") if !self.is_closed => Report::unknown("no answer"),
+            (_, host) => report(&look.kind, host),
         }
     }
 }
@@ -151,7 +147,7 @@ struct Interrupted {
 
 impl World for Interrupted {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        if matches!(order.kind, Kind::Files(Files::MoveAside { .. }))
+        if matches!(typed(&order.kind), Typed::Files(Files::MoveAside { .. }))
             && !self.tried.contains(&order.host)
         {
             self.tried.push(order.host.clone());
@@ -163,9 +159,9 @@ impl World for Interrupted {
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        match &look.kind {
-            Kind::Files(Files::MovedAside { .. }) => Report::fails("it does not exist"),
-            kind => report(kind, look.host.as_str()),
+        match typed(&look.kind) {
+            Typed::Files(Files::MovedAside { .. }) => Report::fails("it does not exist"),
+            _ => report(&look.kind, look.host.as_str()),
         }
     }
 }

@@ -2,21 +2,24 @@
 
 use std::{cmp::Ordering, collections::BTreeMap, process::Command};
 
-use firstlight::runbook::{
-    Mode,
-    compare::order,
-    kind::Kind,
-    load_runbook,
-    model::Condition,
-    scripts,
-    template::{
-        Lookup, LookupError, RenderError, holds, parse, render, render_known, render_shell,
-        render_typed,
-    },
-    text::{ShellText, Text},
-};
 use proptest::prelude::*;
 use serde_json::{Value, json};
+
+use firstlight::{
+    actions::kinds::{Typed, typed},
+    runbook::{
+        Mode,
+        compare::order,
+        load_runbook,
+        model::Condition,
+        scripts,
+        template::{
+            Lookup, LookupError, RenderError, holds, parse, render, render_known, render_shell,
+            render_typed,
+        },
+        text::{ShellText, Text},
+    },
+};
 
 struct Values(BTreeMap<String, Value>);
 
@@ -291,7 +294,7 @@ phases:
     assert_eq!(scripts::missing(&whole), Vec::<String>::new());
     let runbook =
         load_runbook("small.yaml", &whole).unwrap_or_else(|problems| panic!("{problems}"));
-    let Kind::Command(command) = &runbook.phases[0].steps[0].actions[0].kind else {
+    let Typed::Command(command) = typed(&runbook.phases[0].steps[0].actions[0].kind) else {
         panic!("no command")
     };
     let argv = command

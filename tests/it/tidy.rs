@@ -9,8 +9,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use firstlight::{runbook::kind::Kind, text::words};
-
 /// Which files may name something, as prefixes of their paths below `src/`.
 const ONLY_IN: &[(&str, &[&str])] = &[
     ("serde_yaml", &["runbook/raw.rs"]),
@@ -241,25 +239,16 @@ fn some_names_stay_in_their_place() {
     report(wrong);
 }
 
-/// Parts that work for every procedure, as prefixes of their paths below `src/`.
-const GENERIC: &[&str] = &["engine/", "session/", "ui/"];
-
+/// Packages that work for every procedure. Without these dependencies, they cannot name a kind or a system.
 #[test]
-fn generic_parts_know_no_system() {
-    let mut wrong = Vec::new();
-    for name in Kind::AURORA {
-        let variant: String = name.split('_').map(words::capitalized).collect();
-        for source in src() {
-            let is_generic = GENERIC.iter().any(|part| source.path.starts_with(part));
-            if is_generic && names(&source.code(), &format!("Kind::{variant}")) {
-                wrong.push(format!(
-                    "src/{} names Kind::{variant}: describe it with a property of the kind",
-                    source.path
-                ));
-            }
+fn generic_packages_know_no_kind_and_no_system() {
+    for package in ["engine", "hosts", "runbook", "session", "ui"] {
+        let manifest = fs::read_to_string(format!("src/{package}/Cargo.toml")).unwrap();
+        let needed = manifest.split("[dev-dependencies]").next().unwrap();
+        for other in ["firstlight-actions", "firstlight-aurora", "firstlight-logs"] {
+            assert!(!needed.contains(other), "{package} depends on {other}");
         }
     }
-    report(wrong);
 }
 
 #[test]

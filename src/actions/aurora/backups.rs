@@ -10,8 +10,9 @@ use std::{
 };
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use text::digest::Sha256;
 use tokio::{io::AsyncReadExt as _, sync::mpsc};
 
 use super::impact;
@@ -20,11 +21,67 @@ use crate::{
     context::Context,
     remote_look::{self, FileProbe},
 };
-use aurora::backups::{BackupReport, Before, DiffError, Seen, diff, words};
-use aurora::snapshot::{BACKUP_NAME_PREFIX, BackupSummary, read_backup_from};
+use aurora::{
+    backups::{BackupReport, Before, DiffError, Seen, diff, words},
+    snapshot::{BACKUP_NAME_PREFIX, BackupSummary, read_backup_from},
+};
 use hosts::{FileKind, Host, HostError, Precondition, clean};
-use runbook::kind::Backups;
+use runbook::{
+    kind::{Change, Format, Spec},
+    text::{Slot, Text},
+};
 use session::Report;
+use text::digest::Sha256;
+
+/// Reads all backups in a directory. Output `backups`: a list with the newest first (by the time inside). Each entry
+/// has `host`, `name`, `path`, `sha256`, `bytes`, `timestamp_ms`, `age`, `fit`, `tasks`, `active`, `jobs`,
+/// `framework_id` and `problems`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Backups {
+    /// The directory.
+    pub dir: Text,
+    /// Base URL of the Mesos master. The newest safe backups are compared with the running tasks, and get `impact`, in
+    /// words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub master: Option<Text>,
+}
+
+impl Spec for Backups {
+    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
+        give(Slot::Plain(&mut self.dir));
+        self.master
+            .iter_mut()
+            .for_each(|text| give(Slot::Plain(text)));
+    }
+
+    fn change(&self) -> Option<Change> {
+        None
+    }
+
+    fn outputs(&self) -> Option<&'static [&'static str]> {
+        Some(&["backups"])
+    }
+
+    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
+        give(&self.dir, Format::Path);
+        if let Some(master) = &self.master {
+            give(master, Format::MasterUrls);
+        }
+    }
+
+    fn describe(&self) -> String {
+        let compared = self
+            .master
+            .as_ref()
+            .map(|url| format!(", and compare the newest with GET {url}/state"));
+        format!(
+            "read every backup in {}{}",
+            self.dir,
+            compared.unwrap_or_default()
+        )
+    }
+}
 
 /// Maximum number of backups to decode per directory; by default, a scheduler keeps 48.
 const BACKUPS_MAX: usize = 200;

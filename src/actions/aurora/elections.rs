@@ -1,19 +1,68 @@
 //! `elections`: lists who led when, according to the logs of all hosts.
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::earlier_outputs::{elections_in, logs_of, watched_output, with_watched};
 use crate::{action::Probe, context::Context};
 use aurora::backups::words;
 use hosts::{Precondition, clean};
-use logs::logscan::{Election, End, leadership, recent_elections};
-use logs::replog::verdict::Leadership;
+use logs::{
+    logscan::{Election, End, leadership, recent_elections},
+    replog::verdict::Leadership,
+};
 use runbook::{
-    kind::Elections,
+    kind::{Change, Spec},
     model::{HostName, Register},
+    text::Slot,
 };
 use session::Report;
+
+/// Shows who led when, and why each leadership ended, from every host's `log_lines`.
+///
+/// Outputs:
+/// - `leadership`: `stable`, `flapping`, `not_registering` or `unknown`
+/// - `recent`: the number of elections in the last hour of the logs
+/// - `leader`: the host that was elected last
+/// - `story`: one line for each leadership
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Elections {
+    /// The register with each host's `log_lines` outputs.
+    pub logs: String,
+    /// The register with the outputs of `leadership`, if the leader was watched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watched: Option<String>,
+}
+
+impl Spec for Elections {
+    fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
+
+    fn change(&self) -> Option<Change> {
+        None
+    }
+
+    fn outputs(&self) -> Option<&'static [&'static str]> {
+        Some(&["leadership", "recent", "leader", "story", "page"])
+    }
+
+    fn describe(&self) -> String {
+        format!("show who led when, from `{}`", self.logs)
+    }
+
+    fn registers(&self) -> Vec<&str> {
+        std::iter::once(&self.logs)
+            .chain(&self.watched)
+            .map(String::as_str)
+            .collect()
+    }
+
+    fn needs_own_stops(&self) -> bool {
+        true
+    }
+}
 
 /// Maximum number of listed leaderships.
 const STORY: usize = 40;

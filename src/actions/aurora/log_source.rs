@@ -10,8 +10,8 @@ use jiff::tz::TimeZone;
 use tokio::io::AsyncReadExt as _;
 
 use crate::{
-    command::{ended, last_words},
     context::Context,
+    kinds::command::{ended, last_words},
 };
 use hosts::{End, Entry, FileKind, Host, HostError, Output, Ran, Run, Stop, clean, lock};
 use logs::logscan::{Age, JOURNAL_ARGS, Unpack, is_log, packed, rotated, whole_log};

@@ -7,16 +7,17 @@
 //! One such log counts for the whole group: an old log that is moved back on another host could win the next
 //! election and undo the restore.
 
+use serde::Deserialize as _;
+
 use crate::{
     context::{ActionError, Context, Programs, nothing_changed},
-    files::ENTRIES_MAX,
+    kinds::{Replica, files::ENTRIES_MAX},
     left_behind::Standing,
     remote_look::{self, FileProbe},
 };
 use hosts::{FileKind, Host, above};
 use logs::replog::{NOT_A_LOG, Summary, content::Replay};
-use runbook::{kind::Replica, model::HostName};
-use serde::Deserialize as _;
+use runbook::model::HostName;
 
 /// Tells what is at `to`, from which a log was moved to `from`.
 pub(super) async fn standing(

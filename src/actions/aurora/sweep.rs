@@ -9,19 +9,77 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{api::client, impact};
+use super::{api::client, impact, vars::page_of};
 use crate::{
     action::Probe,
     context::{Context, time_text},
 };
 use ::aurora::impact::{LiveSide, Master};
-use aurora::flags::{Flags, TimeAmount};
-use aurora::mesos::state::Standing;
+use aurora::{
+    flags::{Flags, TimeAmount},
+    mesos::state::Standing,
+};
 use hosts::Precondition;
-use runbook::kind::Sweep;
+use runbook::{
+    checker::Checker,
+    kind::{Change, Format, Spec, Told},
+    problem::DocPath,
+    text::{Slot, Text},
+};
 use session::Report;
+
+/// Calculates the time of the first implicit reconciliation, at which Aurora kills the tasks that it does not know. It
+/// uses the time of the registration and the scheduler's flags. Outputs `at_ms`, `at` and `after` (the delay in words).
+/// Each can be `unknown`, as in Aurora up to 0.8, which has no reconciliation.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Sweep {
+    /// Base URL of the leading scheduler.
+    pub url: Text,
+    /// Base URL of the Mesos master.
+    pub master: Text,
+}
+
+impl Spec for Sweep {
+    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
+        give(Slot::Plain(&mut self.url));
+        give(Slot::Plain(&mut self.master));
+    }
+
+    fn change(&self) -> Option<Change> {
+        None
+    }
+
+    fn outputs(&self) -> Option<&'static [&'static str]> {
+        Some(&["at_ms", "at", "after"])
+    }
+
+    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
+        give(&self.url, Format::Url);
+        give(&self.master, Format::MasterUrls);
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "calculate when Aurora kills unknown tasks, from {}/vars and {}/state",
+            page_of(&self.url),
+            self.master
+        )
+    }
+
+    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+        checker.url(&self.url, &path.key("url"));
+        checker.url(&self.master, &path.key("master"));
+    }
+
+    fn told(&self) -> Option<Told> {
+        Some(Told::LossAt)
+    }
+}
 
 /// Default of `-reconciliation_initial_delay`.
 const INITIAL_DELAY: Duration = Duration::from_mins(1);

@@ -5,13 +5,17 @@ use std::time::Duration;
 use super::{Doctor, LEADERLESS, LOOK_MAX, NOT_ADVERTISED, VarsByHost, row};
 use crate::discovery::{Checked, Row, State, UsableBackup};
 use ::text::{clean, words};
-use actions::client::{EnsembleError, serverset};
-use actions::{advertised, backup_paths_in, backup_report_of, ensemble_access, master_state};
-use aurora::backups::BackupReport;
-use aurora::{flags::TimeAmount, leader::Sight, vars::Lifecycle};
+use actions::{
+    advertised, backup_paths_in, backup_report_of,
+    client::{EnsembleError, serverset},
+    ensemble_access,
+    kinds::{LogGroup, Presence, Serverset},
+    master_state,
+};
+use aurora::{backups::BackupReport, flags::TimeAmount, leader::Sight, vars::Lifecycle};
 use logs::replog::group_size;
 use runbook::{
-    kind::{Kind, LogGroup, Presence, Serverset},
+    kind::Kind,
     model::{HostName, LOCAL},
     text::Text,
 };
@@ -88,9 +92,7 @@ async fn registered(doctor: &Doctor, count: usize, connect: &str, path: &str) ->
         at_most: Some(Text(count.to_string())),
         among: None,
     };
-    let report = doctor
-        .look(&HostName::from(LOCAL), Kind::LogGroup(group))
-        .await;
+    let report = doctor.look(&HostName::from(LOCAL), Kind::from(group)).await;
     let found = report
         .outputs
         .get("count")
@@ -188,9 +190,7 @@ async fn leader(
         member: None,
         is: Presence::Only,
     };
-    let report = doctor
-        .look(&HostName::from(LOCAL), Kind::Serverset(look))
-        .await;
+    let report = doctor.look(&HostName::from(LOCAL), Kind::from(look)).await;
     let (state, does) = match report.finding {
         Finding::Holds => (State::Well, "leads"),
         Finding::Fails => (State::NotWell, "is elected, but not serving"),

@@ -6,11 +6,17 @@ use jiff::Timestamp;
 use tokio::task::JoinSet;
 
 use super::{Doctor, NOT_LOOKED_AT, scheduler_log, stale_replicas};
-use crate::cli::discover::printed;
-use crate::discovery::{CLOCK_SECS_MAX, Checked, MachineFacts, Row, State, clock, release};
+use crate::{
+    cli::discover::printed,
+    discovery::{CLOCK_SECS_MAX, Checked, MachineFacts, Row, State, clock, release},
+};
 use ::text::words;
-use actions::client::Client;
-use actions::{compared, late_commands};
+use actions::{
+    client::Client,
+    compared,
+    kinds::{Flags, Port, ReplicaStatus, Service},
+    late_commands,
+};
 use aurora::{
     vars::{Lifecycle, Vars},
     version::AuroraVersion,
@@ -19,7 +25,7 @@ use hosts::{FileKind, Host, above};
 use logs::replog::verdict::Replica;
 use runbook::{
     inventory::{Manager, Reach},
-    kind::{self, Flags, Kind, Port, ReplicaStatus, Service},
+    kind::Kind,
     model::HostName,
     text::Text,
 };
@@ -97,7 +103,7 @@ pub(super) async fn rows(doctor: &Doctor, name: &HostName) -> (Vec<Row>, Option<
             .by_look(
                 Checked::Service,
                 name,
-                Kind::Service(Service::Running(service)),
+                Kind::from(Service::Running(service)),
                 &mend,
             )
             .await,
@@ -356,7 +362,7 @@ async fn flags(doctor: &Doctor, name: &HostName) -> Row {
     };
     let mend = "correct the file or the inventory: cluster, quorum, directories and the real master address must be the same";
     let row = doctor
-        .by_look(Checked::Flags, name, Kind::Flags(look), mend)
+        .by_look(Checked::Flags, name, Kind::from(look), mend)
         .await;
     // Without the path, hosts with this result share a row.
     let seen = if row.state == State::Well {
@@ -458,10 +464,10 @@ async fn replica(doctor: &Doctor, name: &HostName) -> Option<(Row, Option<Replic
         "judge all replicas with `{}`, or copy {dir} to your machine for `firstlight log inspect`",
         doctor.start()
     );
-    let asked = kind::Replica {
+    let asked = actions::kinds::Replica {
         status: Some(ReplicaStatus::Voting),
         sound: true,
-        ..kind::Replica::at(&dir)
+        ..actions::kinds::Replica::at(&dir)
     };
     let (report, values) = compared(&doctor.world, name, asked, LOG_MAX).await;
     Some((
@@ -506,7 +512,7 @@ async fn prepared(doctor: &Doctor, name: &HostName) -> Row {
         .by_look(
             Checked::PreparedMaster,
             name,
-            Kind::Port(Port::NoMasterAt(Text(address))),
+            Kind::from(Port::NoMasterAt(Text(address))),
             mend,
         )
         .await

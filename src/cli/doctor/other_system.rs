@@ -3,21 +3,24 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
+use tokio::task::JoinSet;
+
+use super::{Doctor, active_session, host, row};
+use crate::{
+    cli::{locate, own_runbooks},
+    discovery::{CheckUp, Checked, Row, State},
+};
+use actions::kinds::{Files, Service};
 use runbook::{
     inventory::{Inventory, Reach, check_against},
-    kind::{Files, Kind, Service},
+    kind::Kind,
     load_runbook,
     model::{Danger, GroupName, HostName, LOCAL, Runbook, Target},
     plan::HostLookup,
     template::{self, Lookup, LookupError},
     text::Text,
 };
-use serde_json::Value;
-use tokio::task::JoinSet;
-
-use super::{Doctor, active_session, host, row};
-use crate::cli::{locate, own_runbooks};
-use crate::discovery::{CheckUp, Checked, Row, State};
 use session::Finding;
 
 /// Runs all checks.
@@ -206,7 +209,7 @@ async fn on_host(
     rows.push(host::clock_row(doctor, name, &*host).await);
     rows.push(host::tools(doctor, name, &*host, far).await);
     for service in doctor.inventory().services.keys() {
-        let kind = Kind::Service(Service::Running(Text::from(service.as_str())));
+        let kind = Kind::from(Service::Running(Text::from(service.as_str())));
         rows.push(
             doctor
                 .by_look(Checked::Service, name, kind, "look at its log")
@@ -217,7 +220,7 @@ async fn on_host(
         let report = doctor
             .look(
                 name,
-                Kind::Files(Files::Exists {
+                Kind::from(Files::Exists {
                     path: Text::from(path.as_str()),
                 }),
             )

@@ -1,16 +1,15 @@
 //! Tells what losing the replicated log now would cost, and how long a restore takes.
 
-use super::{Doctor, LOOK_MAX};
-use crate::cli::{locate, sessions};
-use crate::discovery::{Loss, OwnerLoss, Readiness, Restores, UsableBackup};
-use engine::journal::{Sessions, Standing};
-use runbook::{
-    inventory::scalar_text,
-    kind::{Impact, Kind},
-    model::HostName,
-    text::Text,
-};
 use serde_json::Value;
+
+use super::{Doctor, LOOK_MAX};
+use crate::{
+    cli::{locate, sessions},
+    discovery::{Loss, OwnerLoss, Readiness, Restores, UsableBackup},
+};
+use actions::kinds::Impact;
+use engine::journal::{Sessions, Standing};
+use runbook::{inventory::scalar_text, kind::Kind, model::HostName, text::Text};
 
 /// Newest sessions that are read for the length of a restore. Each journal has up to a megabyte.
 const SESSIONS_MAX: usize = 20;
@@ -47,7 +46,7 @@ async fn loss(doctor: &Doctor, backup: &UsableBackup) -> Result<Loss, String> {
     };
     let host = HostName::from(backup.host.as_str());
     let report = doctor
-        .look_within(LOOK_MAX * 3, &host, Kind::Impact(comparison))
+        .look_within(LOOK_MAX * 3, &host, Kind::from(comparison))
         .await;
     let [Some(kills), Some(unknown)] =
         ["kills", "unknown"].map(|name| report.outputs.get(name)?.as_u64())

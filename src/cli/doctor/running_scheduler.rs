@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use super::Doctor;
 use crate::discovery::{Checked, Row, State};
-use runbook::shipped::RUNBOOKS;
+use actions::kinds::{Service, Typed, typed};
 use runbook::{
     Mode,
-    kind::{Kind, LaterCheck, Service},
+    kind::{Kind, LaterCheck},
     load_runbook,
     model::{HostName, Runbook},
     plan::{HostLookup, describe_on},
+    shipped::RUNBOOKS,
     text::Text,
 };
 
@@ -57,15 +58,18 @@ fn before_the_first_stop(doctor: &Doctor, name: &HostName) -> Vec<Kind> {
         let ahead = runbook.steps().map(|(_, step)| step).filter(|step| {
             step.gates
                 .iter()
-                .any(|gate| matches!(gate.kind, Kind::Possible(_)))
+                .any(|gate| matches!(typed(&gate.kind), Typed::Possible(_)))
         });
         for check in ahead.flat_map(|step| LaterCheck::of(step, Mode::Recovery, &names)) {
-            found.push(match check.kind {
-                Kind::Possible(possible) => {
+            found.push(match typed(&check.kind) {
+                Typed::Possible(possible) => {
                     let checks = later(&runbook, &possible.steps, &names);
-                    Kind::Possible(runbook::kind::Possible { checks, ..possible })
+                    Kind::from(runbook::kind::Possible {
+                        checks,
+                        ..possible.clone()
+                    })
                 }
-                kind => kind,
+                _ => check.kind,
             });
         }
     }
@@ -90,7 +94,7 @@ async fn isolated(doctor: &Doctor, name: &HostName) -> Row {
         doctor.var(name, "api_url").map(Text),
     );
     let service = Text::from("scheduler");
-    let look = runbook::kind::Flags::Running {
+    let look = actions::kinds::Flags::Running {
         service: service.clone(),
         log: None,
         url,
@@ -104,12 +108,12 @@ async fn isolated(doctor: &Doctor, name: &HostName) -> Row {
         version: None,
     };
     let restart = describe_on(
-        &Kind::Service(Service::Restart(service)),
+        &Kind::from(Service::Restart(service)),
         doctor.inventory(),
         name,
     );
     let mend = format!("correct its flags file, then restart it: {restart}");
     doctor
-        .by_look(Checked::Flags, name, Kind::Flags(look), &mend)
+        .by_look(Checked::Flags, name, Kind::from(look), &mend)
         .await
 }

@@ -26,8 +26,8 @@ use super::{
 };
 use crate::lock;
 use crate::{
-    Answer, Aside, Attributes, Change, Claim, Entry, FileContent, Host, HostError, Identity,
-    Output, Precondition, Proc, Ran, Run, Site, Stat, Stop, Written, above, clean, disk,
+    Answer, Aside, Attributes, Claim, Entry, FileContent, Host, HostError, Identity, Output,
+    Precondition, Proc, Ran, Replacement, Run, Site, Stat, Stop, Written, above, clean, disk,
     helper::Binary,
     identity::TEXT_BYTES_MAX,
     line::{Line, LocalLine},
@@ -480,7 +480,7 @@ impl Host for ShellHost {
         write::atomic(self, path, from, like, sha256).await
     }
 
-    async fn replace(&self, path: &str, change: &Change<'_>) -> Result<(), HostError> {
+    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<(), HostError> {
         write::replace(self, path, change).await
     }
 

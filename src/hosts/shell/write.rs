@@ -19,7 +19,7 @@ use super::{
     text::{ALREADY_THERE, CHANGED, OTHER_DIGEST, OVERWRITTEN, word},
 };
 use crate::{
-    Aside, Attributes, Change, HostError, Written, disk,
+    Aside, Attributes, HostError, Replacement, Written, disk,
     line::{Line, Out, RunningScript, ScriptEnd, ScriptEnding},
 };
 
@@ -254,7 +254,7 @@ pub(super) async fn atomic(
 pub(super) async fn replace(
     host: &ShellHost,
     path: &str,
-    change: &Change<'_>,
+    change: &Replacement<'_>,
 ) -> Result<(), HostError> {
     let (operation, q) = (Operation::moment("write", path).long(), word(path)?);
     let (seen, wanted) = (change.seen.map(sha256_hex), sha256_hex(change.with));

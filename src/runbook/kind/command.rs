@@ -9,6 +9,7 @@ use super::{Change, Spec};
 use crate::{
     checker::Checker,
     describe::{command_line, quoted},
+    inventory::OnHost,
     problem::DocPath,
     scripts,
     text::{ShellText, Slot, Text},
@@ -88,6 +89,7 @@ impl Spec for Command {
     fn change(&self) -> Option<Change> {
         (!self.reads).then_some(Change {
             can_reattach: true,
+            changes_files: true,
             ..Change::new("may change something")
         })
     }
@@ -102,6 +104,18 @@ impl Spec for Command {
 
     fn declared(&self) -> Option<Vec<String>> {
         (self.capture == Capture::Json && !self.prints.is_empty()).then(|| self.prints.clone())
+    }
+
+    fn prints_outputs(&self) -> bool {
+        self.capture == Capture::Json
+    }
+
+    fn programs(&self, _: &OnHost<'_>) -> Vec<String> {
+        self.named_programs()
+    }
+
+    fn may_bring(&self, program: &str) -> bool {
+        !self.reads && (self.script.is_some() || self.may_install(super::file_name(program)))
     }
 
     fn describe(&self) -> String {

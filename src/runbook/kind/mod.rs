@@ -1,188 +1,138 @@
-//! The kinds of actions and checks that a runbook can use. This package describes them; the package `actions` runs
-//! them.
+//! An action or a check of any kind. The package `actions` has the kinds; this one knows them only by their
+//! descriptions ([`Spec`]), except for the three that are part of the runbook language: `command`, `possible` and
+//! `undo`.
 //!
 //! A kind is one value in three roles: the action as the author wrote it; the same action with its texts rendered,
-//! which is journaled and run; and the inverse that undoes it. Its implementation is in `actions`, in a file with the
-//! same name.
-//!
-//! `CONTRIBUTING.md` explains how to add a kind.
+//! which is journaled and run; and the inverse that undoes it.
 
-mod aurora;
+mod catalog;
 mod command;
-mod edit;
-mod files;
-mod firewall;
-mod http;
-mod one_of;
-mod port;
 mod possible;
-mod process;
 mod programs;
-mod service;
 mod spec;
-mod tally;
 mod undo;
-mod wait;
-mod zookeeper;
 
-pub use aurora::{
-    Aurora, Backup, Backups, Elections, Flags, Impact, InitializeLog, Leader, Leadership, LogBegin,
-    LogFits, LogGroup, LogLines, Master, NewestBackup, Outcome, Presence, Quorum, RebuiltLog,
-    Replica, ReplicaStatus, Serverset, Sweep, UnknownTasks, Vars, Verdict, Wanted,
-};
+pub use catalog::{Catalog, KindType, catalog};
 pub use command::{Capture, Command};
-pub use edit::Edit;
-pub use files::{Files, aside_within};
-pub use firewall::Firewall;
-pub use http::{Http, Method};
-pub use one_of::OneOf;
-pub use port::Port;
+pub use inventory_registry::submit as register;
 pub use possible::{Foreknown, LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, Possible};
-pub use process::Process;
-pub use service::{Service, mark_beside};
-pub(crate) use spec::{Change, Reference, Spec};
-pub use spec::{Format, Told};
-pub use tally::Tally;
+pub use programs::file_name;
+pub use spec::{Change, Format, Reference, Role, Spec, Told};
 pub use undo::Undo;
-pub use wait::Wait;
-pub use zookeeper::Zookeeper;
 
-use schemars::SchemaGenerator;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use std::{any::Any, fmt, ops::Deref, sync::Arc};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _, ser::SerializeMap};
+use serde_json::{Map, Value};
 
 use super::{
     model::Danger,
     text::{Slot, Text},
 };
 
-/// The only list of kinds. It passes each kind's name in a runbook, its type and its purpose to a macro.
-#[macro_export]
-macro_rules! every_kind {
-    ($macro:ident) => {
-        $macro! {
-            "command" Command "Run a program or a shell line on the row's host.",
-            "service" Service "Start, stop or check a service with the inventory's commands.",
-            "firewall" Firewall "Block connections from outside, allow them again, or check the rules.",
-            "flags" Flags "Edit, restore or check a scheduler's flags.",
-            "files" Files "Rename, restore, copy, delete or check files.",
-            "edit" Edit "Change lines of a configuration file, and keep the original.",
-            "http" Http "Send one HTTP request.",
-            "zookeeper" Zookeeper "Read a ZooKeeper node.",
-            "wait" Wait "Wait.",
-            "process" Process "Check whether a service's process runs.",
-            "port" Port "Check whether something accepts connections.",
-            "one_of" OneOf "Check whether one of several checks passes.",
-            "tally" Tally "Compare the results of an earlier step on all hosts.",
-            "possible" Possible "Predict whether later steps would be refused now.",
-            "log_lines" LogLines "Count lines of a log by kind.",
-            "undo" Undo "Undo what this session changed.",
-            "aurora" Aurora "Call the scheduler's API.",
-            "vars" Vars "Check a scheduler's `/vars`.",
-            "serverset" Serverset "Check which schedulers are advertised in ZooKeeper.",
-            "leader" Leader "Find the leader in three ways.",
-            "replica" Replica "Read one replica of the log.",
-            "backups" Backups "Read all backups in a directory.",
-            "backup" Backup "Read one backup file.",
-            "master" Master "Ask the Mesos master for Aurora's running tasks.",
-            "verdict" Verdict "Judge the replicated log from the results of earlier steps.",
-            "elections" Elections "Show who led when, from the logs of all hosts.",
-            "leadership" Leadership "Watch the leader in ZooKeeper for some time.",
-            "quorum" Quorum "Count the voting replicas.",
-            "log_group" LogGroup "Count the replicas of the log registered in ZooKeeper.",
-            "log_begin" LogBegin "Find the first position of a new log, so that no old replica can replace it.",
-            "rebuilt_log" RebuiltLog "Build one log from everything that the stopped replicas still have.",
-            "log_fits" LogFits "Check whether a scheduler can be started with this replica.",
-            "initialize_log" InitializeLog "Create a new log for one replica.",
-            "impact" Impact "Predict what a restore does to the running tasks.",
-            "outcome" Outcome "Compare the prediction with the tasks that run now.",
-            "sweep" Sweep "Calculate when Aurora kills unknown tasks.",
-            "unknown_tasks" UnknownTasks "Find running tasks that the log does not have.",
-            "newest_backup" NewestBackup "Compare the age of the newest usable backup with a limit.",
-        }
-    };
+/// An action or a check. It has all methods of [`Spec`].
+#[derive(Clone)]
+pub struct Kind {
+    of: &'static KindType,
+    spec: Arc<dyn Spec>,
 }
 
-/// Defines the enum and the conversions between a kind and its type. Nothing else in this package matches on all
-/// kinds.
-macro_rules! define {
-    ($($name:literal $Kind:ident $purpose:literal,)*) => {
-        /// An action or a probe.
-        #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-        pub enum Kind {
-            $(
-                #[doc = $purpose]
-                #[serde(rename = $name)]
-                $Kind($Kind),
-            )*
+impl<S: Spec> From<S> for Kind {
+    fn from(spec: S) -> Self {
+        Self {
+            of: catalog().type_of::<S>(),
+            spec: Arc::new(spec),
         }
-
-        impl Kind {
-            /// The words that name the kinds in a runbook.
-            pub const NAMES: &[&str] = &[$($name),*];
-
-            /// The word that names this kind in a runbook.
-            pub fn name(&self) -> &'static str {
-                match self {
-                    $(Self::$Kind(_) => $name,)*
-                }
-            }
-
-            /// The description of this kind.
-            pub(crate) fn spec(&self) -> &dyn Spec {
-                match self {
-                    $(Self::$Kind(kind) => kind,)*
-                }
-            }
-
-            fn spec_mut(&mut self) -> &mut dyn Spec {
-                match self {
-                    $(Self::$Kind(kind) => kind,)*
-                }
-            }
-
-            /// The schema of each kind, by its word.
-            pub(crate) fn schemas(generator: &mut SchemaGenerator) -> Map<String, Value> {
-                let mut schemas = Map::new();
-                $(
-                    let mut schema = Map::from_iter([("description".to_owned(), json!($purpose))]);
-                    schema.extend(generator.subschema_for::<$Kind>().ensure_object().clone());
-                    schemas.insert($name.to_owned(), Value::Object(schema));
-                )*
-                schemas
-            }
-        }
-
-        $(
-            impl From<$Kind> for Kind {
-                fn from(kind: $Kind) -> Self {
-                    Self::$Kind(kind)
-                }
-            }
-        )*
-    };
+    }
 }
 
-every_kind!(define);
+impl Deref for Kind {
+    type Target = dyn Spec;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.spec
+    }
+}
+
+impl fmt::Debug for Kind {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.spec.fmt(to)
+    }
+}
+
+impl PartialEq for Kind {
+    fn eq(&self, other: &Self) -> bool {
+        self.spec.equals(&*other.spec)
+    }
+}
+
+/// Writes `{ NAME: FIELDS }`, as in a runbook.
+impl Serialize for Kind {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let mut map = to.serialize_map(Some(1))?;
+        let fields = self.spec.to_json().map_err(serde::ser::Error::custom)?;
+        map.serialize_entry(self.name(), &fields)?;
+        map.end()
+    }
+}
+
+impl<'de> Deserialize<'de> for Kind {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let mut entries = Map::deserialize(from)?.into_iter();
+        let (Some((name, fields)), None) = (entries.next(), entries.next()) else {
+            return Err(D::Error::custom("expected exactly one kind"));
+        };
+        let of = catalog()
+            .named(&name)
+            .ok_or_else(|| D::Error::custom(format!("unknown kind `{name}`")))?;
+        let spec = (of.from_json)(fields).map_err(D::Error::custom)?;
+        Ok(Self { of, spec })
+    }
+}
 
 impl Kind {
-    /// The kinds in [`Self::NAMES`] that only procedures for Aurora and Mesos use.
-    pub const AURORA: &[&str] = &aurora::NAMES;
+    /// The word that names this kind in a runbook.
+    pub fn name(&self) -> &'static str {
+        self.of.name
+    }
+
+    /// The system that this kind is made for, or `None` for a general kind.
+    pub fn system(&self) -> Option<&'static str> {
+        self.of.system
+    }
+
+    /// Returns its fields, if it has this type.
+    pub fn get<S: Spec>(&self) -> Option<&S> {
+        (&*self.spec as &dyn Any).downcast_ref()
+    }
+
+    /// Returns its fields for a change, if it has this type.
+    pub fn get_mut<S: Spec>(&mut self) -> Option<&mut S> {
+        self.get::<S>()?;
+        (self.make_mut() as &mut dyn Any).downcast_mut()
+    }
+
+    /// Copies the fields first if a clone shares them.
+    fn make_mut(&mut self) -> &mut dyn Spec {
+        if Arc::get_mut(&mut self.spec).is_none() {
+            self.spec = self.spec.duplicate();
+        }
+        Arc::get_mut(&mut self.spec).unwrap_or_else(|| unreachable!("nobody shares a new copy"))
+    }
 
     /// Hands out every text of this kind, for checking and for rendering.
     pub fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.spec_mut().texts(give);
+        self.make_mut().texts(give);
     }
 
     /// True if running it changes nothing. Only such a kind can be a gate, a guard or a repeated check.
     pub fn looks(&self) -> bool {
-        self.spec().change().is_none()
+        self.change().is_none()
     }
 
     /// The least danger of a step with this action, and the reason.
     pub(crate) fn least_danger(&self) -> (Danger, &'static str) {
-        self.spec()
-            .change()
+        self.change()
             .map_or((Danger::Reads, "only looks"), |change| {
                 (change.danger, change.does)
             })
@@ -193,43 +143,23 @@ impl Kind {
     /// Each inverse accepts that there is nothing to undo, so the session can register it as soon as the attempt has
     /// started.
     pub fn inverse(&self) -> Option<Self> {
-        self.spec().change()?.inverse
-    }
-
-    /// Returns a more exact inverse, if the outputs of the action allow one.
-    pub fn inverse_after(&self, outputs: &Value) -> Option<Self> {
-        self.spec().inverse_after(outputs)
+        self.change()?.inverse
     }
 
     /// Returns the check that tells whether this action happened, for an attempt without a result. `None` if only a
     /// person can tell.
     pub fn did_it_happen(&self) -> Option<Self> {
-        self.spec().change()?.happened
+        self.change()?.happened
     }
 
     /// True if Firstlight can continue an interrupted attempt from the program and output that the host kept.
     pub fn can_reattach(&self) -> bool {
-        self.spec()
-            .change()
-            .is_some_and(|change| change.can_reattach)
+        self.change().is_some_and(|change| change.can_reattach)
     }
 
     /// True if the action can leave something behind although it did not happen. Its undo removes that, too.
     pub fn may_leave_a_part(&self) -> bool {
-        self.spec()
-            .change()
-            .is_some_and(|change| change.may_leave_a_part)
-    }
-
-    /// True if its outputs say that there was nothing to change, so that nothing has to be undone.
-    pub fn changed_nothing(&self, outputs: &Value) -> bool {
-        self.spec().changed_nothing(outputs)
-    }
-
-    /// Returns the outputs that are known before the action runs. They are used if a check finds that the action
-    /// happened.
-    pub fn foreseen(&self) -> Value {
-        self.spec().foreseen()
+        self.change().is_some_and(|change| change.may_leave_a_part)
     }
 
     /// Returns `foreseen` with the values that a check saw instead, or `None` if it saw nothing different.
@@ -247,69 +177,45 @@ impl Kind {
     /// Fills in the names that depend only on the attempt, such as the new path of a renamed file or the path of a
     /// saved original. The record that is written before the action then has every path that the action uses.
     pub fn settle_names(&mut self, tag: &str) {
-        self.spec_mut().settle_names(tag);
+        self.make_mut().settle_names(tag);
     }
 
     /// Returns the names of its outputs, or `None` if any name is possible. A runbook that uses another name is
     /// refused when it is loaded.
     pub fn outputs(&self) -> Option<Vec<String>> {
-        let spec = self.spec();
-        spec.declared().or_else(|| {
-            let names = spec.outputs()?.iter();
+        self.declared().or_else(|| {
+            let names = self.spec.outputs()?.iter();
             Some(names.map(|name| (*name).to_owned()).collect())
         })
     }
 
-    /// Returns the path whose contents this action knows. It can tell files that the session left there from data that
-    /// someone else restored.
-    pub fn keeps(&self) -> Option<&Text> {
-        self.spec().keeps()
-    }
-
-    /// Returns the registers of which it needs the outputs of all hosts.
-    pub fn registers(&self) -> Vec<&str> {
-        self.spec().registers()
-    }
-
-    /// Passes each text that needs a certain format to `give`.
-    pub fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        self.spec().formats(give);
-    }
-
-    /// Returns what the report does with its outputs.
-    pub fn told(&self) -> Option<Told> {
-        self.spec().told()
-    }
-
-    /// True if it has to know when this session had stopped services.
-    pub fn needs_own_stops(&self) -> bool {
-        self.spec().needs_own_stops()
-    }
-
-    /// True if it only protects the start of a service, and no other action.
-    pub fn guards_only_starts(&self) -> bool {
-        self.spec().guards_only_starts()
-    }
-
-    /// Returns the earlier state with which it compares data, as a text with a placeholder.
-    pub fn unchanged_since(&self) -> Option<&Text> {
-        self.spec().unchanged_since()
-    }
-
-    /// True if a service with this change must not be found by its users.
-    pub fn hides_service(&self) -> bool {
-        self.spec().hides_service()
-    }
-
     /// True if it starts a service.
     pub fn starts_service(&self) -> bool {
-        matches!(self, Self::Service(Service::Start(_) | Service::Restart(_)))
+        matches!(self.role(), Some(Role::Starts(_)))
+    }
+
+    /// Returns the service that it stops.
+    pub fn stopped_service(&self) -> Option<&Text> {
+        match self.role()? {
+            Role::Stops(service) => Some(service),
+            _ => None,
+        }
+    }
+
+    /// True if it undoes the changes of the session.
+    pub fn undoes(&self) -> bool {
+        self.role() == Some(Role::Undoes)
+    }
+
+    /// True if it can change what later actions on files find.
+    pub fn changes_files(&self) -> bool {
+        self.change().is_some_and(|change| change.changes_files)
     }
 
     /// The services that it names.
     pub(crate) fn services(&self) -> Vec<String> {
         let mut services = Vec::new();
-        self.spec().references(&mut |_, reference| {
+        self.references(&mut |_, reference| {
             if let Reference::Service(service) = reference {
                 services.push(service.to_string());
             }

@@ -20,7 +20,7 @@ use crate::{
 /// - If the host of a step is not known yet, the step is predicted on every host.
 /// - If a step stops a service, the checks for that service are compared with each other now. If they contradict each
 ///   other, the inventory is wrong, and the prediction fails.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Possible {
     /// The ids of the steps. They come after this one and run on the same hosts.
@@ -115,6 +115,27 @@ pub enum Foreknown {
     Never(String),
 }
 
+impl Kind {
+    /// Creates a check that passes if these programs are installed.
+    pub fn programs_exist(programs: Vec<NeededProgram>) -> Self {
+        Possible {
+            programs,
+            ..Possible::default()
+        }
+        .into()
+    }
+
+    /// Returns the later steps that this check predicts. The session fills in what it knows about them.
+    pub fn later_steps(&mut self) -> Option<&mut Possible> {
+        self.get_mut()
+    }
+
+    /// True if it predicts later steps.
+    pub fn predicts_steps(&self) -> bool {
+        self.get::<Possible>().is_some()
+    }
+}
+
 impl Possible {
     /// Replaces the ids of the steps with their titles, for display.
     #[must_use]
@@ -125,9 +146,7 @@ impl Possible {
             .map(|id| title(id).unwrap_or(id).to_owned());
         Self {
             steps: steps.collect(),
-            actions: Vec::new(),
-            programs: Vec::new(),
-            checks: Vec::new(),
+            ..Self::default()
         }
     }
 }
@@ -182,6 +201,6 @@ impl Spec for Possible {
                 Foreknown::Whole(kind) => Some(&**kind),
                 Foreknown::NotYet(_) | Foreknown::Never(_) => None,
             });
-        whole.flat_map(Kind::registers).collect()
+        whole.flat_map(|kind| kind.registers()).collect()
     }
 }

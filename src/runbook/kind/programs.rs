@@ -1,9 +1,9 @@
-//! Finds the programs that an action or a check runs, and whether an action may install one.
+//! Finds the programs that a command runs, and whether it may install one.
 //!
 //! It only reads the text of the runbook. A shell line may handle a missing program, or define functions. None of its
 //! programs count then, because a program that is reported as missing stops the procedure.
 
-use super::{Command, Files, Kind};
+use super::{Command, Spec as _};
 
 /// Parts of a shell line that may handle a missing program, or that give a word another meaning.
 const COPES: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
@@ -33,34 +33,9 @@ const INSTALLS: [&str; 18] = [
     "salt-call",
 ];
 
-impl Kind {
-    /// Returns the programs that it needs, by name or absolute path.
-    pub fn programs(&self) -> Vec<String> {
-        if let Self::Command(command) = self {
-            command.programs()
-        } else {
-            Vec::new()
-        }
-    }
-
-    /// True if it may install this program.
-    pub fn may_bring(&self, program: &str) -> bool {
-        let name = last(program);
-        if let Self::Files(Files::Copy { to, .. } | Files::MoveBack { to, .. }) = self {
-            return last(to.as_str()) == name;
-        }
-        if let Self::Files(Files::CopyDir { to, .. }) = self {
-            return program.starts_with(to.as_str());
-        }
-        let Self::Command(command) = self else {
-            return false;
-        };
-        !command.reads && (command.script.is_some() || command.may_bring(name))
-    }
-}
-
 impl Command {
-    fn programs(&self) -> Vec<String> {
+    /// Returns the programs that it runs, by name or absolute path.
+    pub fn named_programs(&self) -> Vec<String> {
         let cwd = self
             .cwd
             .as_ref()
@@ -84,24 +59,25 @@ impl Command {
             .collect()
     }
 
-    fn may_bring(&self, name: &str) -> bool {
-        let own = self.programs();
+    pub(super) fn may_install(&self, name: &str) -> bool {
+        let own = self.named_programs();
         let wraps = own
             .first()
-            .is_some_and(|program| WRAPPERS.contains(&last(program)));
+            .is_some_and(|program| WRAPPERS.contains(&file_name(program)));
         let mut brings = false;
         self.clone().words(&mut |word| {
-            let runs = own.iter().any(|program| last(program) == last(word));
-            brings |= INSTALLS.contains(&last(word)) || word.contains("/bin") && !runs;
-            brings |= last(word) == name && !runs && !wraps;
+            let runs = own
+                .iter()
+                .any(|program| file_name(program) == file_name(word));
+            brings |= INSTALLS.contains(&file_name(word)) || word.contains("/bin") && !runs;
+            brings |= file_name(word) == name && !runs && !wraps;
         });
         brings
     }
 
     fn words(mut self, take: &mut dyn FnMut(&str)) {
         self.cwd = None;
-        let mut kind = Kind::Command(self);
-        kind.texts(&mut |slot| {
+        self.texts(&mut |slot| {
             slot.as_str()
                 .split(|char: char| char.is_whitespace() || "'\"=;|&<>(){}".contains(char))
                 .filter(|word| !word.is_empty())
@@ -110,7 +86,8 @@ impl Command {
     }
 }
 
-fn last(path: &str) -> &str {
+/// Returns the last part of a path.
+pub fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
@@ -167,8 +144,11 @@ fn command_word<'a>(word: &'a str, first: &mut bool) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Command, Kind, programs_of};
-    use crate::text::{ShellText, Text};
+    use super::{Command, programs_of};
+    use crate::{
+        kind::Spec as _,
+        text::{ShellText, Text},
+    };
 
     #[test]
     fn the_programs_of_a_shell_line_are_found_unless_it_copes_without_them() {
@@ -206,18 +186,18 @@ mod tests {
             (&["apt-get", "install", "-y", "search-tools"], true),
             (&["cp", "/tmp/index-tool", "/opt/"], true),
         ] {
-            let kind = Kind::from(Command {
+            let kind = Command {
                 argv: texts(argv),
                 ..Command::default()
-            });
+            };
             assert_eq!(kind.may_bring("index-tool"), brings, "{argv:?}");
         }
         let shell = Some(ShellText("yum -y update".to_owned()));
         assert!(
-            Kind::from(Command {
+            Command {
                 shell,
                 ..Command::default()
-            })
+            }
             .may_bring("index-tool")
         );
     }

@@ -1,18 +1,22 @@
 //! The description of a kind, without any access to a host. Methods that matter for safety have no default.
 
+use std::{any::Any, fmt::Debug, sync::Arc};
+
+use serde::Serialize;
 use serde_json::Value;
 
 use super::Kind;
 use crate::{
     checker::Checker,
     describe::HostLookup,
+    inventory::{Inventory, OnHost},
     model::Danger,
     problem::DocPath,
     text::{Slot, Text},
 };
 
 /// Describes a kind.
-pub(crate) trait Spec {
+pub trait Spec: Fields {
     /// Passes every text to `give`, for checking and for rendering.
     fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>));
 
@@ -46,6 +50,36 @@ pub(crate) trait Spec {
     /// Passes each service, group, variable or step that it names outside of its texts to the function, with the keys
     /// that lead to it.
     fn references<'a>(&'a self, _: &mut dyn FnMut(&[&str], Reference<'a>)) {}
+
+    /// Returns what it does or expects, if the session keeps track of that.
+    fn role(&self) -> Option<Role<'_>> {
+        None
+    }
+
+    /// Returns the action that does the same by force, for a service that ignores its stop command.
+    fn forced(&self) -> Option<Kind> {
+        None
+    }
+
+    /// Returns the programs that it needs on a host, by name or absolute path.
+    fn programs(&self, _: &OnHost<'_>) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// True if it may install this program.
+    fn may_bring(&self, _program: &str) -> bool {
+        false
+    }
+
+    /// True if a program prints its outputs, so that only the runbook's author knows their names.
+    fn prints_outputs(&self) -> bool {
+        false
+    }
+
+    /// Names a part of the inventory that it uses outside of its texts, and that differs in these two.
+    fn changed_setting(&self, _old: &Inventory, _new: &Inventory) -> Option<&'static str> {
+        None
+    }
 
     /// Returns the path whose contents this action knows. It can tell files that the session left there from data that
     /// someone else restored.
@@ -102,6 +136,66 @@ pub(crate) trait Spec {
     }
 }
 
+/// Lets [`Kind`] compare, copy and write a kind without knowing its type. The usual derives implement it.
+pub trait Fields: Any + Debug + Send + Sync {
+    fn equals(&self, other: &dyn Spec) -> bool;
+    fn duplicate(&self) -> Arc<dyn Spec>;
+    fn to_json(&self) -> serde_json::Result<Value>;
+}
+
+impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> Fields for S {
+    fn equals(&self, other: &dyn Spec) -> bool {
+        (other as &dyn Any).downcast_ref() == Some(self)
+    }
+
+    fn duplicate(&self) -> Arc<dyn Spec> {
+        Arc::new(self.clone())
+    }
+
+    fn to_json(&self) -> serde_json::Result<Value> {
+        serde_json::to_value(self)
+    }
+}
+
+/// What an action does to a service or a file, or what a check expects of one. From these, the session knows which
+/// services it has stopped and which files it has kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role<'a> {
+    /// The service runs afterwards.
+    Starts(&'a Text),
+    /// The service is stopped afterwards.
+    Stops(&'a Text),
+    /// Blocks or unblocks the start of a service. With `stays`, the block outlasts the session.
+    Blocks {
+        service: &'a Text,
+        stays: bool,
+    },
+    /// Passes only if a process of the service runs.
+    ExpectsRunning(&'a Text),
+    /// Passes only if a service is stopped on all hosts of a group.
+    ExpectsAllStopped,
+    /// Renames a file and keeps it.
+    SetsAside,
+    /// Restores the path `to`. `from` has its old contents, unless there were none.
+    Restores {
+        from: Option<&'a Text>,
+        to: &'a Text,
+    },
+    /// Writes a new file or directory. A backup is a copy of a directory of the same host.
+    Creates {
+        path: &'a Text,
+        is_backup: bool,
+    },
+    Deletes(&'a Text),
+    /// Passes only if the path exists, or only if it does not.
+    ExpectsPath {
+        path: &'a Text,
+        exists: bool,
+    },
+    /// Undoes the changes of the session.
+    Undoes,
+}
+
 /// The part that the outputs of an action or a check have in a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Told {
@@ -143,7 +237,7 @@ pub enum Format<'a> {
 }
 
 /// Describes an action that changes something.
-pub(crate) struct Change {
+pub struct Change {
     /// The least danger of a step with this action.
     pub danger: Danger,
     /// The effect, to complete "an action which …".
@@ -159,6 +253,8 @@ pub(crate) struct Change {
     /// True if it can leave something behind although it did not happen, such as the original that it saves before an
     /// edit.
     pub may_leave_a_part: bool,
+    /// True if it can change what later actions on files find.
+    pub changes_files: bool,
 }
 
 impl Change {
@@ -171,12 +267,13 @@ impl Change {
             happened: None,
             can_reattach: false,
             may_leave_a_part: false,
+            changes_files: false,
         }
     }
 }
 
 /// A part of the inventory or a step that a kind names outside of its texts.
-pub(crate) enum Reference<'a> {
+pub enum Reference<'a> {
     Service(&'a Text),
     /// A group of hosts.
     Group(&'a str),

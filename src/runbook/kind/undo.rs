@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Spec};
+use super::{Change, Kind, Role, Spec};
 use crate::text::Slot;
 
 /// Undoes changes of this session.
@@ -15,7 +15,18 @@ pub enum Undo {
     Everything,
 }
 
+impl Kind {
+    /// Creates the action of the step that a session adds to a runbook without a cleanup.
+    pub fn undo_everything() -> Self {
+        Undo::Everything.into()
+    }
+}
+
 impl Spec for Undo {
+    fn role(&self) -> Option<Role<'_>> {
+        Some(Role::Undoes)
+    }
+
     fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
 
     fn change(&self) -> Option<Change> {

@@ -441,7 +441,7 @@ impl Draft {
         if !action.kind.looks() && self.state.waits_for_returned_host(id) {
             return Ok(());
         }
-        if let Kind::Undo(_) = action.kind {
+        if action.kind.undoes() {
             return self.next_undo(id, &model, host, next);
         }
         self.attempt(id, &model, host, next, action)
@@ -602,7 +602,7 @@ impl Draft {
         if model
             .actions
             .first()
-            .is_some_and(|action| matches!(action.kind, Kind::Undo(_)))
+            .is_some_and(|action| action.kind.undoes())
         {
             return Err(Refusal::NotYet(
                 "an undone change is not undone twice; Firstlight still runs the checks".to_owned(),

@@ -11,7 +11,7 @@ use crate::{
     state::{Life, RowStatus},
 };
 use runbook::{
-    kind::{Files, Kind, MISSING_PROGRAMS, Possible},
+    kind::{Kind, MISSING_PROGRAMS, Role},
     model::{HostName, LOCAL, Register, StepId},
     template::render_known_kind,
 };
@@ -50,7 +50,7 @@ impl Draft {
     /// The same for an action on a host. An undo also gets the action that made the files in its way.
     pub(super) fn known_on(&self, host: &HostName, kind: &Kind) -> Known {
         let mut known = self.known_for(kind);
-        if let Kind::Files(Files::MoveBack { to, .. }) = kind
+        if let Some(Role::Restores { to, .. }) = kind.role()
             && let Some(keeper) = self.keeper(host, to.as_str())
         {
             known.insert(
@@ -87,15 +87,7 @@ impl Draft {
             .iter()
             .flat_map(|host| needed_programs(&self.state, host, &steps))
             .collect();
-        (!programs.is_empty()).then(|| {
-            Possible {
-                steps: Vec::new(),
-                actions: Vec::new(),
-                programs,
-                checks: Vec::new(),
-            }
-            .into()
-        })
+        (!programs.is_empty()).then(|| Kind::programs_exist(programs))
     }
 
     fn keeper(&self, host: &HostName, place: &str) -> Option<Kind> {

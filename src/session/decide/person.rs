@@ -10,9 +10,8 @@ use crate::{
     state::{Life, RowStatus, StepStatus, UndoStatus},
     view::{blocks, no_way_back, not_ready, out_of_turn, row_gates},
 };
-use runbook::{
-    kind::{Kind, Service},
-    model::{Confirm, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target},
+use runbook::model::{
+    Confirm, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target,
 };
 use text::words::count;
 
@@ -631,7 +630,7 @@ impl Draft {
         // A stop command that never ends must not block the abort: the cleanup stops the service again.
         let may_stop_again = self.state.attempts.values().all(|attempt| {
             attempt.undoes.is_none()
-                && matches!(attempt.kind, Kind::Service(Service::Stop(_)))
+                && attempt.kind.stopped_service().is_some()
                 && self.state.is_idempotent(attempt)
         });
         if !may_stop_again {

@@ -13,7 +13,7 @@ use crate::{
 };
 use runbook::{
     inventory::Inventory,
-    kind::{Files, Kind},
+    kind::catalog,
     model::{Confirm, HostName, StepId},
 };
 use text::units::Stamp;
@@ -255,7 +255,7 @@ impl Draft {
         self.effect(Effect::Look(Look {
             purpose: Purpose::Answers { attempt: id },
             host: attempt.host.clone(),
-            kind: Kind::Files(Files::Exists { path: "/".into() }),
+            kind: (catalog().host_answers)(),
             known: Known::new(),
             after_ms,
             timeout_ms: LOOK_TIMEOUT_MS,

@@ -1,5 +1,8 @@
 //! Tests of the wizard: what is drawn, what keys do, and the terminal itself on a pty.
 
+// Links the kinds that the runbooks of these tests use.
+use actions as _;
+
 mod decisions;
 mod fixture;
 mod keys;

@@ -1,15 +1,15 @@
 //! What each action of the shipped runbook does to the model. A kind that is not known here stops the test with its name.
 
-use firstlight::{
-    runbook::kind::{Aurora, Files, Firewall, Flags as FlagsKind, Kind, Service},
-    session::{Finding, Order, Outcome, Report},
-};
 use serde_json::json;
 
 use super::{
     cluster::{Cluster, Flags, Machine, Process, RealStart, TASKS_IN_BACKUP},
     log::{Holds, Log, is_contrary},
     looks::{BACKUP, log_of, place, seen},
+};
+use firstlight::{
+    actions::kinds::{Aurora, Files, Firewall, Flags as FlagsKind, Service, Typed, typed},
+    session::{Finding, Order, Outcome, Report},
 };
 
 /// Ends the name of what stood where something was put back.
@@ -69,11 +69,11 @@ fn done(words: &str) -> Outcome {
 }
 
 pub fn act(cluster: &mut Cluster, at: usize, order: &Order) -> Outcome {
-    match &order.kind {
-        Kind::Service(service) => switch(cluster, at, order, service),
-        Kind::Flags(flags) => edit(cluster, at, flags),
-        Kind::Files(files) => move_files(cluster, at, order, files),
-        Kind::InitializeLog(initialize) => {
+    match typed(&order.kind) {
+        Typed::Service(service) => switch(cluster, at, order, service),
+        Typed::Flags(flags) => edit(cluster, at, flags),
+        Typed::Files(files) => move_files(cluster, at, order, files),
+        Typed::InitializeLog(initialize) => {
             let end = initialize.position().unwrap().unwrap_or(0) as u32;
             let version = cluster.version();
             let recovered = initialize.log.as_ref().map(|log| recovered(order, log));
@@ -107,19 +107,20 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &Order) -> Outcome {
             });
             done("initialized")
         }
-        Kind::Firewall(Firewall::Block { session, .. }) => {
+        Typed::Firewall(Firewall::Block { session, .. }) => {
             cluster.machines[at].blocked = Some(session.as_str().to_owned());
             done("users are kept out")
         }
-        Kind::Firewall(Firewall::Unblock { session, .. }) => {
+        Typed::Firewall(Firewall::Unblock { session, .. }) => {
             let blocked = &mut cluster.machines[at].blocked;
             *blocked = blocked.take().filter(|by| by != session.as_str());
             done("users are let in")
         }
-        Kind::Aurora(aurora) => call(cluster, at, order, aurora),
-        kind => panic!(
-            "the model does not know the action `{}`: {kind:?}",
-            kind.name()
+        Typed::Aurora(aurora) => call(cluster, at, order, aurora),
+        _ => panic!(
+            "the model does not know the action `{}`: {:?}",
+            order.kind.name(),
+            order.kind
         ),
     }
 }

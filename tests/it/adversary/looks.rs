@@ -3,18 +3,19 @@
 
 use std::collections::BTreeMap;
 
-use firstlight::{
-    runbook::kind::{
-        Aurora, Files, Firewall, Flags as FlagsKind, Kind, Leader, LogFits, Port, Presence,
-        Process, RebuiltLog, Replica, ReplicaStatus, Service, Vars, Verdict,
-    },
-    session::{Finding, Known, LEFT_OUT, Report},
-};
 use serde_json::{Value, json};
 
 use super::{
     cluster::{Cluster, Flags, Machine, TASKS_IN_BACKUP},
     log::{Holds, Log, QUORUM, Unread, judged},
+};
+use firstlight::{
+    actions::kinds::{
+        Aurora, Files, Firewall, Flags as FlagsKind, Leader, LogFits, Port, Presence, Process,
+        RebuiltLog, Replica, ReplicaStatus, Service, Typed, Vars, Verdict, typed,
+    },
+    runbook::kind::Kind,
+    session::{Finding, Known, LEFT_OUT, Report},
 };
 
 /// The time of the one backup.
@@ -52,30 +53,30 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Known) -> Re
     {
         return Report::unknown("the host does not answer");
     }
-    match kind {
-        Kind::Master(_) | Kind::Impact(_) | Kind::Outcome(_) | Kind::Sweep(_)
+    match typed(kind) {
+        Typed::Master(_) | Typed::Impact(_) | Typed::Outcome(_) | Typed::Sweep(_)
             if !cluster.master =>
         {
             Report::unknown("the master does not answer")
         }
-        Kind::Master(master) => {
+        Typed::Master(master) => {
             let registered = cluster.registered.is_some();
             is(master.registered.is_none_or(|wanted| wanted == registered), "what the master knows").with_outputs(
                 json!({ "tasks": cluster.tasks, "ids": [], "registered": if registered { "yes" } else { "no" } }),
             )
         }
-        Kind::Leader(_) | Kind::LogGroup(_) | Kind::Leadership(_) | Kind::Serverset(_)
+        Typed::Leader(_) | Typed::LogGroup(_) | Typed::Leadership(_) | Typed::Serverset(_)
             if !cluster.zookeeper =>
         {
             Report::unknown("ZooKeeper does not answer")
         }
-        Kind::Verdict(verdict) => verdict_over(verdict, known),
-        Kind::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
-        Kind::NewestBackup(_) => holds(
+        Typed::Verdict(verdict) => verdict_over(verdict, known),
+        Typed::RebuiltLog(rebuilt) => rebuilt_log(rebuilt, known),
+        Typed::NewestBackup(_) => holds(
             json!({ "usable": "yes", "host": "s1", "name": BACKUP, "age": "1h 5min", "stale": "no" }),
         ),
-        Kind::Leader(leader) => who_leads(cluster, leader),
-        Kind::LogGroup(group) => {
+        Typed::Leader(leader) => who_leads(cluster, leader),
+        Typed::LogGroup(group) => {
             let registered = cluster
                 .machines
                 .iter()
@@ -92,16 +93,16 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Known) -> Re
                 "who is registered",
             )
         }
-        Kind::Elections(_) => {
+        Typed::Elections(_) => {
             holds(json!({ "leadership": "stable", "recent": 0, "leader": "s1", "story": [] }))
         }
-        Kind::Leadership(_) => {
+        Typed::Leadership(_) => {
             holds(json!({ "watched": "stable", "elections": 0, "leader": "s1", "story": [] }))
         }
-        Kind::Quorum(_) => {
+        Typed::Quorum(_) => {
             holds(json!({ "voting": 0, "unknown": 0, "replicas": 3, "quorum": 2, "rows": [] }))
         }
-        Kind::LogBegin(begin) => {
+        Typed::LogBegin(begin) => {
             let aside = begin
                 .aside
                 .as_ref()
@@ -122,23 +123,23 @@ pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Known) -> Re
             };
             holds(json!({ "at": at, "old": old, "sure": "yes" }))
         }
-        Kind::Impact(impact) => {
+        Typed::Impact(impact) => {
             let kills = cluster.tasks.saturating_sub(TASKS_IN_BACKUP);
             let enough = |most: &str| most.parse().is_ok_and(|most: u32| kills <= most);
             let owners = "payments-oncall@example.com";
             is(impact.kills_at_most.as_ref().is_none_or(|most| enough(most.as_str())), "what would be killed")
                 .with_outputs(json!({ "kills": kills, "headline": "", "owners_text": owners, "list": "list.txt" }))
         }
-        Kind::UnknownTasks(_) => {
+        Typed::UnknownTasks(_) => {
             holds(json!({ "kills": "unknown", "kills_text": "NOT KNOWN", "killed_jobs": [] }))
         }
-        Kind::Outcome(_) => is(
+        Typed::Outcome(_) => is(
             cluster.tasks <= TASKS_IN_BACKUP,
             "what was to be killed is gone",
         ),
-        Kind::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
-        Kind::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster),
-        Kind::Files(Files::Exists { .. }) if at.is_none() => {
+        Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
+        Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster),
+        Typed::Files(Files::Exists { .. }) if at.is_none() => {
             Report::holds("the rebuilt log is here")
         }
         _ => match at {
@@ -381,57 +382,57 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &Known) -> Repo
         (cluster.registered.is_some(), cluster.swept, cluster.master);
     let machine = &cluster.machines[at];
     let open = machine.process.filter(|process| !process.shut);
-    match kind {
-        Kind::Backups(_) if !machine.has_backup => holds(json!({ "backups": [] })),
-        Kind::Backups(_) => holds(json!({ "backups": [{
+    match typed(kind) {
+        Typed::Backups(_) if !machine.has_backup => holds(json!({ "backups": [] })),
+        Typed::Backups(_) => holds(json!({ "backups": [{
             "host": HOSTS[at], "name": BACKUP, "rank": at, "path": format!("/backups/{BACKUP}"),
             "sha256": "ab", "tasks": TASKS_IN_BACKUP, "jobs": 4, "age": "1h 5min", "fit": "yes",
         }]})),
-        Kind::Backup(_) => holds(
+        Typed::Backup(_) => holds(
             json!({ "tasks": TASKS_IN_BACKUP, "age": "1h 5min", "stale": "no", "timestamp_ms": BACKUP_MS }),
         ),
-        Kind::LogLines(lines) => {
+        Typed::LogLines(lines) => {
             let restored = machine.log.is_some_and(|log| log.holds == Holds::Backup);
             is(lines.snapshot.is_none() || restored, "its log")
         }
-        Kind::Possible(_) => Report::holds("nothing stands in the way"),
-        Kind::LogFits(fits) => log_fits(cluster, fits, at, known),
-        Kind::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
-        Kind::Process(Process::Present(_)) => {
+        Typed::Possible(_) => Report::holds("nothing stands in the way"),
+        Typed::LogFits(fits) => log_fits(cluster, fits, at, known),
+        Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
+        Typed::Process(Process::Present(_)) => {
             is(machine.process.is_some(), "whether its process is there")
         }
-        Kind::Process(Process::Absent(_)) => {
+        Typed::Process(Process::Absent(_)) => {
             is(machine.process.is_none(), "whether its process is gone")
         }
-        Kind::Port(Port::Open(_) | Port::OpenFrom { .. }) => {
+        Typed::Port(Port::Open(_) | Port::OpenFrom { .. }) => {
             is(open.is_some(), "whether its port is open")
         }
-        Kind::Port(Port::Closed(_)) => is(open.is_none(), "whether its port is closed"),
-        Kind::Port(Port::NoMasterAt(_)) => Report::holds("nothing answers there"),
-        Kind::Port(Port::MasterAt(_)) => is(has_master, "whether a master leads"),
-        Kind::Port(Port::ShutFrom { .. }) => {
+        Typed::Port(Port::Closed(_)) => is(open.is_none(), "whether its port is closed"),
+        Typed::Port(Port::NoMasterAt(_)) => Report::holds("nothing answers there"),
+        Typed::Port(Port::MasterAt(_)) => is(has_master, "whether a master leads"),
+        Typed::Port(Port::ShutFrom { .. }) => {
             is(machine.blocked.is_some(), "whether users are kept out")
         }
-        Kind::Serverset(serverset) => match serverset.is {
+        Typed::Serverset(serverset) => match serverset.is {
             Presence::Absent => is(!(leads && registered), "whether it is advertised"),
             Presence::Present | Presence::Only => {
                 is(leads && registered, "whether it is advertised")
             }
         },
-        Kind::Service(Service::Held { .. }) => {
+        Typed::Service(Service::Held { .. }) => {
             is(machine.held.is_some(), "whether it is held down")
         }
-        Kind::Service(Service::Free { .. }) => is(machine.held.is_none(), "whether it is free"),
-        Kind::Service(Service::Running(_)) => is(machine.process.is_some(), "whether it runs"),
-        Kind::Service(Service::Stopped(_)) => is(machine.process.is_none(), "whether it is down"),
-        Kind::Flags(flags @ FlagsKind::File { .. }) => {
+        Typed::Service(Service::Free { .. }) => is(machine.held.is_none(), "whether it is free"),
+        Typed::Service(Service::Running(_)) => is(machine.process.is_some(), "whether it runs"),
+        Typed::Service(Service::Stopped(_)) => is(machine.process.is_none(), "whether it is down"),
+        Typed::Flags(flags @ FlagsKind::File { .. }) => {
             let prepared = machine.flags == Flags::Prepared;
             is(
                 wants_prepared(flags).is_none_or(|wanted| wanted == prepared),
                 format!("{:?} flags", machine.flags),
             )
         }
-        Kind::Flags(flags @ FlagsKind::Running { .. }) => match machine.process {
+        Typed::Flags(flags @ FlagsKind::Running { .. }) => match machine.process {
             Some(process) => {
                 let prepared = process.flags == Flags::Prepared;
                 is(
@@ -443,19 +444,19 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &Known) -> Repo
             None if flags.wanted().set.is_empty() => Report::holds("nothing runs"),
             None => Report::unknown("nothing runs"),
         },
-        Kind::Firewall(Firewall::Blocked { .. }) => {
+        Typed::Firewall(Firewall::Blocked { .. }) => {
             is(machine.blocked.is_some(), "whether the rules are there")
         }
-        Kind::Firewall(Firewall::Open { .. }) => {
+        Typed::Firewall(Firewall::Open { .. }) => {
             is(machine.blocked.is_none(), "whether the rules are gone")
         }
-        Kind::Vars(vars) => match open {
+        Typed::Vars(vars) => match open {
             Some(_) => is(vars_fit(vars, leads && registered, swept), "its gauges")
                 .with_outputs(json!({ "reconciliation_implicit_runs": u32::from(swept) })),
             None => Report::unknown("it does not answer"),
         },
-        Kind::Aurora(Aurora::Committed { .. }) => committed(cluster, at),
-        Kind::Aurora(Aurora::Ready { tasks: wanted, .. }) if open.is_some() => {
+        Typed::Aurora(Aurora::Committed { .. }) => committed(cluster, at),
+        Typed::Aurora(Aurora::Ready { tasks: wanted, .. }) if open.is_some() => {
             let restored = machine.log.is_some_and(|log| log.holds == Holds::Backup);
             let there = if restored { TASKS_IN_BACKUP } else { 0 };
             let fits = wanted
@@ -463,12 +464,12 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &Known) -> Repo
                 .is_none_or(|wanted| wanted.as_str() == there.to_string());
             is(leads && fits, "its storage").with_outputs(json!({ "tasks": there }))
         }
-        Kind::Aurora(Aurora::Staged {
+        Typed::Aurora(Aurora::Staged {
             tasks: Some(none), ..
         }) if open.is_none() && none.as_str() == "none" => {
             Report::holds("what was staged is gone with its process")
         }
-        Kind::Aurora(Aurora::Staged { tasks: wanted, .. }) => match open {
+        Typed::Aurora(Aurora::Staged { tasks: wanted, .. }) => match open {
             Some(process) => {
                 let there = process
                     .staged
@@ -481,8 +482,8 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &Known) -> Repo
             }
             None => Report::unknown("it does not answer"),
         },
-        Kind::Aurora(Aurora::Ready { .. }) => Report::unknown("it does not answer"),
-        Kind::Files(files) => file(machine, files),
+        Typed::Aurora(Aurora::Ready { .. }) => Report::unknown("it does not answer"),
+        Typed::Files(files) => file(machine, files),
         _ => panic!(
             "the model does not know the look `{}`: {kind:?} ({now}, {tasks})",
             kind.name()

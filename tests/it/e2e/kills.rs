@@ -9,17 +9,18 @@ use std::{
     time::Duration,
 };
 
-use firstlight::{
-    practice::Scenario,
-    runbook::kind::Kind,
-    session::{Command, Event, Outcome},
-};
 use rustix::process::Signal;
 
 use super::{
     cluster_checks::{Before, log_lines},
     dead_host::say,
     rig::{Ran, Rig, Running, WALK, answers_text},
+};
+use firstlight::{
+    actions::kinds::{Typed, typed},
+    practice::Scenario,
+    runbook::kind::Kind,
+    session::{Command, Event, Outcome},
 };
 
 /// Events that say that something got further; what a resume looks at again does not count.
@@ -174,19 +175,27 @@ fn ends_as_ever(rig: &Rig, before: &Before) {
         assert_eq!(asides(&log), 1, "logs moved aside on {}", scheduler.name);
     }
     assert_eq!(
-        done(rig, |kind| matches!(kind, Kind::Aurora(_)), "commit"),
+        done(
+            rig,
+            |kind| matches!(typed(kind), Typed::Aurora(_)),
+            "commit"
+        ),
         1
     );
     assert_eq!(
         done(
             rig,
-            |kind| matches!(kind, Kind::InitializeLog(_)),
+            |kind| matches!(typed(kind), Typed::InitializeLog(_)),
             "initialize"
         ),
         3
     );
     assert_eq!(
-        done(rig, |kind| matches!(kind, Kind::Files(_)), "move-aside"),
+        done(
+            rig,
+            |kind| matches!(typed(kind), Typed::Files(_)),
+            "move-aside"
+        ),
         3
     );
 }

@@ -9,17 +9,22 @@ use std::{
     sync::Arc,
 };
 
+use net::{Net, OPERATOR, OUTSIDE, PEER, firewalld, possible};
+
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, look, predict},
+    actions::{
+        Secrets, Sink, Stop, World, attempt,
+        kinds::{Firewall, Port},
+        look, predict,
+    },
     inventory::{Inventory, inventory_yaml, load_inventory},
     runbook::{
-        kind::{Firewall, Kind, Port},
+        kind::Kind,
         model::{HostName, LOCAL, StepId},
         text::Text,
     },
     session::{AttemptId, Finding, Known, Look, Order, Outcome, Prediction, Purpose, Report},
 };
-use net::{Net, OPERATOR, OUTSIDE, PEER, firewalld, possible};
 
 const HTTP: u16 = 8081;
 const LIBPROCESS: u16 = 8083;
@@ -93,7 +98,7 @@ impl Bench {
             attempt: AttemptId(1),
             step: StepId::from("block"),
             host: HostName::from("s1"),
-            kind: Kind::Firewall(firewall),
+            kind: Kind::from(firewall),
             guards: Vec::new(),
             known: Known::new(),
             timeout_ms: 120_000,
@@ -135,18 +140,15 @@ impl Bench {
     }
 
     async fn standing(&self, session: &str) -> (Finding, Finding) {
-        let blocked = self.look(Kind::Firewall(blocked(session))).await.finding;
-        (
-            blocked,
-            self.look(Kind::Firewall(open(session))).await.finding,
-        )
+        let blocked = self.look(Kind::from(blocked(session))).await.finding;
+        (blocked, self.look(Kind::from(open(session))).await.finding)
     }
 
     async fn predict(&self, firewall: Firewall) -> Prediction {
         predict(
             &self.world,
             &HostName::from("s1"),
-            &Kind::Firewall(firewall),
+            &Kind::from(firewall),
             &Known::new(),
             &[],
         )
@@ -369,7 +371,7 @@ async fn probes(bench: &Bench) {
     let local = || Text::from(LOCAL);
     let from = || Text::from("elsewhere");
     let shut = |open| {
-        Kind::Port(Port::ShutFrom {
+        Kind::from(Port::ShutFrom {
             at: out.clone(),
             from: from(),
             open,
@@ -377,21 +379,21 @@ async fn probes(bench: &Bench) {
     };
     let cases = [
         (
-            Kind::Port(Port::OpenFrom {
+            Kind::from(Port::OpenFrom {
                 at: oper.clone(),
                 from: local(),
             }),
             Finding::Holds,
         ),
         (
-            Kind::Port(Port::OpenFrom {
+            Kind::from(Port::OpenFrom {
                 at: out.clone(),
                 from: Text::from("out"),
             }),
             Finding::Fails,
         ),
         (
-            Kind::Port(Port::OpenFrom {
+            Kind::from(Port::OpenFrom {
                 at: out.clone(),
                 from: Text::from("nobody"),
             }),
@@ -405,7 +407,7 @@ async fn probes(bench: &Bench) {
         ),
         // What cannot be tried says nothing of the firewall.
         (
-            Kind::Port(Port::ShutFrom {
+            Kind::from(Port::ShutFrom {
                 at: Text::from("no-such-host.invalid:8081"),
                 from: from(),
                 open: Some(oper.clone()),
@@ -413,7 +415,7 @@ async fn probes(bench: &Bench) {
             Finding::Unknown,
         ),
         (
-            Kind::Port(Port::ShutFrom {
+            Kind::from(Port::ShutFrom {
                 at: Text(format!("10.77.0.1:{LIBPROCESS}")),
                 from: from(),
                 open: Some(oper.clone()),

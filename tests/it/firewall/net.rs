@@ -15,8 +15,8 @@ use std::{
 use async_trait::async_trait;
 use firstlight::{
     hosts::{
-        Answer, Aside, Attributes, Change, Claim, EXEC_STUB, Entry, FileContent, Host, HostError,
-        Identity, LocalHost, Output, Proc, Ran, Run, Stat, Stop, Written,
+        Answer, Aside, Attributes, Claim, EXEC_STUB, Entry, FileContent, Host, HostError, Identity,
+        LocalHost, Output, Proc, Ran, Replacement, Run, Stat, Stop, Written,
     },
     replog::Source,
     runbook::model::HostName,
@@ -449,7 +449,7 @@ impl Host for Space {
         self.inner.rename(from, to).await
     }
 
-    async fn replace(&self, path: &str, change: &Change<'_>) -> Result<(), HostError> {
+    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<(), HostError> {
         self.inner.replace(path, change).await
     }
 

@@ -10,8 +10,8 @@ use std::{
 
 use firstlight::{
     hosts::{
-        Answer, Aside, Attributes, Change, End, FileKind, Host, HostError, LocalHost, Output,
-        Quiet, Run, Stop, line::LocalLine, shell::ShellHost,
+        Answer, Aside, Attributes, End, FileKind, Host, HostError, LocalHost, Output, Quiet,
+        Replacement, Run, Stop, line::LocalLine, shell::ShellHost,
     },
     runbook::model::HostName,
     session::Stream,
@@ -221,7 +221,7 @@ async fn reads(case: &Case<'_>) {
 async fn replaces(case: &Case<'_>) {
     let host = case.host;
     let (path, keep, like) = (case.put("f", b"old\n"), case.at("kept"), case.own(0o640));
-    let change = |seen: Option<&'static [u8]>| Change {
+    let change = |seen: Option<&'static [u8]>| Replacement {
         seen,
         with: b"new\0\n",
         like: &like,

@@ -1,9 +1,10 @@
 //! One case each: refusals, doubts, overrides, abandon, drift.
 
+use super::sim::{INVENTORY, Sim, World, report};
 use firstlight::{
+    actions::kinds::{Files, Service, Typed, typed},
     runbook::{
         Mode,
-        kind::{Files, Kind, Service},
         model::{HostName, Register},
     },
     session::{
@@ -11,8 +12,6 @@ use firstlight::{
         Refusal, Report, RowStatus, StepCondition, blocks, step_condition,
     },
 };
-
-use super::sim::{INVENTORY, Sim, World, report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -150,7 +149,7 @@ fn a_step_waits_for_its_answers_and_refuses_wrong_ones() {
 #[test]
 fn a_gate_that_fails_blocks_with_its_own_words_until_it_holds_or_is_overridden() {
     let look = |look: &Look| {
-        (look.host.as_str() == "s3" && matches!(look.kind, Kind::Port(_)))
+        (look.host.as_str() == "s3" && matches!(typed(&look.kind), Typed::Port(_)))
             .then(|| Report::unknown("s3 does not answer"))
     };
     let mut sim = sim(Scripted {
@@ -190,7 +189,7 @@ fn a_gate_that_fails_blocks_with_its_own_words_until_it_holds_or_is_overridden()
 #[test]
 fn a_guard_that_refuses_has_done_nothing_and_can_be_tried_again() {
     let attempt = |order: &Order| {
-        matches!(order.kind, Kind::Command(_)).then(|| Outcome::Refused {
+        matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
             why: "the port is open".to_owned(),
         })
     };
@@ -220,7 +219,7 @@ fn a_guard_that_refuses_has_done_nothing_and_can_be_tried_again() {
 #[test]
 fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
     let attempt = |order: &Order| {
-        matches!(order.kind, Kind::Command(_)).then(|| Outcome::InDoubt {
+        matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::InDoubt {
             why: "timed out".to_owned(),
         })
     };
@@ -253,7 +252,7 @@ fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
     assert_eq!(
         sim.done
             .iter()
-            .filter(|(_, _, kind)| matches!(kind, Kind::Command(command) if !command.reads))
+            .filter(|(_, _, kind)| matches!(typed(kind), Typed::Command(command) if !command.reads))
             .count(),
         1
     );
@@ -332,7 +331,7 @@ fn an_abandon_puts_everything_back_newest_first() {
     let started: Vec<_> = sim
         .done
         .iter()
-        .filter(|(_, _, kind)| matches!(kind, Kind::Service(Service::Start(_))))
+        .filter(|(_, _, kind)| matches!(typed(kind), Typed::Service(Service::Start(_))))
         .map(|(_, host, _)| host.as_str())
         .collect();
     assert_eq!(started, ["s3", "s2", "s1"]);
@@ -400,7 +399,7 @@ fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
 /// The change is started; its guard refuses as long as something listens, which stopping cures.
 fn refused_change() -> Sim<Scripted> {
     let attempt = |order: &Order| {
-        matches!(order.kind, Kind::Command(_)).then(|| Outcome::Refused {
+        matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
             why: "the port is open".to_owned(),
         })
     };
@@ -913,8 +912,9 @@ fn done_by_hand_is_still_looked_at() {
 
 #[test]
 fn what_was_not_done_by_hand_after_all_is_run_only_when_that_is_confirmed() {
-    let is_open =
-        |look: &Look| matches!(look.kind, Kind::Port(_)).then(|| Report::fails("the port is open"));
+    let is_open = |look: &Look| {
+        matches!(typed(&look.kind), Typed::Port(_)).then(|| Report::fails("the port is open"))
+    };
     let mut sim = sim(Scripted {
         look: Some(is_open),
         ..Scripted::default()
@@ -1036,8 +1036,8 @@ fn by_hand_on_one_host_is_said_of_that_host_alone() {
     sim.say(&by_hand).unwrap();
     sim.settle(100);
     assert!(sim.state.is_over(), "stuck at {:?}", sim.current());
-    let places = [0, 2].map(|at| match &row(&sim, at).gates[0].order.kind {
-        Kind::Files(Files::Exists { path }) => path.to_string(),
+    let places = [0, 2].map(|at| match typed(&row(&sim, at).gates[0].order.kind) {
+        Typed::Files(Files::Exists { path }) => path.to_string(),
         other => panic!("{other:?}"),
     });
     assert!(
@@ -1288,7 +1288,7 @@ struct PutBack {
 
 impl World for PutBack {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        if matches!(order.kind, Kind::Files(Files::MoveBack { .. })) {
+        if matches!(typed(&order.kind), Typed::Files(Files::MoveBack { .. })) {
             if order.host.as_str() == "s1" && !self.failed {
                 self.failed = true;
                 return Outcome::Failed {
@@ -1314,7 +1314,8 @@ struct Replaced;
 
 impl World for Replaced {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        if matches!(order.kind, Kind::Files(Files::MoveBack { .. })) && order.host.as_str() == "s2"
+        if matches!(typed(&order.kind), Typed::Files(Files::MoveBack { .. }))
+            && order.host.as_str() == "s2"
         {
             return Outcome::Done(Report::fails("another log is there"));
         }
@@ -1434,7 +1435,7 @@ struct Judge {
 
 impl World for Judge {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        if matches!(order.kind, Kind::Elections(_)) {
+        if matches!(typed(&order.kind), Typed::Elections(_)) {
             let known = order
                 .known
                 .get(&Register::from(OWN_STOPS))
@@ -1507,7 +1508,7 @@ phases:
 fn what_a_command_did_not_print_is_no_answer() {
     let attempt = |order: &Order| {
         let printed = serde_json::json!({ "healthy": "yes" });
-        matches!(&order.kind, Kind::Command(command) if command.reads)
+        matches!(typed(&order.kind), Typed::Command(command) if command.reads)
             .then(|| Outcome::Done(Report::holds("it printed something").with_outputs(printed)))
     };
     let walk = |runbook: &str| {

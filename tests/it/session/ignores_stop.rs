@@ -1,15 +1,11 @@
 //! A service that ignores its stop command: a person can end it with SIGKILL, or abandon the session, also while it is waited for.
 
+use super::sim::{Sim, World, report};
 use firstlight::{
-    runbook::{
-        Mode,
-        kind::{Kind, Service},
-        model::HostName,
-    },
+    actions::kinds::{Service, Typed, typed},
+    runbook::{Mode, model::HostName},
     session::{Command, Effect, IGNORES_STOP, Look, Order, Outcome, Report},
 };
-
-use super::sim::{Sim, World, report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -58,8 +54,8 @@ struct Deadlocked;
 impl World for Deadlocked {
     fn attempt(&mut self, order: &Order) -> Outcome {
         let stops = matches!(
-            &order.kind,
-            Kind::Service(Service::Stop(_) | Service::Restart(_))
+            typed(&order.kind),
+            Typed::Service(Service::Stop(_) | Service::Restart(_))
         );
         if stops && order.host.as_str() == "s2" {
             return Outcome::Failed {
@@ -109,10 +105,13 @@ fn sigkill_ends_what_ignores_its_stop_command_and_the_step_goes_on() {
         sim.say(&kill("s2", "")).unwrap_err();
         sim.say(&kill("s2", "it deadlocked")).unwrap();
         while sim.answer_one() {}
-        let killed = sim.done.iter().filter_map(|(_, host, kind)| match kind {
-            Kind::Service(Service::Kill { start, .. }) => Some((host.as_str(), *start)),
-            _ => None,
-        });
+        let killed = sim
+            .done
+            .iter()
+            .filter_map(|(_, host, kind)| match typed(kind) {
+                Typed::Service(Service::Kill { start, .. }) => Some((host.as_str(), *start)),
+                _ => None,
+            });
         assert_eq!(killed.collect::<Vec<_>>(), [("s2", start)]);
         assert!(sim.state.is_over(), "{:?}", sim.current());
         assert_eq!(sim.refold().seq, sim.state.seq);
@@ -134,7 +133,7 @@ fn a_session_can_be_abandoned_while_a_stop_is_waited_for() {
     let started = sim
         .done
         .iter()
-        .filter(|(_, _, kind)| matches!(kind, Kind::Service(Service::Start(_))))
+        .filter(|(_, _, kind)| matches!(typed(kind), Typed::Service(Service::Start(_))))
         .count();
     assert!(
         started >= 2,

@@ -2,21 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use super::{
+    sim::{Fine, Sim, World, report},
+    walk::{RUNBOOK, comes_to},
+};
 use firstlight::{
-    runbook::{
-        Mode,
-        kind::{Files, Kind, Process, Service},
-        model::HostName,
-    },
+    actions::kinds::{Files, Process, Service, Typed, typed},
+    runbook::{Mode, kind::Kind, model::HostName},
     session::{
         Command, Event, Finding, Known, Life, Look, Order, Outcome, Report, RowStatus, Serves,
         StepStatus, blocks,
     },
-};
-
-use super::{
-    sim::{Fine, Sim, World, report},
-    walk::{RUNBOOK, comes_to},
 };
 
 /// Schedulers of which nobody comes to lead once they were started for real.
@@ -28,9 +24,9 @@ impl World for Leaderless {
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        match &look.kind {
-            Kind::Leader(leader) if !leader.prepared => Report::fails("nobody leads"),
-            kind => report(kind, look.host.as_str()),
+        match typed(&look.kind) {
+            Typed::Leader(leader) if !leader.prepared => Report::fails("nobody leads"),
+            _ => report(&look.kind, look.host.as_str()),
         }
     }
 }
@@ -85,19 +81,19 @@ impl World for Started {
         if stops {
             (self.up, self.stops) = (false, self.stops + 1);
         }
-        match &order.kind {
+        match typed(&order.kind) {
             // What was read of a log that a process had open.
-            Kind::Verdict(verdict) if self.up && verdict.replicas == "last" => Outcome::Failed {
+            Typed::Verdict(verdict) if self.up && verdict.replicas == "last" => Outcome::Failed {
                 why: "a replica was open in a process while it was read".to_owned(),
             },
-            kind => Outcome::Done(report(kind, order.host.as_str())),
+            _ => Outcome::Done(report(&order.kind, order.host.as_str())),
         }
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        match &look.kind {
-            Kind::Process(Process::Absent(_)) if self.up => Report::fails("a scheduler runs"),
-            kind => report(kind, look.host.as_str()),
+        match typed(&look.kind) {
+            Typed::Process(Process::Absent(_)) if self.up => Report::fails("a scheduler runs"),
+            _ => report(&look.kind, look.host.as_str()),
         }
     }
 }
@@ -123,10 +119,9 @@ fn a_scheduler_started_before_the_last_judgement_is_stopped_and_the_logs_are_rea
     sim.run().unwrap();
     comes_to(&mut sim, "start-normal");
     assert_eq!(sim.world.stops, before + 3);
-    let reads = sim
-        .done
-        .iter()
-        .filter(|(_, host, kind)| host.as_str() == "s1" && matches!(kind, Kind::Replica(_)));
+    let reads = sim.done.iter().filter(|(_, host, kind)| {
+        host.as_str() == "s1" && matches!(typed(kind), Typed::Replica(_))
+    });
     assert_eq!(reads.count(), 4, "as found, stopped, and twice at the end");
 }
 
@@ -181,8 +176,8 @@ impl Replaced {
             .copied()
             .unwrap_or_default()
             .to_string();
-        match kind {
-            Kind::LogFits(fits) => {
+        match typed(kind) {
+            Typed::LogFits(fits) => {
                 let judged = &known[&fits.judged.as_str().into()][&host.into()]["state"];
                 // What a scheduler writes that was started over what was judged fits what the others write.
                 let own = *judged != files && self.files[host] < REPLACED;
@@ -195,9 +190,9 @@ impl Replaced {
                     "its log",
                 )
             }
-            Kind::Replica(_) => Report::holds("read")
+            Typed::Replica(_) => Report::holds("read")
                 .with_outputs(serde_json::json!({ "state": files, "last": "7" })),
-            kind => report(kind, host),
+            _ => report(kind, host),
         }
     }
 }
@@ -214,7 +209,7 @@ impl World for Replaced {
             self.refused += 1;
             return Outcome::Refused { why: seen.seen };
         }
-        if matches!(order.kind, Kind::Service(Service::Start(_))) {
+        if matches!(typed(&order.kind), Typed::Service(Service::Start(_))) {
             *self.files.entry(host.to_owned()).or_default() += 1;
         }
         Outcome::Done(self.seen(&order.kind, host, &order.known))
@@ -292,12 +287,12 @@ fn a_host_that_takes_part_again_is_not_begun_by_a_claim() {
     let moved = |sim: &Sim<Fine>| {
         let moves = sim.events.iter().filter(|(_, event)| {
             matches!(
-                event,
-                Event::AttemptStarted {
-                    kind: Kind::Files(Files::MoveAside { .. }),
-                    ..
-                }
-            )
+                            event,
+                            Event::AttemptStarted {
+            kind,
+                                ..
+                            } if matches!(typed(kind), Typed::Files(Files::MoveAside { .. }))
+                        )
         });
         moves.count()
     };

@@ -1,15 +1,15 @@
 //! What a look ahead is told of later steps.
 
+use super::{cases::Scripted, sim::Sim};
 use firstlight::{
+    actions::kinds::{Typed, typed},
     runbook::{
         Mode,
-        kind::{Foreknown, Kind, LaterAction},
+        kind::{Foreknown, LaterAction},
         model::HostName,
     },
     session::{Finding, Look, Report},
 };
-
-use super::{cases::Scripted, sim::Sim};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -102,7 +102,7 @@ fn ahead(sim: &Sim<Scripted>, host: &str) -> Vec<LaterAction> {
         .row(&HostName::from(host))
         .unwrap()
         .clone();
-    let Kind::Possible(possible) = &row.gates[0].order.kind else {
+    let Typed::Possible(possible) = typed(&row.gates[0].order.kind) else {
         panic!("{row:?}")
     };
     possible.actions.clone()
@@ -112,7 +112,8 @@ fn ahead(sim: &Sim<Scripted>, host: &str) -> Vec<LaterAction> {
 fn a_look_ahead_is_told_what_later_steps_do_on_its_host() {
     // It never holds, so that the step stays.
     let look = |look: &Look| {
-        matches!(look.kind, Kind::Possible(_)).then(|| Report::new(Finding::Fails, "in the way"))
+        matches!(typed(&look.kind), Typed::Possible(_))
+            .then(|| Report::new(Finding::Fails, "in the way"))
     };
     let world = Scripted {
         look: Some(look),

@@ -1,20 +1,19 @@
 //! A dead host: the session goes on without it, and keeps what has to be done there.
 
+use super::{
+    cases::Scripted,
+    sim::{Sim, report},
+};
 use firstlight::{
+    actions::kinds::{Typed, typed},
     runbook::{
         Mode,
-        kind::Kind,
         model::{HostName, Register},
     },
     session::{
         Command, Event, LEFT_OUT, Life, Look, Order, Outcome, Refusal, Report, RowStatus, Serves,
         State, UndoStatus,
     },
-};
-
-use super::{
-    cases::Scripted,
-    sim::{Sim, report},
 };
 
 const RUNBOOK: &str = r#"
@@ -340,12 +339,12 @@ fn another_leader_is_found_where_the_one_that_was_found_died() {
         let out = look.known.contains_key(&Register::from(LEFT_OUT));
         let name = if out { "s1" } else { "s3" };
         let outputs = serde_json::json!({ "name": name, "url": "http://127.0.0.1:8081" });
-        matches!(look.kind, Kind::Leader(_))
+        matches!(typed(&look.kind), Typed::Leader(_))
             .then(|| report(&look.kind, "local").with_outputs(outputs))
     };
     let lost = |order: &Order| {
         let lost = away(&order.host)
-            && matches!(order.kind, Kind::Command(_))
+            && matches!(typed(&order.kind), Typed::Command(_))
             && order.step.as_str() == "change";
         lost.then(|| Outcome::InDoubt {
             why: "the line was lost".to_owned(),
@@ -427,7 +426,7 @@ fn what_runs_there_is_waited_for() {
 /// It answers again, and its service runs, over what nobody judged.
 fn back() -> Scripted {
     let runs = |look: &Look| {
-        let asked = matches!(look.kind, Kind::Process(_)) && away(&look.host);
+        let asked = matches!(typed(&look.kind), Typed::Process(_)) && away(&look.host);
         asked.then(|| Report::fails("scheduler is process 4711"))
     };
     Scripted {

@@ -3,19 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use firstlight::{
-    runbook::{
-        Mode,
-        kind::{Aurora, Flags, Kind, Port, Process, Service},
-    },
-    session::{
-        Command, Event, Finding, Given, Look, Order, Outcome, Refusal, Report, RowStatus, Serves,
-    },
-};
-
 use super::{
     sim::{Sim, World, report},
     walk::{RUNBOOK, comes_to, goes_on},
+};
+use firstlight::{
+    actions::kinds::{Aurora, Flags, Port, Process, Service, Typed, typed},
+    runbook::{Mode, kind::Kind},
+    session::{
+        Command, Event, Finding, Given, Look, Order, Outcome, Refusal, Report, RowStatus, Serves,
+    },
 };
 
 /// A scheduler's host.
@@ -71,36 +68,36 @@ impl Cluster {
             let wanted = flags.wanted().set.get("mesos_master_address");
             wanted.is_none_or(|address| address.as_str().contains("1111") == prepared)
         };
-        match (kind, here) {
-            (Kind::Process(Process::Present(_)) | Kind::Port(Port::Open(_)), _) => {
+        match (typed(kind), here) {
+            (Typed::Process(Process::Present(_)) | Typed::Port(Port::Open(_)), _) => {
                 is(up, "whether it runs")
             }
-            (Kind::Process(Process::Absent(_)) | Kind::Port(Port::Closed(_)), _) => {
+            (Typed::Process(Process::Absent(_)) | Typed::Port(Port::Closed(_)), _) => {
                 is(!up, "whether it is down")
             }
-            (Kind::Process(Process::AbsentEverywhere { .. }), _) => is(
+            (Typed::Process(Process::AbsentEverywhere { .. }), _) => is(
                 !self.machines.values().any(|machine| machine.up),
                 "whether all are down",
             ),
-            (Kind::Service(Service::Held { .. }), Some(here)) => {
+            (Typed::Service(Service::Held { .. }), Some(here)) => {
                 is(here.held, "whether it is held down")
             }
-            (Kind::Service(Service::Free { .. }), Some(here)) => {
+            (Typed::Service(Service::Free { .. }), Some(here)) => {
                 is(!here.held, "whether it is free")
             }
-            (Kind::Vars(_), _) if !up => Report::unknown("no answer"),
-            (Kind::Flags(flags @ Flags::File { .. }), Some(here)) => {
+            (Typed::Vars(_), _) if !up => Report::unknown("no answer"),
+            (Typed::Flags(flags @ Flags::File { .. }), Some(here)) => {
                 is(fits(flags, here.prepared), "its file")
             }
-            (Kind::Flags(flags @ Flags::Running { .. }), Some(here)) => {
+            (Typed::Flags(flags @ Flags::Running { .. }), Some(here)) => {
                 is(fits(flags, here.runs_prepared), "its process")
             }
-            (Kind::Leader(_), _)
+            (Typed::Leader(_), _)
                 if self.machines.values().filter(|machine| machine.up).count() < 2 =>
             {
                 Report::fails("nobody leads")
             }
-            (Kind::Aurora(Aurora::Staged { tasks, .. }), _) if self.unstaged => is(
+            (Typed::Aurora(Aurora::Staged { tasks, .. }), _) if self.unstaged => is(
                 tasks.as_ref().is_some_and(|tasks| tasks.as_str() == "none"),
                 "nothing is staged",
             ),
@@ -121,17 +118,17 @@ impl World for Cluster {
             return Outcome::Refused { why: seen.seen };
         }
         if let Some(machine) = self.machines.get_mut(host) {
-            match &order.kind {
-                Kind::Service(Service::Stop(_)) => machine.up = false,
-                Kind::Service(Service::Start(_)) if !machine.up => {
+            match typed(&order.kind) {
+                Typed::Service(Service::Stop(_)) => machine.up = false,
+                Typed::Service(Service::Start(_)) if !machine.up => {
                     (machine.up, machine.runs_prepared) = (true, machine.prepared);
                 }
-                Kind::Service(Service::Hold { .. }) => machine.held = true,
-                Kind::Service(Service::Release { .. }) => machine.held = false,
-                Kind::Flags(Flags::Edit { .. }) => machine.prepared = true,
-                Kind::Flags(Flags::Restore { .. }) => machine.prepared = false,
-                Kind::Aurora(Aurora::Commit { .. }) => self.committed += 1,
-                Kind::Aurora(Aurora::Stage { .. }) => self.unstaged = false,
+                Typed::Service(Service::Hold { .. }) => machine.held = true,
+                Typed::Service(Service::Release { .. }) => machine.held = false,
+                Typed::Flags(Flags::Edit { .. }) => machine.prepared = true,
+                Typed::Flags(Flags::Restore { .. }) => machine.prepared = false,
+                Typed::Aurora(Aurora::Commit { .. }) => self.committed += 1,
+                Typed::Aurora(Aurora::Stage { .. }) => self.unstaged = false,
                 _ => {}
             }
         }
@@ -319,7 +316,7 @@ fn only_the_scheduler_that_ended_is_started_again() {
     while goes_on(&mut sim) {}
     let on: Vec<&str> = sim.done[before..]
         .iter()
-        .filter(|(_, _, kind)| matches!(kind, Kind::Service(_)))
+        .filter(|(_, _, kind)| matches!(typed(kind), Typed::Service(_)))
         .map(|(_, host, _)| host.as_str())
         .collect();
     assert_eq!(on, ["s1", "s1"], "stopped and started");
@@ -368,7 +365,7 @@ impl World for Tests {
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        let broken = matches!(&look.kind, Kind::Command(command) if command.argv.iter().any(|word| word.as_str() == "broken"));
+        let broken = matches!(typed(&look.kind), Typed::Command(command) if command.argv.iter().any(|word| word.as_str() == "broken"));
         if broken {
             Report::fails("it cannot be read")
         } else {

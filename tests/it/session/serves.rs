@@ -1,12 +1,12 @@
 //! What is said first at the end: whether the cluster serves, whatever ended the session.
 
+use super::sim::{Sim, World, report};
 use firstlight::{
+    actions::kinds::{Typed, typed},
     headless::ended_exit,
-    runbook::{Mode, kind::Kind, lint::lint_source},
+    runbook::{Mode, lint::lint_source},
     session::{Command, Life, Look, Order, Outcome, Report, Serves, StepCondition, step_condition},
 };
-
-use super::sim::{Sim, World, report};
 
 const RUNBOOK: &str = r#"
 format: 1
@@ -57,11 +57,11 @@ impl World for After {
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        match look.kind {
-            Kind::Port(_) if self.up.contains(&look.host.as_str()) => {
+        match typed(&look.kind) {
+            Typed::Port(_) if self.up.contains(&look.host.as_str()) => {
                 Report::holds("it accepts connections")
             }
-            Kind::Port(_) => Report::fails("it refuses connections"),
+            Typed::Port(_) => Report::fails("it refuses connections"),
             _ => {
                 self.looks += 1;
                 let leads = self.leads_after.is_some_and(|after| self.looks > after);

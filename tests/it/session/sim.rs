@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use firstlight::{
+    actions::kinds::{Typed, typed},
     inventory::load_inventory,
     runbook::{
         Mode,
@@ -326,41 +327,41 @@ impl World for Fine {
 /// What a kind reports where everything works.
 pub fn report(kind: &Kind, host: &str) -> Report {
     use serde_json::json;
-    let outputs = match kind {
-        Kind::Leader(_) => json!({ "name": "s2", "url": "http://127.0.0.1:8081" }),
-        Kind::Backups(_) => json!({ "backups": [{
+    let outputs = match typed(kind) {
+        Typed::Leader(_) => json!({ "name": "s2", "url": "http://127.0.0.1:8081" }),
+        Typed::Backups(_) => json!({ "backups": [{
             "host": host, "name": "scheduler-backup-2026-03-01-03-00", "rank": i32::from(host != "s3"),
             "path": format!("/{host}/scheduler-backup-2026-03-01-03-00"), "sha256": "ab", "tasks": 40, "jobs": 4,
             "age": "1h 5min", "fit": "yes", "timestamp_ms": 1_772_334_000_000_i64,
         }]}),
-        Kind::Backup(_) => {
+        Typed::Backup(_) => {
             json!({ "tasks": 40, "age": "1h 5min", "stale": "no", "timestamp_ms": 1_772_334_000_000_i64 })
         }
-        Kind::Elections(_) => {
+        Typed::Elections(_) => {
             json!({ "leadership": "flapping", "recent": 3, "leader": "a", "story": [] })
         }
-        Kind::Quorum(_) => json!({
+        Typed::Quorum(_) => json!({
             "voting": 0, "unknown": 0, "replicas": 3, "quorum": 2, "has_quorum": "no", "restart": "asks", "rows": [],
             "group": "whole", "registered": [],
         }),
-        Kind::Replica(_) => json!({ "state": "5e1f", "last": "7", "start_loses": "no" }),
-        Kind::RebuiltLog(_) => json!({
+        Typed::Replica(_) => json!({ "state": "5e1f", "last": "7", "start_loses": "no" }),
+        Typed::RebuiltLog(_) => json!({
             "fit": "yes", "from": "s1", "loses": "nothing, as far as is known", "newer": "no", "begin": "none", "kills": 0,
             "kills_text": "No running task will be killed", "killed_jobs": [],
         }),
-        Kind::LogBegin(_) => json!({ "at": "none", "old": "nowhere", "sure": "yes" }),
+        Typed::LogBegin(_) => json!({ "at": "none", "old": "nowhere", "sure": "yes" }),
         // The last look, before schedulers are started for real.
-        Kind::Verdict(verdict) if verdict.replicas == "last" => json!({
+        Typed::Verdict(verdict) if verdict.replicas == "last" => json!({
             "decision": "healthy", "headline": "healthy", "host": "", "initialize": "no", "reason": "every replica votes",
             "reasons": [], "missing": [], "contrary": "none", "contradicted": "no", "challenge": "", "copy_first": [], "verdict": null,
         }),
-        Kind::Verdict(_) => json!({
+        Typed::Verdict(_) => json!({
             "decision": "reinitialize", "headline": "re-initialize", "host": "", "initialize": "yes",
             "reason": "no replica votes", "reasons": [], "missing": [], "contrary": "none", "contradicted": "no", "challenge": "",
             "copy_first": [], "verdict": null,
         }),
-        Kind::Aurora(_) => json!({ "tasks": 40, "active": 38, "digest": "1f2e" }),
-        Kind::Impact(_) => json!({
+        Typed::Aurora(_) => json!({ "tasks": 40, "active": 38, "digest": "1f2e" }),
+        Typed::Impact(_) => json!({
             "kills": 3,
             "kills_text": "3 running tasks will be KILLED at the first implicit reconciliation",
             "goes_on": "",
@@ -368,12 +369,14 @@ pub fn report(kind: &Kind, host: &str) -> Report {
             "owners_text": "payments-oncall@example.com (3)",
             "list": "evidence/a9-impact.txt",
         }),
-        Kind::UnknownTasks(_) => {
+        Typed::UnknownTasks(_) => {
             json!({ "kills": 0, "kills_text": "No running task will be killed", "killed_jobs": [] })
         }
-        Kind::Sweep(_) => json!({ "at_ms": 1_772_336_000_000_i64 }),
-        Kind::Master(_) => json!({ "tasks": 41, "ids": [] }),
-        Kind::Files(firstlight::runbook::kind::Files::MoveAside { to, .. }) => json!({ "to": to }),
+        Typed::Sweep(_) => json!({ "at_ms": 1_772_336_000_000_i64 }),
+        Typed::Master(_) => json!({ "tasks": 41, "ids": [] }),
+        Typed::Files(firstlight::actions::kinds::Files::MoveAside { to, .. }) => {
+            json!({ "to": to })
+        }
         _ => serde_json::Value::Null,
     };
     Report::new(Finding::Holds, format!("{} holds", kind.name())).with_outputs(outputs)

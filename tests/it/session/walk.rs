@@ -1,17 +1,14 @@
 //! The shipped runbook, walked in a world where everything works, and broken off at every point.
 
+use super::sim::{Fine, Sim, World, report};
 use firstlight::{
-    runbook::{
-        Mode,
-        kind::{Aurora, Kind, Port, Process, Service},
-    },
+    actions::kinds::{Aurora, Port, Process, Service, Typed, typed},
+    runbook::{Mode, kind::Kind},
     session::{
         Command, Effect, Event, Finding, Life, Look, Order, Outcome, Report, RowStatus, StepState,
         StepStatus, UndoStatus,
     },
 };
-
-use super::sim::{Fine, Sim, World, report};
 
 pub(crate) const RUNBOOK: &str = include_str!("../../../runbooks/aurora-restore-from-backup.yaml");
 
@@ -59,7 +56,7 @@ fn everything_works_and_nothing_is_left_changed() {
     let restored = sim
         .done
         .iter()
-        .filter(|(_, _, kind)| matches!(kind, Kind::Flags(flags) if format!("{flags:?}").starts_with("Restore")))
+        .filter(|(_, _, kind)| matches!(typed(kind), Typed::Flags(flags) if format!("{flags:?}").starts_with("Restore")))
         .count();
     assert_eq!(restored, 3);
     let commits = sim
@@ -120,10 +117,13 @@ fn broken_off_anywhere_it_ends_the_same_and_destroys_nothing_twice() {
         for (_, host, kind) in &sim.done {
             let again = format!("{host} {kind:?}");
             // The runbook says of these that they may be repeated.
-            let repeatable = matches!(kind, Kind::Service(_) | Kind::Aurora(Aurora::Backup { .. }));
+            let repeatable = matches!(
+                typed(kind),
+                Typed::Service(_) | Typed::Aurora(Aurora::Backup { .. })
+            );
             let harmless = repeatable || kind.looks();
             // Putting an original back tolerates that it is back: only undoing is repeated unasked.
-            let undo = matches!(kind, Kind::Flags(_)) && again.contains("Restore");
+            let undo = matches!(typed(kind), Typed::Flags(_)) && again.contains("Restore");
             assert!(
                 harmless || undo || !before.contains(&again),
                 "cut {cut}: {again} ran twice"
@@ -141,7 +141,7 @@ struct StartedAgain {
 
 impl World for StartedAgain {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        if matches!(order.kind, Kind::Service(Service::Stop(_))) {
+        if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
             self.up = false;
         } else if self.up && order.guards.iter().any(finds_none) {
             self.refused += 1;
@@ -162,8 +162,8 @@ impl World for StartedAgain {
 
 fn finds_none(kind: &Kind) -> bool {
     matches!(
-        kind,
-        Kind::Process(Process::Absent(_) | Process::AbsentEverywhere { .. })
+        typed(kind),
+        Typed::Process(Process::Absent(_) | Process::AbsentEverywhere { .. })
     )
 }
 
@@ -248,8 +248,8 @@ impl Elects {
     }
 
     fn seen(&self, kind: &Kind, host: &str) -> Report {
-        match kind {
-            Kind::Leader(leader)
+        match typed(kind) {
+            Typed::Leader(leader)
                 if leader
                     .is
                     .as_ref()
@@ -257,10 +257,10 @@ impl Elects {
             {
                 Report::fails(format!("{} leads", self.leader))
             }
-            Kind::Leader(_) => Report::holds(format!("{} leads", self.leader)).with_outputs(
+            Typed::Leader(_) => Report::holds(format!("{} leads", self.leader)).with_outputs(
                 serde_json::json!({ "name": self.leader, "url": "http://127.0.0.1:8081" }),
             ),
-            Kind::Aurora(Aurora::Staged { tasks, .. }) if self.committed == 0 => {
+            Typed::Aurora(Aurora::Staged { tasks, .. }) if self.committed == 0 => {
                 let none_wanted = tasks.as_ref().is_some_and(|tasks| tasks.as_str() == "none");
                 match self.staged && self.leads(host) {
                     there if there != none_wanted => report(kind, host),
@@ -287,13 +287,13 @@ impl World for Elects {
         if let Some(seen) = refuses {
             return Outcome::Refused { why: seen.seen };
         }
-        match &order.kind {
-            Kind::Aurora(Aurora::Stage { .. }) => self.staged = true,
-            Kind::Aurora(Aurora::Commit { .. }) => {
+        match typed(&order.kind) {
+            Typed::Aurora(Aurora::Stage { .. }) => self.staged = true,
+            Typed::Aurora(Aurora::Commit { .. }) => {
                 assert!(self.staged, "committed what is not staged");
                 self.committed += 1;
             }
-            Kind::Impact(impact)
+            Typed::Impact(impact)
                 if impact.staged.is_some() && !(self.staged && self.leads(host)) =>
             {
                 return Outcome::Failed {
@@ -473,19 +473,19 @@ struct GaveUp {
 
 impl World for GaveUp {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        if matches!(order.kind, Kind::Service(Service::Stop(_))) {
+        if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
             self.given_up = false;
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
     fn look(&mut self, look: &Look) -> Report {
-        match &look.kind {
-            Kind::Port(Port::Open(_)) if self.given_up => {
+        match typed(&look.kind) {
+            Typed::Port(Port::Open(_)) if self.given_up => {
                 Report::fails("the port refuses connections")
             }
-            Kind::Leader(_) if self.given_up => Report::fails("nobody leads"),
-            kind => report(kind, look.host.as_str()),
+            Typed::Leader(_) if self.given_up => Report::fails("nobody leads"),
+            _ => report(&look.kind, look.host.as_str()),
         }
     }
 }

@@ -2,26 +2,30 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, sync::Arc, time::Duration};
 
-use firstlight::{
-    actions::{Secrets, Sink, World, attempt, look},
-    hosts::{
-        Host, HostError, Hosts, Person, Quiet, Run, Stop,
-        line::{Line, ScriptEnd},
-    },
-    inventory::load_inventory,
-    runbook::{
-        kind::{Command, Files, Firewall, Kind},
-        model::{HostName, StepId},
-        text::{ShellText, Text},
-    },
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, OutputStore, Purpose},
-};
 use rustix::process::Signal;
 use tokio::io::AsyncReadExt as _;
 
 use super::{
     lines::line_to,
     rig::{Rig, signal, stub},
+};
+use firstlight::{
+    actions::{
+        Secrets, Sink, World, attempt,
+        kinds::{Files, Firewall},
+        look,
+    },
+    hosts::{
+        Host, HostError, Hosts, Person, Quiet, Run, Stop,
+        line::{Line, ScriptEnd},
+    },
+    inventory::load_inventory,
+    runbook::{
+        kind::{Command, Kind},
+        model::{HostName, StepId},
+        text::{ShellText, Text},
+    },
+    session::{AttemptId, Finding, Known, Look, Order, Outcome, OutputStore, Purpose},
 };
 
 fn name() -> HostName {
@@ -48,7 +52,7 @@ fn order(kind: Kind, timeout_ms: u64) -> Order {
 }
 
 fn shell(line: &str) -> Kind {
-    Kind::Command(Command {
+    Kind::from(Command {
         shell: Some(ShellText::from(line)),
         ..Command::default()
     })
@@ -137,7 +141,7 @@ async fn what_was_cut_is_in_doubt_as_an_action_and_unknown_as_a_look() {
         let mark = mark.with_extension(at.to_string());
         // Only a program that is declared to read is tried again.
         let line = ShellText(format!("touch {}; sleep 60", mark.display()));
-        let kind = Kind::Command(Command {
+        let kind = Kind::from(Command {
             shell: Some(line),
             reads: !act,
             ..Command::default()
@@ -172,7 +176,7 @@ async fn what_was_cut_is_in_doubt_as_an_action_and_unknown_as_a_look() {
     );
     let report = looked(
         &world,
-        Kind::Files(Files::Exists {
+        Kind::from(Files::Exists {
             path: Text::from("/etc"),
         }),
         20_000,
@@ -222,7 +226,7 @@ async fn a_host_that_hangs_is_unknown_within_the_time_of_the_look() {
         hosts.clone(),
     );
     let exists = || {
-        Kind::Files(Files::Exists {
+        Kind::from(Files::Exists {
             path: Text::from("/etc"),
         })
     };
@@ -411,7 +415,7 @@ async fn a_block_is_refused_where_nobody_knows_whom_to_let_in() {
         let world = World::over(Arc::new(inventory), Secrets::default(), hosts.clone());
         let outcome = attempted(
             &world,
-            Kind::Firewall(Firewall::Block {
+            Kind::from(Firewall::Block {
                 port: Text::from("8081"),
                 peers_var: "at".to_owned(),
                 allow: Vec::new(),

@@ -8,21 +8,21 @@ use std::{
     time::Duration,
 };
 
+use rustix::process::Signal;
+
+use super::rig::{Rig, parent_of, signal, sudo_lets_pass, until};
+use crate::{e2e::rig as program, services::installed};
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, World, attempt, reattach},
+    actions::{Evidence, Secrets, Sink, World, attempt, kinds::Service, reattach},
     hosts::{DetachedId, End, Host, HostError, Hosts, Output, Quiet, Run, Stop},
     inventory::load_inventory,
     runbook::{
-        kind::{Capture, Command, Kind, Service},
+        kind::{Capture, Command, Kind},
         model::{HostName, StepId},
         text::{ShellText, Text},
     },
     session::{AttemptId, Event, Known, Order, Outcome, OutputStore, Report, Stream},
 };
-use rustix::process::Signal;
-
-use super::rig::{Rig, parent_of, signal, sudo_lets_pass, until};
-use crate::{e2e::rig as program, services::installed};
 
 pub const A_WHILE: Duration = Duration::from_mins(1);
 
@@ -133,7 +133,7 @@ fn order(line: &str) -> Order {
         capture: Capture::Lines,
         ..Command::default()
     };
-    let (step, kind) = (StepId::from("s"), Kind::Command(command));
+    let (step, kind) = (StepId::from("s"), Kind::from(command));
     Order {
         attempt: AttemptId(7),
         step,
@@ -326,7 +326,7 @@ async fn a_secret_that_is_forgotten_stays_on_the_host() {
         ..Command::default()
     };
     let order = |capture| Order {
-        kind: Kind::Command(command(capture)),
+        kind: Kind::from(command(capture)),
         ..order("")
     };
     let knows = session.world(&rig, &hosts);
@@ -374,7 +374,7 @@ async fn a_restart_that_was_left_in_the_middle_is_not_finished_unasked() {
     world.inventory = Arc::new(inventory);
     let restart = |attempt| Order {
         attempt: AttemptId(attempt),
-        kind: Kind::Service(Service::Restart(Text::from("web"))),
+        kind: Kind::from(Service::Restart(Text::from("web"))),
         ..order("")
     };
     let (first, none, never) = (restart(1), Sink::none(), Stop::never());

@@ -2,24 +2,28 @@
 
 use std::collections::BTreeMap;
 
+use tokio::time::sleep;
+
 use super::{MASTER, compare, is_same_path, log, masked, store::ResolvedFlags, values};
-use crate::client::ClientError;
 use crate::{
     aurora::vars,
+    client::ClientError,
     context::Context,
-    process::processes_of,
+    kinds::{
+        Flags,
+        process::processes_of,
+        service::signs::{AGAIN_AFTER, way_on},
+    },
     restarts::without_restart,
-    service::signs::{AGAIN_AFTER, way_on},
 };
 use aurora::{
     flags::{Flags as Given, MasterAddress},
     flags_file::FlagsFile,
 };
 use hosts::{Answer, Host};
-use runbook::{kind::Flags, text::Text};
+use runbook::text::Text;
 use session::{Finding, Report};
 use text::units::release;
-use tokio::time::sleep;
 
 /// Flags that name a directory on the host.
 const DIRECTORIES: [&str; 2] = ["native_log_file_path", "backup_dir"];

@@ -3,11 +3,16 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use tokio::sync::OnceCell;
+
 use super::handed::{handed, started};
 use crate::{
-    command::{ended, last_words},
     context::{ActionError, Context, nothing_changed},
-    service::{must_run, run},
+    kinds::{
+        Wanted,
+        command::{ended, last_words},
+        service::{must_run, run},
+    },
 };
 use aurora::{
     flag_rules::{self, BadFlag, FlagSupport},
@@ -15,13 +20,11 @@ use aurora::{
     flags_file::{Edited, FlagsFile, Form, StartScript, evaluated_flags::Handed},
     version::AuroraVersion,
 };
-use hosts::{Attributes, Change, End, FileContent, HostError, Quiet, Run, above, lock};
+use hosts::{Attributes, End, FileContent, HostError, Quiet, Replacement, Run, above, lock};
 use runbook::{
     inventory::{FlagCommands, Managed, STALE, ServiceTemplates},
-    kind::Wanted,
     text::Text,
 };
-use tokio::sync::OnceCell;
 
 /// Maximum size of a flags file; usual ones have a few kilobytes.
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
@@ -249,7 +252,7 @@ impl<'a> FlagsStore<'a> {
 
     /// Writes new flags, but only if the old ones are still as they were read. Saves the original first if a
     /// path is given, checks the result, and reloads the service manager if necessary.
-    pub async fn replace(&self, change: &Change<'_>) -> Result<(), ActionError> {
+    pub async fn replace(&self, change: &Replacement<'_>) -> Result<(), ActionError> {
         let bytes = change.with;
         match &self.how {
             How::File(_) => replace(self.context, self.path, change).await?,
@@ -422,7 +425,7 @@ async fn read_files<const N: usize>(
 async fn replace(
     context: &Context<'_>,
     path: &str,
-    change: &Change<'_>,
+    change: &Replacement<'_>,
 ) -> Result<(), ActionError> {
     let Err(error) = context.host.replace(path, change).await else {
         return Ok(());

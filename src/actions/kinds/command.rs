@@ -1,0 +1,232 @@
+//! `command`: runs one program or one shell line.
+//!
+//! At the deadline, its process group is killed and the result is unknown. A later process can take over a
+//! running command, because the host keeps its exit code and output.
+
+use async_trait::async_trait;
+use serde_json::{Map, Value, json};
+
+use crate::{
+    action::Action,
+    context::{ActionError, ActionResult, Context, time_text},
+    needs::{self, Need},
+};
+use hosts::{End, Output, Precondition, Quiet, Ran, Run, clean};
+use runbook::{
+    kind::{Capture, Command},
+    plan::describe,
+};
+use session::{Finding, Prediction, Report};
+
+/// Maximum size of standard output for outputs.
+const CAPTURE_BYTES_MAX: usize = 1024 * 1024;
+/// Maximum number of output lines in a report's details.
+const DETAIL_LINES: usize = 20;
+/// Exit codes of shells, and of our helper program, if the program could not be started.
+const NOT_RUN: [i32; 2] = [126, 127];
+
+#[async_trait]
+impl Action for Command {
+    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+        let run = prepare(context, self)?;
+        let ran = context.host.exec(&run, context.sink, context.stop).await?;
+        let shown = context.world.secrets.redact_ran(&ran);
+        let words = format!("{}{}", ended(&ran, &run), last_words(&shown));
+        Ok(match ran.end {
+            End::Exited(code) if ok(self, code) => match outputs(self, &ran) {
+                Ok(outputs) => Report::holds(seen(&outputs).unwrap_or(words))
+                    .with_details(details(&shown))
+                    .with_outputs(outputs),
+                Err(why) => Report::unknown(format!("it ran, but {why}")),
+            },
+            End::Exited(code) if !NOT_RUN.contains(&code) => {
+                let said = outputs(self, &ran).ok().as_ref().and_then(seen);
+                Report::fails(said.unwrap_or(words)).with_details(details(&shown))
+            }
+            End::Exited(_) | End::Signalled(_) | End::TimedOut | End::Stopped => {
+                Report::unknown(words).with_details(details(&shown))
+            }
+        })
+    }
+
+    async fn act(&self, context: &Context<'_>) -> ActionResult {
+        let mut run = prepare(context, self).map_err(ActionError::Failed)?;
+        run.detached = context.detached();
+        context.sink.note(&describe(&self.clone().into()));
+        let hidden = may_tell_a_secret(context, self);
+        let output: &dyn Output = if hidden { &Quiet } else { context.sink };
+        let mut ran = context.host.exec(&run, output, context.stop).await?;
+        if hidden {
+            context.sink.note(
+                "the output is hidden: it may contain a secret that this process does not know",
+            );
+            (ran.stdout, ran.stderr) = (Vec::new(), Vec::new());
+        }
+        let shown = context.world.secrets.redact_ran(&ran);
+        let why = format!("{}{}", ended(&ran, &run), last_words(&shown));
+        match ran.end {
+            End::Exited(code) if ok(self, code) && hidden && self.capture != Capture::Nothing => {
+                Err(ActionError::Failed(
+                    "it ran, but its result may contain a secret that this process does not know"
+                        .to_owned(),
+                ))
+            }
+            End::Exited(code) if ok(self, code) => {
+                let outputs = outputs(self, &ran)
+                    .map_err(|why| ActionError::Failed(format!("it ran, but {why}")))?;
+                Ok(
+                    Report::holds(seen(&outputs).unwrap_or_else(|| ended(&ran, &run)))
+                        .with_details(details(&shown))
+                        .with_outputs(outputs),
+                )
+            }
+            End::Exited(_) => Err(ActionError::Failed(why)),
+            End::Signalled(_) | End::TimedOut | End::Stopped => Err(ActionError::InDoubt(format!(
+                "{why}; it is unknown how far it got"
+            ))),
+        }
+    }
+
+    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
+        if self.reads {
+            return None;
+        }
+        let programs = self.named_programs();
+        let needs: Vec<Need<'_>> = programs
+            .iter()
+            .map(|program| Need::Program(program))
+            .collect();
+        Some(match needs::met(context, &needs).await {
+            Ok(()) => Prediction::new(
+                Finding::Holds,
+                format!("would run {}", describe(&self.clone().into())),
+            ),
+            Err(error) => error.into_prediction(),
+        })
+    }
+
+    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
+        Vec::new()
+    }
+}
+
+/// Returns whether the output may contain a secret that only the earlier process knew, so that it cannot be
+/// removed.
+fn may_tell_a_secret(context: &Context<'_>, command: &Command) -> bool {
+    context.programs.begun
+        && command
+            .env
+            .values()
+            .any(|text| context.world.secrets.reveal(text.as_str()).is_err())
+}
+
+fn prepare(context: &Context<'_>, command: &Command) -> Result<Run, String> {
+    let argv: Vec<String> = match (&command.shell, command.argv.as_slice()) {
+        (Some(line), []) => vec![
+            "/bin/sh".to_owned(),
+            "-c".to_owned(),
+            line.as_str().to_owned(),
+        ],
+        (None, argv @ [_, ..]) => argv.iter().map(|text| text.0.clone()).collect(),
+        (None, []) => return Err("neither a program nor a shell line is given".to_owned()),
+        (Some(_), _) => return Err("both a program and a shell line are given".to_owned()),
+    };
+    let mut run = Run::new(argv, context.time_left());
+    // A command that is already running has its environment.
+    for (name, text) in command.env.iter().filter(|_| !context.programs.begun) {
+        let value = context.world.secrets.reveal(text.as_str());
+        let value = value.map_err(|input| {
+            format!("this process does not know the secret {input}: enter it again")
+        })?;
+        run.env.insert(name.clone(), value);
+    }
+    run.cwd = command.cwd.as_ref().map(|text| text.0.clone());
+    run.keep_bytes = CAPTURE_BYTES_MAX;
+    Ok(run)
+}
+
+pub(crate) fn quoted(text: &str) -> String {
+    shlex::try_quote(text).map_or_else(|_| format!("{text:?}"), std::borrow::Cow::into_owned)
+}
+
+fn ok(command: &Command, code: i32) -> bool {
+    if command.ok.is_empty() {
+        code == 0
+    } else {
+        command.ok.contains(&code)
+    }
+}
+
+/// Describes how a program ended.
+pub(crate) fn ended(ran: &Ran, run: &Run) -> String {
+    let mut words = match ran.end {
+        End::Exited(code) => format!("exit code {code}"),
+        End::Signalled(signal) => format!("killed by signal {signal}"),
+        End::TimedOut => format!("stopped after {}: it took too long", time_text(run.timeout)),
+        End::Stopped => "stopped on request".to_owned(),
+    };
+    if ran.held {
+        words.push_str("; a process that it started still keeps its output open");
+    }
+    words
+}
+
+/// Returns the last line that a program printed, after a colon.
+pub(crate) fn last_words(ran: &Ran) -> String {
+    let source = if ran.stderr.iter().all(u8::is_ascii_whitespace) {
+        &ran.stdout
+    } else {
+        &ran.stderr
+    };
+    let lines = clean::lines(source, usize::MAX);
+    lines
+        .iter()
+        .rev()
+        .find(|line| !line.trim().is_empty())
+        .map_or_else(String::new, |line| format!(": {line}"))
+}
+
+pub(crate) fn details(ran: &Ran) -> Vec<String> {
+    let mut lines = clean::lines(&ran.stdout, DETAIL_LINES);
+    lines.extend(clean::lines(&ran.stderr, DETAIL_LINES));
+    lines
+}
+
+/// Returns the result line that the command printed itself, if it did.
+fn seen(outputs: &Value) -> Option<String> {
+    let line = clean::line(outputs.get("seen")?.as_str()?);
+    (!line.trim().is_empty()).then_some(line)
+}
+
+fn outputs(command: &Command, ran: &Ran) -> Result<Value, String> {
+    if command.capture == Capture::Nothing {
+        return Ok(Value::Null);
+    }
+    if ran.stdout_cut {
+        return Err(format!(
+            "it printed more than {CAPTURE_BYTES_MAX} bytes, which is the limit for outputs"
+        ));
+    }
+    let outputs = captured(command.capture, &ran.stdout)?;
+    match command
+        .prints
+        .iter()
+        .find(|name| outputs.get(name.as_str()).is_none())
+    {
+        Some(missing) => Err(format!("it did not print `{missing}`")),
+        None => Ok(outputs),
+    }
+}
+
+/// Converts the captured text to outputs.
+pub(crate) fn captured(capture: Capture, bytes: &[u8]) -> Result<Value, String> {
+    match capture {
+        Capture::Nothing => Ok(Value::Null),
+        Capture::Text => Ok(json!({ "text": clean::lines(bytes, usize::MAX).join("\n") })),
+        Capture::Lines => Ok(json!({ "lines": clean::lines(bytes, usize::MAX) })),
+        Capture::Json => match serde_json::from_slice::<Map<String, Value>>(bytes) {
+            Ok(members) => Ok(Value::Object(members)),
+            Err(error) => Err(format!("it did not print a JSON object: {error}")),
+        },
+    }
+}

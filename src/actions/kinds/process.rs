@@ -1,0 +1,372 @@
+//! `process`: checks whether a service's process is running.
+//!
+//! It is found by its pid file, by a text in its command line, or by both, depending on the inventory. If the
+//! pid now belongs to another program, it does not count.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures_util::future::join_all;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    action::Probe,
+    context::{Context, finding},
+};
+use hosts::{Host, HostError, PID_FILE_BYTES_MAX, Precondition, Proc};
+use runbook::{
+    kind::{Change, Reference, Role, Spec},
+    model::{GroupName, HostName},
+    text::{Slot, Text},
+};
+use session::{Finding, Report};
+
+/// Checks whether a service's process runs.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Process {
+    /// At least one.
+    Present(Text),
+    /// None.
+    Absent(Text),
+    /// None on any host of a group, all checked at the same moment. If a host cannot be reached, the result is unknown.
+    AbsentEverywhere {
+        /// The service.
+        service: Text,
+        /// The group.
+        group: String,
+    },
+}
+
+impl Spec for Process {
+    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
+        match self {
+            Self::Present(name)
+            | Self::Absent(name)
+            | Self::AbsentEverywhere {
+                service: name,
+                group: _,
+            } => {
+                give(Slot::Plain(name));
+            }
+        }
+    }
+
+    fn change(&self) -> Option<Change> {
+        None
+    }
+
+    fn outputs(&self) -> Option<&'static [&'static str]> {
+        None
+    }
+
+    fn role(&self) -> Option<Role<'_>> {
+        match self {
+            Self::Present(service) => Some(Role::ExpectsRunning(service)),
+            Self::Absent(_) => None,
+            Self::AbsentEverywhere { .. } => Some(Role::ExpectsAllStopped),
+        }
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Self::Present(service) => format!("a process of {service} runs"),
+            Self::Absent(service) => format!("no process of {service} runs"),
+            Self::AbsentEverywhere { service, group } => {
+                format!("no process of {service} runs on any host of {group}")
+            }
+        }
+    }
+
+    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        match self {
+            Self::Present(service) | Self::Absent(service) => {
+                give(&[], Reference::Service(service));
+            }
+            Self::AbsentEverywhere { service, group } => {
+                give(
+                    &["absent_everywhere", "service"],
+                    Reference::Service(service),
+                );
+                give(&["absent_everywhere", "group"], Reference::Group(group));
+            }
+        }
+    }
+}
+
+/// Tolerance in milliseconds if a pid file seems older than its process: start times are rounded, and change
+/// with the clock.
+const STARTED_AFTER_MS: i64 = 2_000;
+/// Number of hosts to check in parallel. Each row of a step checks all of them.
+const AT_ONCE: usize = 8;
+/// Longest wait for an excluded host.
+const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
+/// Maximum number of shown characters of a command line.
+const SHOWN_CHARS: usize = 160;
+
+#[async_trait]
+impl Probe for Process {
+    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+        match self {
+            Process::Present(name) => Ok(processes_of(context, context.name, name)
+                .await?
+                .report(true, name)),
+            Process::Absent(name) => Ok(processes_of(context, context.name, name)
+                .await?
+                .report(false, name)),
+            Process::AbsentEverywhere { service, group } => {
+                everywhere(context, service, group).await
+            }
+        }
+    }
+
+    fn preconditions(&self, context: &Context<'_>, _: &Report) -> Vec<Precondition> {
+        match self {
+            Process::Absent(service) => no_process(context, service),
+            Process::AbsentEverywhere { service, group } => {
+                let hosts = context.hosts_of(group);
+                if hosts.contains(context.name) {
+                    no_process(context, service)
+                } else {
+                    Vec::new()
+                }
+            }
+            Process::Present(_) => Vec::new(),
+        }
+    }
+}
+
+async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Result<Report, String> {
+    let hosts = context.hosts_of(group);
+    if hosts.is_empty() {
+        return Err(format!("the inventory has no hosts in {group}"));
+    }
+    if let Some(back) = returned(context, service, group).await {
+        return Ok(Report::fails(back));
+    }
+    let mut worst = Finding::Holds;
+    let mut lines = Vec::new();
+    let mut reports = Vec::with_capacity(hosts.len());
+    for some in hosts.chunks(AT_ONCE) {
+        let looks =
+            some.iter().map(
+                async |host| match processes_of(context, host, service).await {
+                    Ok(processes) => processes.report(false, service),
+                    Err(why) => Report::unknown(why),
+                },
+            );
+        reports.extend(join_all(looks).await);
+    }
+    for (host, report) in hosts.iter().zip(reports) {
+        worst = match (worst, report.finding) {
+            (Finding::Fails, _) | (_, Finding::Fails) => Finding::Fails,
+            (Finding::Unknown, _) | (_, Finding::Unknown) => Finding::Unknown,
+            (Finding::Holds, Finding::Holds) => Finding::Holds,
+        };
+        if report.finding != Finding::Holds || hosts.len() == 1 {
+            lines.insert(0, format!("{host}: {}", report.seen));
+        } else {
+            lines.push(format!("{host}: {}", report.seen));
+        }
+    }
+    let words = if worst == Finding::Holds {
+        format!(
+            "no process of {service} on any of {} hosts{}",
+            hosts.len(),
+            context.but_for()
+        )
+    } else {
+        lines.first().cloned().unwrap_or_default()
+    };
+    Ok(Report::new(worst, words).with_details(lines))
+}
+
+/// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
+/// others.
+pub(crate) async fn returned(context: &Context<'_>, service: &Text, group: &str) -> Option<String> {
+    let of_group = context.world.inventory.hosts_of(&GroupName::from(group));
+    let out: Vec<&HostName> = context
+        .left_out()
+        .map(|(host, _)| host)
+        .filter(|host| of_group.contains(host))
+        .collect();
+    let looks = out.iter().map(async |host| {
+        let found =
+            tokio::time::timeout(ANSWERS_WITHIN, processes_of(context, host, service)).await;
+        found.is_ok_and(|found| found.is_ok_and(|found| !found.alive.is_empty()))
+    });
+    let back = join_all(looks)
+        .await
+        .into_iter()
+        .zip(out)
+        .find_map(|(runs, host)| runs.then_some(host))?;
+    Some(format!(
+        "{back} was excluded as dead, but its {service} is running again with a log that nobody has checked: stop it \
+         there, then run this again (R)"
+    ))
+}
+
+/// Returns the conditions that the host tests again: no process has this text in its command line. A pid file
+/// alone only counts if no text is configured.
+fn no_process(context: &Context<'_>, service: &Text) -> Vec<Precondition> {
+    let Ok(templates) = context.world.service(service) else {
+        return Vec::new();
+    };
+    let known = [&templates.matches, &templates.pid_file]
+        .map(|text| context.world.render(context.name, text.as_ref()?).ok());
+    match known {
+        [Some(text), _] => vec![Precondition::NoProcessWith(text)],
+        [None, Some(file)] => vec![Precondition::Ended(file)],
+        [None, None] => Vec::new(),
+    }
+}
+
+/// The running processes of a service on a host.
+pub(crate) struct ServiceProcesses {
+    pub alive: Vec<Proc>,
+    /// An additional remark.
+    pub note: String,
+}
+
+impl ServiceProcesses {
+    fn report(self, wanted: bool, name: &Text) -> Report {
+        let Some(first) = self.alive.first() else {
+            return Report::new(
+                finding(!wanted),
+                format!("no process of {name} ({})", self.note),
+            );
+        };
+        let more = if self.alive.len() > 1 {
+            format!(" and {} more", self.alive.len() - 1)
+        } else {
+            String::new()
+        };
+        let words = format!("{name} is process {}{more}", first.pid);
+        Report::new(finding(wanted), words).with_details(self.alive.iter().map(shown).collect())
+    }
+}
+
+pub(crate) fn shown(process: &Proc) -> String {
+    let line = hosts::clean::line(process.command_line());
+    format!(
+        "{}: {}",
+        process.pid,
+        line.chars().take(SHOWN_CHARS).collect::<String>()
+    )
+}
+
+/// Finds the processes of a service on a host; the error says why that is impossible.
+pub(crate) async fn processes_of(
+    context: &Context<'_>,
+    name: &HostName,
+    service: &Text,
+) -> Result<ServiceProcesses, String> {
+    let templates = context.world.service(service)?;
+    let host = context
+        .world
+        .hosts
+        .get(name)
+        .ok_or_else(|| format!("the inventory has no host {name}"))?;
+    let [pid_file, matches] = [&templates.pid_file, &templates.matches].map(|text| {
+        text.as_ref()
+            .map(|text| context.world.render(name, text))
+            .transpose()
+    });
+    let (pid_file, matches) = (pid_file?, matches?);
+    let all = host.processes().await?;
+    // `None`: the host shows only a part of the command line.
+    let alive: Vec<(&Proc, Option<bool>)> = all
+        .iter()
+        .filter(|process| !process.zombie)
+        .map(|process| {
+            (
+                process,
+                matches
+                    .as_ref()
+                    .map_or(Some(false), |text| process.has(text)),
+            )
+        })
+        .collect();
+    let mut found: Vec<Proc> = alive
+        .iter()
+        .filter(|(_, is_own)| *is_own == Some(true))
+        .map(|(process, _)| (*process).clone())
+        .collect();
+    let note = match &pid_file {
+        Some(path) => {
+            let (own, note) = by_file(&*host, path, &all, matches.as_deref()).await?;
+            if let Some(own) = own
+                && !found.iter().any(|process| process.pid == own.pid)
+            {
+                found.insert(0, own);
+            }
+            note
+        }
+        None => match &matches {
+            Some(text) => format!("no command line contains {text}"),
+            None => {
+                return Err(format!(
+                    "the inventory has neither pid_file nor matches for {service}"
+                ));
+            }
+        },
+    };
+    if found.is_empty()
+        && let Some((other, _)) = alive.iter().find(|(_, is_own)| is_own.is_none())
+    {
+        return Err(format!(
+            "process {} may be {service}: the host shows only the beginning of its command line, as kernels before \
+             4.2 do. Find out what it is, or set the service's `pid_file` in the inventory",
+            shown(other)
+        ));
+    }
+    Ok(ServiceProcesses { alive: found, note })
+}
+
+async fn by_file(
+    host: &dyn Host,
+    path: &str,
+    all: &[Proc],
+    matches: Option<&str>,
+) -> Result<(Option<Proc>, String), String> {
+    let bytes = match host.read_file(path, PID_FILE_BYTES_MAX).await {
+        Ok(bytes) => bytes,
+        Err(HostError::NotFound(_)) => return Ok((None, format!("{path} does not exist"))),
+        Err(error) => return Err(error.to_string()),
+    };
+    let text = String::from_utf8_lossy(&bytes).trim().to_owned();
+    let Some(pid) = text.parse::<i32>().ok().filter(|pid| *pid > 0) else {
+        return Err(format!("{path} does not contain a process id"));
+    };
+    let Some(process) = all.iter().find(|process| process.pid == pid) else {
+        return Ok((None, format!("process {pid} of {path} has ended")));
+    };
+    if process.zombie {
+        return Ok((
+            None,
+            format!("process {pid} of {path} has ended, but is still a zombie"),
+        ));
+    }
+    if let Some(text) = matches {
+        // If the command line is hidden, the pid file counts.
+        let own = process.has(text) != Some(false);
+        let note = format!(
+            "process {pid} of {path} is another program: {}",
+            shown(process)
+        );
+        return Ok(if own {
+            (Some(process.clone()), String::new())
+        } else {
+            (None, note)
+        });
+    }
+    let written = host.stat(path).await?.map_or(0, |stat| stat.modified_ms);
+    if process.started_ms > written + STARTED_AFTER_MS {
+        return Err(format!(
+            "process {pid} was started after {path} was written, so it may be another program: {}",
+            shown(process)
+        ));
+    }
+    Ok((Some(process.clone()), String::new()))
+}

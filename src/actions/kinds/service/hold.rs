@@ -1,0 +1,716 @@
+//! Blocks the start of a service, so that nobody starts it by accident, and unblocks it.
+//!
+//! First, a lock file on the host says who blocks the service, since when, why, and how to undo it by hand.
+//! Then the service manager is configured, if it supports this: a drop-in with an assertion that the lock file
+//! does not exist (systemd; a condition before 218), `manual` in an override (Upstart 1.3 and newer), a `down`
+//! file (runit), or the inventory's own command. Otherwise there is only the lock file, and the result says so.
+//!
+//! Unblocking does the same in reverse order. It keeps the lock of another session and a block that existed
+//! before. An interruption between any two steps and a reboot of the host do no harm. `systemctl mask
+//! --runtime` is not used, because a reboot removes it and a unit in `/etc` has priority over it.
+
+use super::{
+    managers::{State, property},
+    must_run, run, status, typed,
+};
+use crate::{
+    context::{ActionError, ActionResult, Context},
+    kinds::{command::quoted, mark_beside},
+    session_mark::read_value,
+};
+use hosts::{Attributes, FileKind, Host, HostError, Quiet, Replacement, above, clean};
+use runbook::{
+    inventory::{Manager, ServiceTemplates},
+    text::Text,
+};
+use session::Report;
+
+/// Maximum size of a lock file or a manager's file; both have a few lines.
+const FILE_BYTES_MAX: u64 = 64 * 1024;
+/// Everybody may read a lock file.
+const FILE_MODE: u32 = 0o644;
+/// Mode of a drop-in directory.
+const DIR_MODE: u32 = 0o755;
+/// The first release of Upstart that reads overrides.
+const OVERRIDES: (u32, u32) = (1, 3);
+/// A directive that systemd checks before each start. Releases before 218 silently ignore it.
+const ASSERTION: &str = "AssertPathExists=";
+const CONDITION: &str = "ConditionPathExists=";
+/// Identifies our line in an Upstart override.
+const MANUAL: &str = "manual # held by firstlight";
+/// First line of a lock file.
+const TITLE: &str = "held by firstlight";
+
+/// The session that blocks a service.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mark {
+    /// Id of the session.
+    pub session: String,
+    /// Since when, in UTC.
+    pub since: String,
+    /// Whether the start was already blocked by someone else.
+    found_held: bool,
+    /// Whether the session ended and left the block on purpose. Another session may take it over.
+    pub stays: bool,
+}
+
+/// Why a service is blocked.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Reason<'a> {
+    /// The reason, for people who find the lock file.
+    pub because: &'a Text,
+    /// Whether the block remains when the session ends.
+    pub stays: bool,
+}
+
+impl Mark {
+    /// Parses the lock file at a path.
+    fn at(path: &str, text: &str) -> Result<Self, String> {
+        Self::read(text)
+            .ok_or_else(|| format!("{path} exists, but Firstlight did not write it: look at it"))
+    }
+
+    fn read(text: &str) -> Option<Self> {
+        if !text.starts_with(TITLE) {
+            return None;
+        }
+        Some(Self {
+            session: clean::line(read_value(text, "session")?),
+            since: clean::line(read_value(text, "since").unwrap_or_default()),
+            found_held: read_value(text, "held before") == Some("yes"),
+            stays: read_value(text, "stays") == Some("yes"),
+        })
+    }
+
+    /// Describes it in words.
+    pub fn words(&self) -> String {
+        if self.stays {
+            return format!(
+                "session {} left its start blocked on purpose, at {}",
+                self.session, self.since
+            );
+        }
+        format!(
+            "session {} has blocked its start since {}",
+            self.session, self.since
+        )
+    }
+}
+
+/// Reads the lock file next to a directory; none if nobody blocks the service.
+pub async fn held_by(host: &dyn Host, beside: &str) -> Result<Option<Mark>, String> {
+    let path = mark_beside(&Text::from(beside));
+    let found = host.read_files(&[path.as_str()], FILE_BYTES_MAX).await?;
+    found
+        .into_iter()
+        .next()
+        .flatten()
+        .map(|found| Mark::at(&path, &String::from_utf8_lossy(&found.bytes)))
+        .transpose()
+}
+
+/// Returns the session in an id that consists of session and attempt.
+fn session_of(by: Option<&Text>) -> Result<&str, ActionError> {
+    let session = by
+        .and_then(|by| by.as_str().rsplit_once('-'))
+        .map(|(session, _)| session);
+    session.ok_or_else(|| ActionError::Failed("it is not defined which session this is".to_owned()))
+}
+
+/// Replaces a file's text by the result of `change`, which gets `None` if there is no file. Links are followed.
+/// Changes that somebody else makes at the same time are not overwritten.
+async fn edit(
+    host: &dyn Host,
+    path: &str,
+    change: impl FnOnce(Option<&str>) -> String,
+) -> Result<(), ActionError> {
+    let directory = above(path);
+    let paths = [path];
+    let (found, above) = tokio::try_join!(
+        host.read_files(&paths, FILE_BYTES_MAX),
+        host.stat(directory)
+    )?;
+    let above = above.ok_or_else(|| HostError::NotFound(directory.to_owned()))?;
+    let found = found.into_iter().next().flatten();
+    let before = match &found {
+        Some(found) => {
+            let text = std::str::from_utf8(&found.bytes);
+            Some(text.map_err(|_| ActionError::Failed(format!("{path} is not text")))?)
+        }
+        None => None,
+    };
+    let after = change(before);
+    if before == Some(after.as_str()) {
+        return Ok(());
+    }
+    let like = match &found {
+        Some(found) => found.stat.attributes,
+        None => Attributes {
+            mode: FILE_MODE,
+            ..above.attributes
+        },
+    };
+    let seen = found.as_ref().map(|found| found.bytes.as_slice());
+    host.replace(
+        path,
+        &Replacement {
+            seen,
+            with: after.as_bytes(),
+            like: &like,
+            keep: None,
+        },
+    )
+    .await?;
+    Ok(())
+}
+
+/// Returns the file that makes the manager block the start, with the names of this host.
+fn hold_file(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+) -> Result<Option<(Manager, String)>, String> {
+    let Some(managed) = &templates.managed else {
+        return Ok(None);
+    };
+    let file = managed
+        .hold_file()
+        .map(|text| context.world.render(context.name, &text))
+        .transpose()?;
+    Ok(file.map(|file| (managed.manager, file)))
+}
+
+/// The state of a service's block.
+struct HoldState {
+    mark: Option<Mark>,
+    /// Whether the manager blocks the start; `None` if that is not visible.
+    held: Option<bool>,
+    /// Whether this systemd supports assertions.
+    asserts: bool,
+}
+
+/// How a manager can block a start.
+#[derive(Debug, Clone, Copy, Default)]
+struct Means {
+    /// Whether it has read the file that blocks the start; `None` if it does not say.
+    has_read: Option<bool>,
+    /// Whether this systemd supports assertions.
+    asserts: bool,
+    /// Whether this Upstart ignores overrides.
+    none: bool,
+}
+
+/// Reads the lock file and the manager's file, and asks the manager in parallel.
+async fn hold_state(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    mark: &str,
+) -> Result<HoldState, String> {
+    let (manager, file) = hold_file(context, templates)?.unzip();
+    let paths: Vec<&str> = std::iter::once(mark).chain(file.as_deref()).collect();
+    let (found, told) = tokio::join!(context.host.read_files(&paths, FILE_BYTES_MAX), async {
+        match (manager, file.as_deref()) {
+            (Some(Manager::Systemd), Some(file)) => systemd_means(context, templates, file).await,
+            (Some(Manager::Upstart), _) => upstart_means(context, templates).await,
+            _ => Ok(Means::default()),
+        }
+    });
+    let mut texts = found?
+        .into_iter()
+        .map(|found| Some(String::from_utf8_lossy(&found?.bytes).into_owned()));
+    let mark = texts
+        .next()
+        .flatten()
+        .map(|text| Mark::at(mark, &text))
+        .transpose()?;
+    let read = texts.next().flatten();
+    let means = told?;
+    let held = match manager {
+        Some(Manager::Systemd) => {
+            let counts =
+                |text: &String| means.asserts || !text.contains(TITLE) || text.contains(CONDITION);
+            Some(means.has_read.unwrap_or(read.is_some()) && read.as_ref().is_none_or(counts))
+        }
+        Some(Manager::Upstart) if means.none => None,
+        Some(Manager::Upstart) => Some(read.is_some_and(|text| {
+            text.lines()
+                .any(|line| line.split('#').next().unwrap_or_default().trim() == "manual")
+        })),
+        Some(Manager::Runit) => Some(read.is_some()),
+        Some(Manager::Sysv | Manager::Supervisor) | None => None,
+    };
+    Ok(HoldState {
+        mark,
+        held,
+        asserts: means.asserts,
+    })
+}
+
+/// Returns whether the unit is masked or systemd has read the drop-in, which has no effect before a reload.
+/// `None` if this release does not say what it has read.
+async fn systemd_means(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    file: &str,
+) -> Result<Means, String> {
+    let (_, ran) = run(context, &templates.status, &Quiet).await?;
+    let text = String::from_utf8_lossy(&ran.stdout);
+    let has_read = match property(&text, "LoadState") {
+        None => return Err("systemd does not say whether the unit is masked".to_owned()),
+        Some("masked") => Some(true),
+        Some(_) => property(&text, "DropInPaths").map(|paths| {
+            paths
+                .split(' ')
+                .any(|path| path.rsplit('/').next() == file.rsplit('/').next())
+        }),
+    };
+    Ok(Means {
+        has_read,
+        asserts: property(&text, "AssertResult").is_some(),
+        none: false,
+    })
+}
+
+/// `init (upstart 0.6.5)` of `CentOS` 6 ignores overrides.
+async fn upstart_means(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+) -> Result<Means, String> {
+    let Some(asked) = templates
+        .managed
+        .as_ref()
+        .and_then(runbook::inventory::Managed::release)
+    else {
+        return Ok(Means::default());
+    };
+    let (_, ran) = run(context, &asked, &Quiet).await?;
+    let text = String::from_utf8_lossy(&ran.stdout).into_owned();
+    let release = text.split_once("upstart ").and_then(|(_, rest)| {
+        let mut numbers = rest
+            .split(|c: char| !c.is_ascii_digit())
+            .map(str::parse::<u32>);
+        Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
+    });
+    Ok(Means {
+        none: release.is_some_and(|release| release < OVERRIDES),
+        ..Means::default()
+    })
+}
+
+pub(super) async fn hold(
+    context: &Context<'_>,
+    name: &Text,
+    beside: &Text,
+    reason: &Reason<'_>,
+    by: Option<&Text>,
+) -> ActionResult {
+    let host = &*context.host;
+    let path = &mark_beside(beside);
+    let templates = context.world.service(name).map_err(ActionError::Failed)?;
+    let session = session_of(by)?;
+    if !path.starts_with('/') {
+        return Err(ActionError::Failed(format!(
+            "{path:?} is not an absolute path"
+        )));
+    }
+    let before = hold_state(context, templates, path)
+        .await
+        .map_err(ActionError::Failed)?;
+    let is_held = before.held == Some(true);
+    // If an ended session left the block, this session takes it over, including the manager's part.
+    let taken_over = before
+        .mark
+        .as_ref()
+        .filter(|mark| mark.session != session && mark.stays)
+        .map(|mark| mark.found_held);
+    let found_held = match before.mark {
+        Some(mark) if mark.session != session && !mark.stays => {
+            return Err(ActionError::Refused(format!("{path}: {}", mark.words())));
+        }
+        Some(mark) if mark.session == session => mark.found_held,
+        Some(_) | None => {
+            if context.stop.is_stopped() {
+                return Err(ActionError::Cancelled(
+                    "stopped before anything was changed".to_owned(),
+                ));
+            }
+            let found_held = taken_over.unwrap_or(is_held);
+            let text = mark_text(context, templates, name, path, reason, by, found_held)
+                .map_err(ActionError::Failed)?;
+            edit(host, path, |_| text).await?;
+            found_held
+        }
+    };
+    // Tell the manager even if the file exists: an earlier run may have been killed between the two.
+    if !templates.hold.is_empty() || !found_held {
+        tell(context, templates, path, before.asserts).await?;
+    }
+    match hold_state(context, templates, path)
+        .await
+        .map_err(ActionError::InDoubt)?
+        .held
+    {
+        Some(true) => Ok(Report::holds(format!(
+            "the start of {name} is blocked; {path} says why"
+        ))),
+        Some(false) => Err(ActionError::Failed(format!(
+            "{path} is written, but the service manager would still start {name}"
+        ))),
+        None if templates.hold.is_empty() => Ok(Report::holds(format!(
+            "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it"
+        ))),
+        None => Ok(Report::holds(format!(
+            "told the service manager to block the start of {name}; {path} says why"
+        ))),
+    }
+}
+
+/// Adds Upstart's line that blocks the start.
+fn with_manual(before: Option<&str>) -> String {
+    let before = before.unwrap_or_default();
+    if before.lines().any(|line| line == MANUAL) {
+        return before.to_owned();
+    }
+    let gap = if before.is_empty() || before.ends_with('\n') {
+        ""
+    } else {
+        "\n"
+    };
+    format!("{before}{gap}{MANUAL}\n")
+}
+
+/// Makes the manager block the start.
+async fn tell(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    mark: &str,
+    asserts: bool,
+) -> Result<(), ActionError> {
+    let host = &*context.host;
+    let file = hold_file(context, templates).map_err(ActionError::Failed)?;
+    let Some((manager, file)) = file else {
+        if !templates.hold.is_empty() {
+            must_run(context, "hold", &templates.hold).await?;
+        }
+        return Ok(());
+    };
+    match manager {
+        Manager::Upstart => {
+            edit(host, &file, with_manual).await?;
+        }
+        Manager::Runit => {
+            // The file is written first, so that it counts if the supervisor starts at the same time.
+            edit(host, &file, |_| String::new()).await?;
+            must_run(context, "hold", &templates.hold).await?;
+        }
+        Manager::Systemd => drop_in(context, templates, &file, mark, asserts).await?,
+        Manager::Sysv | Manager::Supervisor => {}
+    }
+    Ok(())
+}
+
+async fn drop_in(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    file: &str,
+    mark: &str,
+    asserts: bool,
+) -> Result<(), ActionError> {
+    let host = &*context.host;
+    let directory = above(file);
+    if host.stat(directory).await?.is_none() {
+        let parent = above(directory);
+        let found = host
+            .stat(parent)
+            .await?
+            .ok_or_else(|| HostError::NotFound(parent.to_owned()))?;
+        host.make_dir(
+            directory,
+            &Attributes {
+                mode: DIR_MODE,
+                ..found.attributes
+            },
+        )
+        .await?;
+    }
+    // A failed assertion is reported to anyone who starts the service; a failed condition is silent.
+    let word = if asserts { ASSERTION } else { CONDITION };
+    let text = format!("# {TITLE}\n[Unit]\n{word}!{}\n", mark.replace('%', "%%"));
+    edit(host, file, |_| text).await?;
+    reload(context, templates).await
+}
+
+async fn reload(context: &Context<'_>, templates: &ServiceTemplates) -> Result<(), ActionError> {
+    let told = templates
+        .managed
+        .as_ref()
+        .map(runbook::inventory::Managed::reload)
+        .unwrap_or_default();
+    if !told.is_empty() {
+        must_run(context, "reload", &told).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn release(
+    context: &Context<'_>,
+    name: &Text,
+    beside: &Text,
+    by: Option<&Text>,
+) -> ActionResult {
+    let host = &*context.host;
+    let path = &mark_beside(beside);
+    let templates = context.world.service(name).map_err(ActionError::Failed)?;
+    let session = session_of(by)?;
+    let before = hold_state(context, templates, path)
+        .await
+        .map_err(ActionError::Failed)?;
+    let Some(found) = before.mark else {
+        // An interrupted block left at most an incomplete lock file.
+        host.remove(path).await?;
+        let still = before.held == Some(true);
+        let also = if still {
+            "; its service manager still blocks the start: someone else has told it to"
+        } else {
+            ""
+        };
+        return Ok(Report::holds(format!(
+            "{path} does not exist: nothing to unblock{also}"
+        )));
+    };
+    if found.session != session {
+        return Err(ActionError::Failed(format!(
+            "{path}: {}; it was not removed",
+            found.words()
+        )));
+    }
+    if !found.found_held {
+        untell(context, templates).await?;
+        if hold_state(context, templates, path)
+            .await
+            .map_err(ActionError::InDoubt)?
+            .held
+            == Some(true)
+        {
+            return Err(ActionError::Failed(format!(
+                "the service manager still blocks the start of {name}; {path} was not removed"
+            )));
+        }
+    }
+    host.remove(path).await?;
+    let also = if found.found_held {
+        "; its start was blocked before, and still is"
+    } else {
+        ""
+    };
+    Ok(Report::holds(format!(
+        "unblocked the start of {name}; removed {path}{also}"
+    )))
+}
+
+async fn untell(context: &Context<'_>, templates: &ServiceTemplates) -> Result<(), ActionError> {
+    let host = &*context.host;
+    let Some((manager, file)) = hold_file(context, templates).map_err(ActionError::Failed)? else {
+        if !templates.release.is_empty() {
+            must_run(context, "release", &templates.release).await?;
+        }
+        return Ok(());
+    };
+    match manager {
+        Manager::Upstart => {
+            let Some(found) = host.stat(&file).await? else {
+                return Ok(());
+            };
+            let mut is_empty = false;
+            edit(host, &file, |before| {
+                let lines = before.unwrap_or_default().split_inclusive('\n');
+                let rest: String = lines.filter(|line| line.trim_end() != MANUAL).collect();
+                is_empty = rest.is_empty();
+                rest
+            })
+            .await?;
+            if is_empty && found.kind == FileKind::File {
+                host.remove(&file).await?;
+            }
+        }
+        Manager::Runit => {
+            host.remove(&file).await?;
+        }
+        Manager::Systemd => {
+            if host.remove(&file).await? {
+                let directory = above(&file);
+                if host
+                    .list(directory, 1)
+                    .await
+                    .is_ok_and(|left| left.is_empty())
+                {
+                    host.remove(directory).await?;
+                }
+                reload(context, templates).await?;
+            }
+        }
+        Manager::Sysv | Manager::Supervisor => {}
+    }
+    Ok(())
+}
+
+fn command_line(context: &Context<'_>, texts: &[Text]) -> Result<String, String> {
+    Ok(typed(&context.world.render_all(context.name, texts)?))
+}
+
+/// Returns the text of the lock file, for people who do not know Firstlight.
+fn mark_text(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+    name: &Text,
+    path: &str,
+    reason: &Reason<'_>,
+    by: Option<&Text>,
+    before: bool,
+) -> Result<String, String> {
+    let by = by.map(Text::as_str).unwrap_or_default();
+    let (session, attempt) = by.rsplit_once('-').unwrap_or((by, ""));
+    let manager = match &templates.managed {
+        Some(managed) => {
+            let unit = context.world.render(context.name, &managed.unit)?;
+            format!("{} ({}, {unit})", name, managed.manager.name())
+        }
+        None => name.to_string(),
+    };
+    let mut undo = Vec::new();
+    match hold_file(context, templates)? {
+        Some((Manager::Upstart, file)) => {
+            undo.push(format!("remove the line `{MANUAL}` from {file}"));
+        }
+        Some((Manager::Systemd, file)) => {
+            let reload = templates
+                .managed
+                .as_ref()
+                .map(runbook::inventory::Managed::reload)
+                .unwrap_or_default();
+            undo.push(format!(
+                "rm -f {} && {}",
+                quoted(&file),
+                command_line(context, &reload)?
+            ));
+        }
+        Some((_, file)) => undo.push(format!("rm -f {}", quoted(&file))),
+        None if !templates.release.is_empty() => {
+            undo.push(command_line(context, &templates.release)?);
+        }
+        None => {}
+    }
+    undo.push(format!("rm {}", quoted(path)));
+    if reason.stays {
+        undo.push(command_line(context, &templates.start)?);
+    }
+    Ok(format!(
+        "{TITLE}: do not start this service.\n\
+         \n\
+         {because}\n\
+         \n\
+         service: {manager}\n\
+         host: {host}\n\
+         session: {session}\n\
+         attempt: {attempt}\n\
+         since: {since}\n\
+         held before: {before}\n\
+         stays: {stays}\n\
+         \n\
+         {end}\n\
+         {undo}\n",
+        because = clean::line(reason.because.as_str()),
+        stays = yes_or_no(reason.stays),
+        end = if reason.stays {
+            "This is on purpose. The next session for this cluster takes it over. To start the service without a \
+             session, type:"
+        } else {
+            "The session undoes this itself. Only if the session is lost and nobody resumes it, undo it by hand:"
+        },
+        host = context.name,
+        since = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"),
+        before = yes_or_no(before),
+        undo = undo
+            .iter()
+            .map(|line| format!("  {line}"))
+            .collect::<Vec<_>>()
+            .join("\n"),
+    ))
+}
+
+const fn yes_or_no(so: bool) -> &'static str {
+    if so { "yes" } else { "no" }
+}
+
+/// Refuses if another session blocks the service, because it can neither be blocked nor unblocked then.
+pub(super) async fn not_by_others(
+    context: &Context<'_>,
+    beside: &Text,
+    by: Option<&Text>,
+) -> Result<(), ActionError> {
+    let session = session_of(by)?;
+    match held_by(&*context.host, beside.as_str())
+        .await
+        .map_err(ActionError::Failed)?
+    {
+        Some(mark) if mark.session != session && !mark.stays => Err(ActionError::Refused(format!(
+            "{}: {}",
+            mark_beside(beside),
+            mark.words()
+        ))),
+        Some(_) | None => Ok(()),
+    }
+}
+
+pub(super) async fn look_held(
+    context: &Context<'_>,
+    name: &Text,
+    beside: &Text,
+) -> Result<Report, String> {
+    let mark = &mark_beside(beside);
+    let found = hold_state(context, context.world.service(name)?, mark).await?;
+    Ok(match (found.mark, found.held) {
+        (Some(_), Some(true)) if still_runs(context, name).await => Report::fails(format!(
+            "{mark} exists, but {name} runs: its service manager was not told"
+        )),
+        (Some(_), Some(false)) => Report::fails(format!(
+            "{mark} exists, but the service manager would start {name}"
+        )),
+        (Some(found), Some(true) | None) => {
+            Report::holds(format!("the start of {name} is blocked: {}", found.words()))
+        }
+        (None, Some(true)) => Report::fails(format!(
+            "the start of {name} is blocked, but {mark} does not exist"
+        )),
+        (None, Some(false) | None) => Report::fails(format!("the start of {name} is not blocked")),
+    })
+}
+
+/// Returns whether the service still runs, although its manager should have stopped it when it blocked the
+/// start. If that is unknown, the file that blocks the start is sufficient.
+async fn still_runs(context: &Context<'_>, name: &Text) -> bool {
+    let told =
+        |templates: &&ServiceTemplates| templates.managed.is_some() && !templates.hold.is_empty();
+    let Some(templates) = context.world.service(name).ok().filter(told) else {
+        return false;
+    };
+    matches!(status(context, templates).await, Ok((State::Running, _)))
+}
+
+pub(super) async fn look_free(
+    context: &Context<'_>,
+    name: &Text,
+    beside: &Text,
+) -> Result<Report, String> {
+    let mark = &mark_beside(beside);
+    let found = hold_state(context, context.world.service(name)?, mark).await?;
+    Ok(match (found.mark, found.held) {
+        (Some(found), _) => Report::fails(format!(
+            "{name} must not be started: {} (see {mark})",
+            found.words()
+        )),
+        (None, Some(true)) => Report::fails(format!(
+            "the service manager blocks the start of {name}, but not because of Firstlight"
+        )),
+        (None, Some(false) | None) => Report::holds(format!("the start of {name} is not blocked")),
+    })
+}

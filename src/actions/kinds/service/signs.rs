@@ -1,0 +1,340 @@
+//! Compares the signs of a running service: its processes, its status command, its port and its open files.
+//!
+//! After a stop, the same signs must show that the service has ended. If the inventory describes one of them
+//! wrongly, the signs contradict each other, and that is found before anything is stopped. A stopped service
+//! shows no signs, which is no contradiction.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::sleep;
+
+use super::{managers::State, status};
+use crate::{
+    aurora::replica::lock_of,
+    context::Context,
+    kinds::{Port, Process, Service, Typed, process::processes_of, typed},
+    restarts::without_restart,
+    slow::late_commands,
+};
+use hosts::{Answer, Proc};
+use runbook::{
+    kind::{Kind, LaterCheck},
+    text::Text,
+};
+use session::Finding;
+
+/// Time until a second reading: a service that is just starting or ending shows only some signs.
+pub(crate) const AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// Longest time for one connection.
+const CONNECT_MAX: Duration = Duration::from_secs(5);
+
+/// The signs of a service.
+#[derive(Debug)]
+struct Signs {
+    service: String,
+    /// Its processes according to the inventory, or why they are unknown.
+    processes: Result<Vec<i32>, String>,
+    /// How they were searched for.
+    by: String,
+    status: Option<State>,
+    /// Its addresses that accept connections.
+    open: Vec<String>,
+    /// Directories with the id of the process that locks them, and whether that process belongs to the service.
+    locked: Vec<(String, i32, bool)>,
+    /// Matching processes that are unrelated to the one that locks the directory.
+    strangers: Vec<String>,
+}
+
+/// Returns what to do about a wrong value, to add to the reason.
+pub(crate) fn way_on(context: &Context<'_>) -> &'static str {
+    // Outside a session there is nothing to resume.
+    if context.world.evidence.is_some() {
+        ". Correct the inventory, then continue with `firstlight resume last --inventory FILE`"
+    } else {
+        ". Correct the inventory"
+    }
+}
+
+/// Returns what contradicts the inventory, for each step that stops a service.
+pub(crate) async fn contradictions(
+    context: &Context<'_>,
+    checks: &[LaterCheck],
+) -> Vec<(String, Finding, String)> {
+    let mut titles: Vec<&str> = checks.iter().map(|check| check.step.as_str()).collect();
+    titles.dedup();
+    let looks = titles.into_iter().map(|title| async move {
+        let kinds: Vec<&Kind> = checks
+            .iter()
+            .filter(|check| check.step == title)
+            .map(|check| &check.kind)
+            .collect();
+        let found = of_step(context, &kinds).await?;
+        Some((title.to_owned(), found.0, found.1))
+    });
+    join_all(looks).await.into_iter().flatten().collect()
+}
+
+async fn of_step(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, String)> {
+    let mut services = kinds.iter().filter_map(|kind| {
+        if let Typed::Process(Process::Absent(name)) | Typed::Service(Service::Stopped(name)) =
+            typed(kind)
+        {
+            Some(name)
+        } else {
+            None
+        }
+    });
+    let service = services.next()?;
+    // With two services, it is unknown which one owns the port.
+    if services.any(|other| other != service) {
+        return None;
+    }
+    judged(&seen(context, service, kinds).await)?;
+    sleep(AGAIN_AFTER.min(context.time_left())).await;
+    let again = without_restart(context, service, || seen(context, service, kinds)).await;
+    let (finding, why) = match again {
+        Ok(signs) => judged(&signs)?,
+        Err(why) => return Some((Finding::Unknown, why)),
+    };
+    // The process may have restarted between two commands.
+    if let Some(late) = late_commands(&*context.host).await {
+        return Some((Finding::Unknown, late));
+    }
+    Some((finding, format!("{why}{}", way_on(context))))
+}
+
+/// Reads all signs at the same time, because the service may restart while a port does not answer.
+async fn seen(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Signs {
+    let (signs, status, open) = tokio::join!(
+        processes_and_locks(context, service, kinds),
+        status_of(context, service, kinds),
+        open_ports(context, kinds),
+    );
+    Signs {
+        status,
+        open,
+        ..signs
+    }
+}
+
+async fn processes_and_locks(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Signs {
+    let (found, all) = tokio::join!(
+        processes_of(context, context.name, service),
+        context.host.processes()
+    );
+    let all = all.unwrap_or_default();
+    let (processes, alive, by) = match found {
+        Ok(found) => (
+            Ok(found.alive.iter().map(|process| process.pid).collect()),
+            found.alive,
+            found.note,
+        ),
+        Err(why) => (Err(why), Vec::new(), String::new()),
+    };
+    let (mut locked, mut strangers) = (Vec::new(), Vec::new());
+    for kind in kinds {
+        if let Typed::Replica(replica) = typed(kind)
+            && replica.unlocked
+            && let Ok(Some(pid)) = context
+                .host
+                .lock_holder(&lock_of(replica.path.as_str()))
+                .await
+        {
+            let (own, others): (Vec<&Proc>, Vec<&Proc>) = alive
+                .iter()
+                .partition(|process| are_related(&all, process.pid, pid));
+            locked.push((replica.path.0.clone(), pid, !own.is_empty()));
+            if !own.is_empty() {
+                strangers.extend(others.into_iter().map(crate::kinds::process::shown));
+            }
+        }
+    }
+    Signs {
+        service: service.0.clone(),
+        processes,
+        by,
+        status: None,
+        open: Vec::new(),
+        locked,
+        strangers,
+    }
+}
+
+async fn status_of(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Option<State> {
+    let asks_status = kinds
+        .iter()
+        .any(|kind| matches!(typed(kind), Typed::Service(Service::Stopped(_))));
+    let templates = context
+        .world
+        .service(service)
+        .ok()
+        .filter(|_| asks_status)?;
+    let answer = status(context, templates).await;
+    Some(answer.map_or_else(State::Unknown, |(state, _)| state))
+}
+
+async fn open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {
+    let mut open = Vec::new();
+    for kind in kinds {
+        if let Typed::Port(Port::Closed(at)) = typed(kind) {
+            let at = at.as_str().trim();
+            if context.host.connect(at, context.at_most(CONNECT_MAX)).await == Answer::Open {
+                open.push(at.to_owned());
+            }
+        }
+    }
+    open
+}
+
+fn is_descendant(all: &[Proc], mut pid: i32, from: i32) -> bool {
+    // The limit prevents an endless loop, because the list may change while it is read.
+    for _ in 0..64 {
+        if pid == from {
+            return true;
+        }
+        match all.iter().find(|process| process.pid == pid) {
+            Some(process) if process.parent > 1 => pid = process.parent,
+            _ => return false,
+        }
+    }
+    false
+}
+
+/// Returns whether one process is a descendant of the other, or the same.
+fn are_related(all: &[Proc], one: i32, other: i32) -> bool {
+    is_descendant(all, one, other) || is_descendant(all, other, one)
+}
+
+fn contradict(what: String) -> Option<(Finding, String)> {
+    Some((
+        Finding::Fails,
+        format!("the inventory does not match what runs there: {what}"),
+    ))
+}
+
+fn judged(signs: &Signs) -> Option<(Finding, String)> {
+    let Signs {
+        service,
+        processes,
+        by,
+        status,
+        open,
+        locked,
+        strangers,
+    } = signs;
+    let processes = match processes {
+        Ok(processes) => processes,
+        Err(why) => {
+            return Some((
+                Finding::Unknown,
+                format!("it is unknown whether {service} runs: {why}"),
+            ));
+        }
+    };
+    let finds = "the service's `matches` or `pid_file`";
+    let none = format!("the inventory finds no process of {service} ({by})");
+    if let Some((path, pid, _)) = locked.iter().find(|(.., is_its_own)| !is_its_own) {
+        let found = if processes.is_empty() {
+            none
+        } else {
+            format!("the inventory finds process {processes:?} instead")
+        };
+        return contradict(format!(
+            "process {pid} has {path} open, and {found}. Is {finds} wrong?"
+        ));
+    }
+    match (processes.first(), status) {
+        (None, _) if !open.is_empty() => contradict(format!(
+            "{} accepts connections, and {}. Is {finds} wrong, or the port?",
+            open.join(", "),
+            none
+        )),
+        (None, Some(State::Running)) => contradict(format!(
+            "its `status` command says that {service} runs, and {none}. Is {finds} wrong, or `status`?"
+        )),
+        (Some(pid), Some(State::Stopped)) => contradict(format!(
+            "{service} runs as process {pid}, but its `status` command says that it does not run. A stop may not \
+             reach it. Is `status` wrong, or was {service} started by hand?"
+        )),
+        (_, Some(State::Unknown(words))) => Some((
+            Finding::Unknown,
+            format!(
+                "the `status` command of {service} does not say whether it runs ({words}): it must exit with 0 if it \
+                 runs, and with 3 if it does not"
+            ),
+        )),
+        (Some(_), _) if !strangers.is_empty() => contradict(format!(
+            "it also takes another program for {service}, which does not end with it: {}. Is {finds} wrong?",
+            strangers.join("; ")
+        )),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn signs(processes: &[i32], status: State, open: &[&str], locked: &[(i32, bool)]) -> Signs {
+        Signs {
+            service: "scheduler".to_owned(),
+            processes: Ok(processes.to_vec()),
+            by: "no command line contains \u{2013}x".to_owned(),
+            status: Some(status),
+            open: open.iter().map(|at| (*at).to_owned()).collect(),
+            locked: locked
+                .iter()
+                .map(|(pid, own)| ("/log".to_owned(), *pid, *own))
+                .collect(),
+            strangers: Vec::new(),
+        }
+    }
+
+    #[test]
+    fn signs_that_contradict_each_other_are_said_and_a_dead_service_has_none() {
+        let between = || State::Between("it is about to be started again".to_owned());
+        for (signs, wanted) in [
+            (
+                signs(&[7], State::Running, &["s1:8081"], &[(7, true)]),
+                None,
+            ),
+            (signs(&[], State::Stopped, &[], &[]), None),
+            (signs(&[], between(), &[], &[]), None),
+            // It gave up, and lives on with its port shut.
+            (signs(&[7], State::Running, &[], &[(7, true)]), None),
+            (
+                signs(&[], State::Stopped, &["s1:8081"], &[]),
+                Some((Finding::Fails, "no command line contains")),
+            ),
+            (
+                signs(&[], State::Running, &[], &[]),
+                Some((Finding::Fails, "`status`")),
+            ),
+            (
+                signs(&[], State::Stopped, &[], &[(9, false)]),
+                Some((Finding::Fails, "process 9 has /log open")),
+            ),
+            (
+                signs(&[7], State::Stopped, &[], &[(7, true)]),
+                Some((Finding::Fails, "process 7")),
+            ),
+            (
+                signs(&[7], State::Unknown("exit code 1".to_owned()), &[], &[]),
+                Some((Finding::Unknown, "exit code 1")),
+            ),
+        ] {
+            let found = judged(&signs);
+            assert_eq!(
+                found.as_ref().map(|(finding, _)| *finding),
+                wanted.map(|(finding, _)| finding),
+                "{signs:?}"
+            );
+            let said = found.map(|(_, words)| words).unwrap_or_default();
+            assert!(
+                said.contains(wanted.map_or("", |(_, words)| words)),
+                "{said}"
+            );
+        }
+    }
+}

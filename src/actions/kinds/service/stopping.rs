@@ -1,0 +1,240 @@
+//! Handles a service that does not end after its stop command: reports how long it keeps running, and can kill
+//! it.
+//!
+//! A program can deadlock if it is stopped while it starts. Its processes are listed before the stop, to
+//! distinguish them from processes that were started later.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::{LOOK_EVERY, MARGIN};
+use crate::{
+    context::{ActionError, Context},
+    kinds::process::{processes_of, shown},
+};
+use ::text::words::moment;
+use hosts::{End, Proc, Quiet, Run};
+use runbook::text::Text;
+use session::IGNORES_STOP;
+
+/// Time between two messages that a service still runs.
+const SAID_EVERY: Duration = Duration::from_secs(10);
+/// Longest time that is reserved at the end of a stop.
+const MARGIN_MAX: Duration = Duration::from_secs(3);
+/// If a stop command took at least this long, it waited for the service to end.
+const WAITED_MIN: Duration = Duration::from_secs(3);
+/// Longest time until a process has ended after SIGKILL; the kernel must free its memory first.
+const GONE_WITHIN: Duration = Duration::from_secs(20);
+
+/// Prints the start time of process $1, in ticks since boot.
+const STARTED: &str =
+    r#"read -r all < "/proc/$1/stat" || exit 3; set -- ${all##*) }; shift 19; printf %s "$1""#;
+/// Kills process $1 if it was started at $2 and its command line contains $3.
+const KILL: &str = r#"read -r all < "/proc/$1/stat" || exit 3
+started() { shift 19; printf %s "$1"; }
+[ "$(started ${all##*) })" = "$2" ] || exit 4
+case $(tr '\0' ' ' < "/proc/$1/cmdline") in *"$3"*) ;; *) exit 4 ;; esac
+kill -KILL "$1""#;
+
+/// The processes that ran before a stop, and its start time.
+pub(super) struct Stopping {
+    before: Vec<Proc>,
+    since: Instant,
+    said: Instant,
+}
+
+impl Stopping {
+    /// Lists the running processes; none if the inventory does not describe them.
+    pub(super) async fn of(context: &Context<'_>, name: &Text) -> Self {
+        let before = processes_of(context, context.name, name)
+            .await
+            .map_or_else(|_| Vec::new(), |found| found.alive);
+        Self {
+            before,
+            since: Instant::now(),
+            said: Instant::now(),
+        }
+    }
+
+    /// Returns the listed processes that still run; `None` if that is unknown.
+    async fn left(&self, context: &Context<'_>) -> Option<Vec<Proc>> {
+        if self.before.is_empty() {
+            return Some(Vec::new());
+        }
+        let all = context.host.processes().await.ok()?;
+        let left = all.into_iter().filter(|process| {
+            !process.zombie
+                && self.before.iter().any(|before| {
+                    before.pid == process.pid
+                        && (before.started_ms - process.started_ms).abs() < 2_000
+                })
+        });
+        Some(left.collect())
+    }
+
+    /// Returns whether the stop command took some time. One that fails immediately has not told the service
+    /// anything.
+    pub(super) fn has_waited(&self) -> bool {
+        self.since.elapsed() >= WAITED_MIN
+    }
+
+    /// Reports from time to time that it still runs.
+    pub(super) async fn tell(&mut self, context: &Context<'_>, name: &Text) {
+        if self.said.elapsed() < SAID_EVERY {
+            return;
+        }
+        self.said = Instant::now();
+        if let Some(process) = self
+            .left(context)
+            .await
+            .and_then(|left| left.into_iter().next())
+        {
+            let seconds = self.since.elapsed().as_secs();
+            context.sink.note(&format!(
+                "{name} still runs {seconds}s after it was told to stop: process {}",
+                process.pid
+            ));
+        }
+    }
+
+    /// Waits until all listed processes have ended.
+    pub(super) async fn ended(
+        &mut self,
+        context: &Context<'_>,
+        name: &Text,
+    ) -> Result<(), ActionError> {
+        let margin = margin(context);
+        while self.left(context).await.is_none_or(|left| !left.is_empty()) {
+            if context.stop.is_stopped() {
+                return Err(ActionError::InDoubt(format!(
+                    "stopped while {name} was being stopped"
+                )));
+            }
+            if context.time_left() <= margin {
+                let unseen =
+                    || ActionError::InDoubt(format!("it is unknown whether {name} has ended"));
+                return Err(self.ignored(context, name).await.unwrap_or_else(unseen));
+            }
+            self.tell(context, name).await;
+            sleep(LOOK_EVERY.min(context.time_left())).await;
+        }
+        Ok(())
+    }
+
+    /// Returns the error of a stop whose service still runs.
+    pub(super) async fn ignored(&self, context: &Context<'_>, name: &Text) -> Option<ActionError> {
+        let process = self.left(context).await?.into_iter().next()?;
+        Some(ActionError::Failed(format!(
+            "{name} {IGNORES_STOP}: process {}, started at {}, still runs {}s after it was told to stop. It may be \
+             in a deadlock, which happens if a program is stopped while it starts. SIGKILL ends it at once; data \
+             that it is writing at that moment may be incomplete",
+            process.pid,
+            moment(process.started_ms),
+            self.since.elapsed().as_secs()
+        )))
+    }
+}
+
+/// Returns the time that is reserved at the end of a stop, to see what still runs.
+pub(super) fn margin(context: &Context<'_>) -> Duration {
+    context.time_left().mul_f32(0.05).clamp(MARGIN, MARGIN_MAX)
+}
+
+/// Kills every process of a service with SIGKILL. The same command checks each process once more.
+pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, ActionError> {
+    let templates = context.world.service(name).map_err(ActionError::Refused)?;
+    let matches = templates
+        .matches
+        .as_ref()
+        .map(|text| context.world.render(context.name, text));
+    let matches = matches
+        .transpose()
+        .map_err(ActionError::Refused)?
+        .unwrap_or_default();
+    let stopping = Stopping::of(context, name).await;
+    if stopping.before.is_empty() {
+        return Ok(format!("{name} has no running process"));
+    }
+    for process in &stopping.before {
+        let pid = process.pid.to_string();
+        let started = sh(context, STARTED, &[&pid]).await?;
+        // In between, another process may have got the same id.
+        let own = processes_of(context, context.name, name)
+            .await
+            .map_err(ActionError::Refused)?;
+        let (Ok(started), true) = (started, own.alive.iter().any(|now| now.pid == process.pid))
+        else {
+            continue;
+        };
+        context.sink.note(&format!("kill -KILL {}", shown(process)));
+        if let Err(code) = sh(context, KILL, &[&pid, &started, &matches]).await?
+            && stopping
+                .left(context)
+                .await
+                .is_none_or(|left| left.iter().any(|left| left.pid == process.pid))
+        {
+            let why = if code == 4 {
+                "it is another process now"
+            } else {
+                "this user is not allowed to"
+            };
+            return Err(ActionError::Refused(format!(
+                "process {pid} was not killed: {why}"
+            )));
+        }
+    }
+    let until = Instant::now() + GONE_WITHIN.min(context.time_left());
+    while stopping
+        .left(context)
+        .await
+        .is_none_or(|left| !left.is_empty())
+    {
+        if Instant::now() >= until {
+            let why = "it still runs after SIGKILL: the kernel is waiting for something, for example a disk that \
+                       does not answer";
+            return Err(ActionError::Failed(format!("{name}: {why}")));
+        }
+        sleep(LOOK_EVERY).await;
+    }
+    let pids: Vec<String> = stopping
+        .before
+        .iter()
+        .map(|process| process.pid.to_string())
+        .collect();
+    Ok(format!(
+        "killed {name} with SIGKILL, process {}",
+        pids.join(" and ")
+    ))
+}
+
+/// Returns whether no process of a service is left.
+pub(super) async fn is_gone(context: &Context<'_>, name: &Text) -> bool {
+    processes_of(context, context.name, name)
+        .await
+        .is_ok_and(|found| found.alive.is_empty())
+}
+
+/// Returns the output of a script, or its exit code if it is not 0.
+async fn sh(
+    context: &Context<'_>,
+    script: &str,
+    args: &[&str],
+) -> Result<Result<String, i32>, ActionError> {
+    let argv = ["/bin/sh", "-c", script, "sh"]
+        .iter()
+        .chain(args)
+        .map(|word| (*word).to_owned())
+        .collect();
+    let ran = context
+        .host
+        .exec(&Run::new(argv, context.time_left()), &Quiet, context.stop)
+        .await?;
+    match ran.end {
+        End::Exited(0) => Ok(Ok(String::from_utf8_lossy(&ran.stdout).trim().to_owned())),
+        End::Exited(code) => Ok(Err(code)),
+        end @ (End::Signalled(_) | End::TimedOut | End::Stopped) => Err(ActionError::InDoubt(
+            format!("it is unknown whether SIGKILL was sent: {end:?}"),
+        )),
+    }
+}
