@@ -201,11 +201,6 @@ impl std::fmt::Debug for Given {
     }
 }
 
-/// True if a reason is not empty.
-pub(super) fn says_something(reason: &str) -> bool {
-    reason.trim().chars().count() >= 3
-}
-
 /// A simple value as it appears in a template.
 pub(super) fn scalar_text(value: &Value) -> Option<String> {
     match value {

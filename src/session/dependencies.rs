@@ -1,12 +1,12 @@
 //! Results of earlier steps that later ones rely on.
 
 use super::{
-    Context, Finding, GateState, Row, RowStatus, State, StepState, UndoEntry, UndoStatus,
+    GateState, Row, RowStatus, State, StepState, UndoEntry, UndoStatus,
     state::{Drift, Life},
 };
 use runbook::{
     kind::Kind,
-    model::{Danger, HostName, Step, StepId, Target, With},
+    model::{Danger, HostName, Step, StepId},
     template,
 };
 
@@ -88,7 +88,7 @@ impl State {
     }
 
     /// True if a later step still needs this result. Even an earlier one of them counts if it has to run again.
-    fn is_relied_on(&self, step: &StepState) -> bool {
+    pub(super) fn is_relied_on(&self, step: &StepState) -> bool {
         if !step.is_done() {
             return false;
         }
@@ -149,56 +149,6 @@ impl State {
                 one.on && one.step == model.id && &one.host == host && one.from.utc_ms >= at.utc_ms
             }));
         model.danger != Danger::Changes || !is_past
-    }
-
-    /// The first completed step before the current one that has to run again: its result has changed, and a later step
-    /// relies on it.
-    pub(super) fn drifted(&self) -> Option<&StepState> {
-        self.all_steps()
-            .take(self.current_position()?)
-            .find(|step| {
-                let mut own = self.drift.iter().filter(|drift| drift.step == step.id);
-                own.any(|drift| drift.finding == Finding::Fails) && self.is_relied_on(step)
-            })
-    }
-
-    /// True if a step was confirmed together with this one, and can run again with it after a new answer.
-    pub(super) fn runs_again_with(&self, asked: &StepId, step: &StepId) -> bool {
-        let model = self.model(step);
-        model.is_some_and(|model| {
-            model.idempotent
-                && model.danger <= Danger::Changes
-                && model.with.contains(&With::Step(asked.clone()))
-        })
-    }
-
-    /// Steps that ran on a host that no longer is the right one, for example because another scheduler leads now. Each
-    /// with the old and the new host.
-    pub(super) fn moved(&self) -> Vec<(StepId, HostName, HostName)> {
-        let Some(turn) = self.current_position() else {
-            return Vec::new();
-        };
-        // Steps before the point of no return do not run again.
-        let from = self
-            .past_return()
-            .and_then(|model| self.position(&model.id))
-            .map_or(0, |at| at + 1);
-        let steps = self.all_steps().take(turn + 1).skip(from);
-        steps.filter_map(|step| self.moved_step(step)).collect()
-    }
-
-    fn moved_step(&self, step: &StepState) -> Option<(StepId, HostName, HostName)> {
-        let [row] = step.rows.as_slice() else {
-            return None;
-        };
-        let Target::Host(text) = &self.model(&step.id)?.on else {
-            return None;
-        };
-        if !step.is_active_or_done() || !self.may_still_run(step) {
-            return None;
-        }
-        let now = HostName(Context::here(self).text(text).ok()?);
-        (now != row.host).then(|| (step.id.clone(), row.host.clone(), now))
     }
 }
 

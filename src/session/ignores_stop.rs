@@ -1,6 +1,9 @@
 //! Services that ignore their stop command. A person can have them ended with SIGKILL.
 
-use super::{Event, Refusal, RowStatus, State, UndoEntry, command::says_something, decide::Draft};
+use super::{
+    Event, RowStatus, State, UndoEntry,
+    decide::{Decided, Draft, not_yet, require_reason},
+};
 use runbook::{
     kind::Kind,
     model::{HostName, StepId},
@@ -28,26 +31,14 @@ impl State {
     }
 }
 
-impl Draft {
-    pub(super) fn kill(
-        &mut self,
-        id: &StepId,
-        host: &HostName,
-        reason: &str,
-    ) -> Result<(), Refusal> {
+impl Draft<'_> {
+    pub(super) fn kill(&mut self, id: &StepId, host: &HostName, reason: &str) -> Decided {
         let Some(kind) = self.state.ignores_stop(id, host) else {
-            return Err(Refusal::NotYet(format!("nothing on {host} {IGNORES_STOP}")));
+            return not_yet(format!("nothing on {host} {IGNORES_STOP}"));
         };
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
-        let Some((_, model)) = self.state.step_model(id) else {
-            return Ok(());
-        };
-        let (model, next) = (
-            model.clone(),
-            self.state.row(id, host).map_or(0, |row| row.next),
-        );
+        require_reason(reason)?;
+        let model = self.model(id)?;
+        let next = self.state.row(id, host).map_or(0, |row| row.next);
         let Some(action) = model.actions.get(next) else {
             return Ok(());
         };
@@ -57,12 +48,11 @@ impl Draft {
         if action.kind.undoes() {
             let entry = self.state.still_changed().next().cloned();
             return entry.map_or(Ok(()), |entry| {
-                self.undo_entry(id, &model, next, UndoEntry { kind, ..entry })
+                self.undo_entry(model, next, UndoEntry { kind, ..entry })
             });
         }
         self.attempt(
-            id,
-            &model,
+            model,
             host,
             next,
             &runbook::model::Action {

@@ -111,8 +111,8 @@ pub(super) fn why_not_inventory(state: &State, new: &Inventory) -> Option<String
 }
 
 /// The first step that used old values in its checks, if nothing was changed since. Its findings may be wrong.
-pub(super) fn first_step_to_repeat(state: &State, new: &Inventory) -> Option<StepId> {
-    let changed = changed(state.inventory(), new);
+pub(super) fn first_step_to_repeat<'a>(state: &'a State, old: &Inventory) -> Option<&'a StepId> {
+    let changed = changed(old, state.inventory());
     // Only variables have names that can be compared. Other values affect every check.
     let names: Option<Vec<&str>> = changed
         .iter()
@@ -127,7 +127,6 @@ pub(super) fn first_step_to_repeat(state: &State, new: &Inventory) -> Option<Ste
         })
         .map(|step| &step.id)
         .find(|id| no_way_back(state, id).is_none())
-        .cloned()
 }
 
 /// True if an action or a check contains one of these names, or if the names are unknown.

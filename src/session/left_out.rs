@@ -7,9 +7,8 @@ use super::{
     UndoStatus, no_way_back,
 };
 use runbook::{
-    model::{Danger, GroupName, HostName, Step, StepId, Target},
+    model::{Danger, GroupName, HostName, Step, Target},
     plan::describe_on,
-    template,
 };
 
 /// Marks, in the outcome of a session, that an excluded host still needs a repair. Journals contain it, and other
@@ -268,40 +267,6 @@ impl State {
         self.is_left_out(&HostName(name))
     }
 
-    /// The steps that chose a host for a later step, the last one first. They have to run again if that host is
-    /// excluded.
-    pub(super) fn steps_that_chose(&self, host: &HostName) -> Vec<StepId> {
-        let context = Context::here(self);
-        let mut found: Vec<usize> = Vec::new();
-        for (place, step) in self
-            .all_steps()
-            .enumerate()
-            .filter(|(_, step)| !step.is_closed())
-        {
-            let Some(Target::Host(text)) = self.model(&step.id).map(|model| &model.on) else {
-                continue;
-            };
-            if context.text(text).ok().as_deref() != Some(host.as_str()) {
-                continue;
-            }
-            for name in template::names(text.as_str()).unwrap_or_default() {
-                let before = self.runbook().all_steps().take(place).enumerate();
-                found.extend(
-                    before
-                        .filter(|(_, model)| gives_value(model, &name))
-                        .map(|(at, _)| at)
-                        .last(),
-                );
-            }
-        }
-        found.sort_unstable();
-        found.dedup();
-        let done = found.into_iter().rev().filter_map(|at| self.steps.get(at));
-        done.filter(|step| step.is_done())
-            .map(|step| step.id.clone())
-            .collect()
-    }
-
     /// The excluded hosts, as lines for the state of the cluster.
     pub(super) fn left_out_looks(&self) -> impl Iterator<Item = ServiceLook> {
         self.left_out.iter().map(|one| ServiceLook {
@@ -318,14 +283,5 @@ impl State {
                 },
             },
         })
-    }
-}
-
-/// True if a step gives the value of this name: with an answer or with its outputs.
-fn gives_value(model: &Step, name: &template::Name) -> bool {
-    match name.parts().as_slice() {
-        ["inputs", id, ..] => model.inputs.iter().any(|input| input.id.as_str() == *id),
-        ["outputs", register, ..] => model.has_register(register),
-        _ => false,
     }
 }

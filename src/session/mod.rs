@@ -32,6 +32,7 @@ mod ignores_stop;
 mod inventory_change;
 mod later;
 mod left_out;
+mod outdated;
 mod output;
 mod prediction;
 mod questions;

@@ -2,7 +2,8 @@
 //! although nobody has judged its data.
 
 use super::{
-    Effect, Event, Finding, Known, LeftOut, Look, Purpose, Refusal, Report, State, decide::Draft,
+    Effect, Event, Finding, Known, LeftOut, Look, Purpose, Report, State,
+    decide::{Decided, Draft},
 };
 use runbook::{
     describe::HostLookup,
@@ -134,7 +135,7 @@ fn wants_all_stopped(model: &Step) -> bool {
         .any(|check| check.role() == Some(Role::ExpectsAllStopped))
 }
 
-impl Draft {
+impl Draft<'_> {
     /// Starts to check every excluded host.
     pub(super) fn watch_excluded_hosts(&mut self) {
         let hosts: Vec<HostName> = self
@@ -175,12 +176,7 @@ impl Draft {
         }));
     }
 
-    pub(super) fn back_checked(
-        &mut self,
-        host: &HostName,
-        missed: u8,
-        report: &Report,
-    ) -> Result<(), Refusal> {
+    pub(super) fn back_checked(&mut self, host: &HostName, missed: u8, report: &Report) -> Decided {
         let Some(one) = self
             .state
             .is_left_out(host)

@@ -9,8 +9,7 @@ use foldhash::fast::FixedState;
 use serde_json::Value;
 
 use super::{
-    Answer, AttemptId, Finding, FoundOut, GateOrder, LeftOut, Opened, Outcome, Stamp, Switched,
-    UndoId,
+    Answer, AttemptId, Finding, FoundOut, GateOrder, LeftOut, Opened, Stamp, Switched, UndoId,
 };
 use runbook::{
     inventory::{Inventory, Reach},
@@ -494,6 +493,12 @@ impl State {
         self.steps.iter().map(AsRef::as_ref)
     }
 
+    /// Returns each step's state with its part of the runbook.
+    pub(super) fn steps_with_models(&self) -> impl DoubleEndedIterator<Item = (&StepState, &Step)> {
+        let steps = self.steps.iter().enumerate();
+        steps.filter_map(|(at, step)| Some((&**step, self.model_at(at)?.1)))
+    }
+
     /// True if the host saves the result of this attempt, so that Firstlight can ask for it later.
     pub fn is_kept(&self, attempt: &Attempt) -> bool {
         let host = self.inventory().host(&attempt.host);
@@ -676,9 +681,4 @@ impl StepState {
     pub fn is_only_claimed(&self, model: &Step) -> bool {
         self.status == StepStatus::Active && !self.confirmed && model.confirm != Confirm::None
     }
-}
-
-/// True if the action has happened.
-pub(super) fn was_done(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Done(_))
 }

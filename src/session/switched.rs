@@ -1,5 +1,4 @@
-//! Services that this session starts and stops. If an earlier step runs again, it may stop what a later one has
-//! started; then the later one has to start it again.
+//! Services that this session starts and stops, and how long the cluster is down because of that.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -9,7 +8,7 @@ use super::{Stamp, State};
 use ::text::words::moment;
 use runbook::{
     kind::{Kind, Role},
-    model::{Danger, HostName, Step, StepId},
+    model::{HostName, Step, StepId},
 };
 
 /// A service that this session started or stopped.
@@ -56,7 +55,7 @@ impl Switched {
         })
     }
 
-    fn is_same_service(&self, other: &Self) -> bool {
+    pub(super) fn is_same_service(&self, other: &Self) -> bool {
         (&self.host, &self.service) == (&other.host, &other.service)
     }
 }
@@ -195,70 +194,6 @@ impl State {
             .into_iter()
             .map(|(host, times)| (host, json!(times)))
             .collect()
-    }
-
-    /// A step whose services were stopped by an earlier step that had to run again, with the hosts and that earlier
-    /// step.
-    pub(super) fn stopped_by_rerun(&self) -> Option<(StepId, Vec<HostName>, StepId)> {
-        let turn = self.current_position()?;
-        let mut found: Option<(usize, StepId, Vec<HostName>, StepId)> = None;
-        for (at, last) in self
-            .switched
-            .iter()
-            .enumerate()
-            .filter(|(_, last)| !last.on)
-        {
-            let is_gone = self.is_left_out(&last.host).is_some();
-            if is_gone
-                || self
-                    .switched
-                    .iter()
-                    .skip(at + 1)
-                    .any(|later| later.is_same_service(last))
-            {
-                continue;
-            }
-            let placed = self
-                .switched
-                .iter()
-                .filter(|one| one.is_same_service(last) && self.still_counts(one))
-                .filter_map(|one| Some((self.position(&one.step)?, one)))
-                .filter(|(at, _)| *at <= turn);
-            // The last step of the runbook counts.
-            let Some((place, meant)) = placed
-                .max_by_key(|(at, _)| *at)
-                .filter(|(_, meant)| meant.on)
-            else {
-                continue;
-            };
-            if self.position(&last.step).is_none_or(|by| by >= place) {
-                continue;
-            }
-            match &mut found {
-                Some((known, _, hosts, _)) if *known == place => hosts.push(last.host.clone()),
-                Some((known, ..)) if *known < place => {}
-                _ => {
-                    found = Some((
-                        place,
-                        meant.step.clone(),
-                        vec![last.host.clone()],
-                        last.step.clone(),
-                    ));
-                }
-            }
-        }
-        found.map(|(_, step, hosts, by)| (step, hosts, by))
-    }
-
-    /// True if the step of a start or stop is active or done, did not run again since, and may run again.
-    fn still_counts(&self, one: &Switched) -> bool {
-        let step = self
-            .step(&one.step)
-            .filter(|step| !one.again && step.is_active_or_done());
-        step.is_some_and(|step| self.may_still_run(step))
-            && self
-                .model(&one.step)
-                .is_some_and(|model| model.danger != Danger::PointOfNoReturn)
     }
 
     /// Marks that a step has to start or stop its services again.

@@ -251,6 +251,16 @@ fn generic_packages_know_no_kind_and_no_system() {
     }
 }
 
+/// `session/outdated.rs` decides which results are no longer valid. Nothing else reopens a step.
+#[test]
+fn one_place_reopens_steps() {
+    let reopens = src()
+        .into_iter()
+        .filter(|source| source.code().contains("emit(Event::StepReopened"));
+    let paths: Vec<String> = reopens.map(|source| source.path).collect();
+    assert_eq!(paths, ["session/decide/look_back.rs"]);
+}
+
 #[test]
 fn what_is_pure_stays_pure() {
     let mut wrong = Vec::new();

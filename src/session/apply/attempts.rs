@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{Applied, ApplyError};
 use crate::{
     AttemptId, BY_WORD, Event, Finding, Outcome, Report, Stamp, Switched,
-    state::{Attempt, RowStatus, State, UndoStatus, was_done},
+    state::{Attempt, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, Register, StepId};
 
@@ -106,7 +106,6 @@ impl State {
             }
             Outcome::InDoubt { .. } => {}
         }
-        debug_assert!(!was_done(outcome) || !self.attempts.contains_key(&id));
         Ok(())
     }
 
@@ -167,7 +166,7 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn set_outputs(
+    pub(crate) fn set_outputs(
         &mut self,
         register: &Register,
         host: &HostName,

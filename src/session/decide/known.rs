@@ -6,7 +6,8 @@ use serde_json::json;
 
 use super::Draft;
 use crate::{
-    Context, KEEPER, Known, LEFT_OUT, OWN_STOPS,
+    Context, KEEPER, Known, LEFT_OUT, Look, OWN_STOPS, Purpose,
+    gate::LOOK_TIMEOUT_MS,
     later::needed_programs,
     state::{Life, RowStatus},
 };
@@ -19,7 +20,25 @@ use runbook::{
 /// With more hosts than this, each host checks only its own programs.
 const LOOKED_AT_MAX: usize = 12;
 
-impl Draft {
+impl Draft<'_> {
+    /// Creates a check with the usual time limit.
+    pub(super) fn look(
+        &self,
+        purpose: Purpose,
+        host: &HostName,
+        kind: Kind,
+        after_ms: u64,
+    ) -> Look {
+        Look {
+            purpose,
+            host: host.clone(),
+            known: self.known_for(&kind),
+            kind,
+            after_ms,
+            timeout_ms: LOOK_TIMEOUT_MS,
+        }
+    }
+
     /// The complete outputs of earlier steps that an action or a check needs.
     pub(super) fn known_for(&self, kind: &Kind) -> Known {
         let mut known = Known::new();

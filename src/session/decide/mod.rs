@@ -3,19 +3,21 @@
 //! A [`Draft`] holds the future state. Each event is applied to it at once, so that the next decision already sees the
 //! result.
 
+mod actions;
 mod advance;
+mod gates;
 mod hosts;
 mod known;
+mod look_back;
 mod person;
 mod result;
+mod resume;
 
 use thiserror::Error;
 
-use super::{
-    ApplyError, Command, Effect, Event, Purpose, Stamp, State, StepState, command::says_something,
-};
+use super::{ApplyError, Command, Effect, Event, Purpose, Stamp, State, StepState};
 use runbook::{
-    model::{HostName, Step, StepId},
+    model::{HostName, Phase, Step, StepId},
     template::RenderError,
 };
 
@@ -82,6 +84,7 @@ pub enum Refusal {
 /// Decides on a command.
 pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, Refusal> {
     let mut draft = Draft {
+        before: state,
         state: state.clone(),
         now,
         events: Vec::new(),
@@ -123,16 +126,20 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
     })
 }
 
+pub(super) type Decided = Result<(), Refusal>;
+
 /// The future state, and the events and effects that lead to it.
-pub(super) struct Draft {
+pub(super) struct Draft<'a> {
+    /// The state before the command. Only its runbook is used, which never changes.
+    before: &'a State,
     pub(super) state: State,
     now: Stamp,
     events: Vec<Event>,
     effects: Vec<Effect>,
 }
 
-impl Draft {
-    pub(super) fn emit(&mut self, event: Event) -> Result<(), Refusal> {
+impl<'a> Draft<'a> {
+    pub(super) fn emit(&mut self, event: Event) -> Decided {
         if self.events.len() >= EVENTS_MAX {
             return Err(Refusal::Defect(
                 "one command leads to an endless series of events".to_owned(),
@@ -151,19 +158,25 @@ impl Draft {
         self.state.step(id).ok_or_else(|| no_step(id))
     }
 
-    fn model(&self, id: &StepId) -> Result<&Step, Refusal> {
-        self.state.model(id).ok_or_else(|| no_step(id))
+    fn step_model(&self, id: &StepId) -> Result<(&'a Phase, &'a Step), Refusal> {
+        self.before.step_model(id).ok_or_else(|| no_step(id))
     }
 
-    /// Runs a completed or started step again: on these hosts, or on all if there are none.
-    fn reopen(&mut self, step: &StepId, why: String, hosts: Vec<HostName>) -> Result<(), Refusal> {
-        let step = step.clone();
-        self.emit(Event::StepReopened { step, why, hosts })
+    pub(super) fn model(&self, id: &StepId) -> Result<&'a Step, Refusal> {
+        Ok(self.step_model(id)?.1)
     }
 
-    fn carry_out(&mut self, command: &Command) -> Result<(), Refusal> {
+    fn stop_row(&mut self, step: &StepId, host: &HostName, why: impl Into<String>) -> Decided {
+        self.emit(Event::RowStopped {
+            step: step.clone(),
+            host: host.clone(),
+            why: why.into(),
+        })
+    }
+
+    fn carry_out(&mut self, command: &Command) -> Decided {
         if let Some(why) = self.has_to_wait(command) {
-            return Err(Refusal::NotYet(why));
+            return not_yet(why);
         }
         match command {
             Command::Acknowledge { item, shown } => self.acknowledge(item, shown),
@@ -187,10 +200,10 @@ impl Draft {
                 gate,
                 reason,
             } => self.override_gate(step, host, *gate, reason),
-            Command::Note { text } if says_something(text) => {
+            Command::Note { text } => {
+                require_reason(text)?;
                 self.emit(Event::Noted { text: text.clone() })
             }
-            Command::Note { .. } => Err(Refusal::NoReason),
             Command::Settle {
                 attempt,
                 happened,
@@ -227,6 +240,19 @@ impl From<ApplyError> for Refusal {
     fn from(error: ApplyError) -> Self {
         Self::Defect(error.to_string())
     }
+}
+
+/// Refuses a command because something else must happen first.
+pub(super) fn not_yet<T>(why: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::NotYet(why.into()))
+}
+
+/// Refuses a command whose reason has fewer than three characters.
+pub(super) fn require_reason(reason: &str) -> Decided {
+    if reason.trim().chars().count() < 3 {
+        return Err(Refusal::NoReason);
+    }
+    Ok(())
 }
 
 fn cannot_render(what: impl Into<String>) -> impl FnOnce(RenderError) -> Refusal {

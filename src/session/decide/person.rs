@@ -1,11 +1,13 @@
 //! Commands by a person or an answers file.
 
-use super::{Draft, Refusal, cannot_render, no_row, no_step};
+use serde_json::Value;
+
+use super::{Decided, Draft, Refusal, cannot_render, no_row, no_step, not_yet, require_reason};
 use crate::{
     Answer, AttemptId, BY_WORD, Command, Context, Event, Given, UndoId,
-    command::says_something,
     context::{is_fit, member, why_unfit},
     kept_answer,
+    outdated::Cause,
     questions::is_lost,
     state::{Life, RowStatus, StepStatus, UndoStatus},
     view::{blocks, no_way_back, not_ready, out_of_turn, row_gates},
@@ -23,12 +25,12 @@ const PHRASE_IS_OLD: &str =
 /// Longest answer in bytes. A list of a few thousand task ids fits.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-impl Draft {
-    pub(super) fn emit_unless(&mut self, already: bool, event: Event) -> Result<(), Refusal> {
+impl Draft<'_> {
+    pub(super) fn emit_unless(&mut self, already: bool, event: Event) -> Decided {
         if already { Ok(()) } else { self.emit(event) }
     }
 
-    pub(super) fn acknowledge(&mut self, item: &ItemId, shown: &str) -> Result<(), Refusal> {
+    pub(super) fn acknowledge(&mut self, item: &ItemId, shown: &str) -> Decided {
         if !self
             .state
             .runbook()
@@ -47,11 +49,9 @@ impl Draft {
         })
     }
 
-    pub(super) fn begin(&mut self) -> Result<(), Refusal> {
+    pub(super) fn begin(&mut self) -> Decided {
         if self.state.life != Life::Opening {
-            return Err(Refusal::NotYet(
-                "the session has already started".to_owned(),
-            ));
+            return not_yet("the session has already started");
         }
         let runbook = self.state.runbook();
         let open = runbook
@@ -60,10 +60,10 @@ impl Draft {
             .filter(|item| !self.state.acknowledged.contains(&item.id))
             .count();
         if open > 0 {
-            return Err(Refusal::NotYet(format!(
+            return not_yet(format!(
                 "{} not accepted yet",
                 count(open as u64, "consequence")
-            )));
+            ));
         }
         let context = Context::here(&self.state);
         let missing = runbook
@@ -71,20 +71,15 @@ impl Draft {
             .iter()
             .find(|input| !input.optional && context.answer(input).is_none());
         if let Some(input) = missing {
-            return Err(Refusal::NotYet(format!(
-                "\u{201c}{}\u{201d} is not answered",
-                input.title
-            )));
+            return not_yet(format!("\u{201c}{}\u{201d} is not answered", input.title));
         }
         self.emit(Event::Began)
     }
 
-    pub(super) fn answer(&mut self, id: &InputId, given: &Given) -> Result<(), Refusal> {
-        let found = self.state.runbook().input(id);
+    pub(super) fn answer(&mut self, id: &InputId, given: &Given) -> Decided {
+        let found = self.before.runbook().input(id);
         let (step, input) = found.ok_or_else(|| Refusal::NoSuch(format!("question {id}")))?;
-        self.state
-            .answer_stands(id)
-            .map_or(Ok(()), |why| Err(Refusal::NotYet(why)))?;
+        self.state.answer_stands(id).map_or(Ok(()), not_yet)?;
         let context = Context::here(&self.state);
         if let Some(when) = &input.when
             && !context.applies(when).unwrap_or(false)
@@ -94,41 +89,31 @@ impl Draft {
                 input.title,
                 context.why_not(when)
             );
-            return Err(Refusal::NotYet(why));
+            return not_yet(why);
         }
         let answer = self.check_answer(input, given);
         let answer = answer.map_err(|why| Refusal::BadAnswer {
             input: input.title.clone(),
             why,
         })?;
-        // A started step that has only run checks starts again with the new answer.
-        let begun = step
-            .and_then(|step| self.state.step(&step.id))
-            .filter(|step| step.status == StepStatus::Active);
-        let begun = begun.map(|step| step.id.clone());
-        if begun.is_some()
-            && input.kind != InputKind::Secret
-            && self.state.answers.get(id) == answer.as_ref()
-        {
+        let is_secret = input.kind == InputKind::Secret;
+        let step = step.and_then(|step| self.state.step(&step.id));
+        let has_begun = step.is_some_and(|step| step.status == StepStatus::Active);
+        if has_begun && !is_secret && self.state.answers.get(id) == answer.as_ref() {
             return Ok(());
         }
-        let why = format!("\u{201c}{}\u{201d} has a new answer", input.title);
-        let waits = (input.kind == InputKind::Secret).then(|| is_lost(input));
         self.emit(Event::Answered {
             input: id.clone(),
             answer,
         })?;
-        if let Some(waits) = waits {
-            return self.continue_with_secret(id, &waits);
+        if is_secret {
+            return self.continue_with_secret(id, &is_lost(input));
         }
-        match begun {
-            Some(step) => self.reopen(&step, why, Vec::new()),
-            None => Ok(()),
-        }
+        self.redo_outdated(Cause::NewAnswer(input)).map(drop)
     }
 
     /// Continues what was waiting for a secret: stopped hosts, and checks whether an action has happened.
-    fn continue_with_secret(&mut self, secret: &InputId, waits: &str) -> Result<(), Refusal> {
+    fn continue_with_secret(&mut self, secret: &InputId, waits: &str) -> Decided {
         let current = self.state.current();
         let Some(step) = current.filter(|step| {
             let model = self.state.model(&step.id);
@@ -185,7 +170,7 @@ impl Draft {
                 value, only_fit, ..
             } => {
                 let entries = Context::here(&self.state).choices(input);
-                let named: Vec<(String, &serde_json::Value)> = entries
+                let named: Vec<(String, &Value)> = entries
                     .iter()
                     .filter_map(|entry| Some((member(entry, value)?, entry)))
                     .collect();
@@ -232,7 +217,7 @@ impl Draft {
         Ok(Some(Answer::Text(text)))
     }
 
-    pub(super) fn tick(&mut self, step: &StepId, item: &ItemId, on: bool) -> Result<(), Refusal> {
+    pub(super) fn tick(&mut self, step: &StepId, item: &ItemId, on: bool) -> Decided {
         let model = self.model(step)?;
         if !model.checklist.iter().any(|entry| &entry.id == item) {
             return Err(Refusal::NoSuch(format!("checklist item {item}")));
@@ -257,11 +242,11 @@ impl Draft {
         typed: Option<&str>,
         shown: &str,
         seen_seq: u64,
-    ) -> Result<(), Refusal> {
-        let model = self.model(id)?.clone();
+    ) -> Decided {
+        let model = self.model(id)?;
         let step = self.step(id)?;
         // A step that was only said to be done by hand runs like a new one.
-        let claimed = step.is_only_claimed(&model);
+        let claimed = step.is_only_claimed(model);
         // The same if its phrase was typed before the last resume.
         let again = step.asks_again();
         if step.status != StepStatus::Ready && !claimed && !again {
@@ -269,17 +254,13 @@ impl Draft {
                 .into_iter()
                 .next()
                 .map(|(_, why)| why);
-            return Err(Refusal::NotYet(
-                why.unwrap_or_else(|| "it is already running or done".to_owned()),
-            ));
+            return not_yet(why.unwrap_or_else(|| "it is already running or done".to_owned()));
         }
         if self.state.held {
-            return Err(Refusal::NotYet(
-                "the session is paused: nothing new is started until you continue (p)".to_owned(),
-            ));
+            return not_yet("the session is paused: nothing new is started until you continue (p)");
         }
-        if let Some(why) = not_ready(&self.state, step, &model).into_iter().next() {
-            return Err(Refusal::NotYet(why));
+        if let Some(why) = not_ready(&self.state, step, model).into_iter().next() {
+            return not_yet(why);
         }
         if seen_seq < step.asked_seq {
             return Err(Refusal::StaleScreen);
@@ -292,7 +273,7 @@ impl Draft {
                 return Err(Refusal::WrongPhrase { phrase });
             }
         }
-        let hosts = self.hosts_to_do(&model)?;
+        let hosts = self.hosts_to_do(model)?;
         if model.confirm != Confirm::None {
             let typed = typed.map(str::to_owned);
             self.emit(Event::Confirmed {
@@ -309,14 +290,7 @@ impl Draft {
                     RowStatus::Done { .. } | RowStatus::Running { .. } | RowStatus::InDoubt { .. }
                 )
             });
-            for host in hosts {
-                self.emit(Event::RowRestarted {
-                    step: id.clone(),
-                    host,
-                })?;
-            }
-            self.look_back();
-            return Ok(());
+            return self.restart_rows(id, hosts);
         }
         if again {
             return self.continue_with_phrase(id);
@@ -328,7 +302,7 @@ impl Draft {
     }
 
     /// Continues on stopped hosts. If there are none, hosts with failed checks start again.
-    fn continue_with_phrase(&mut self, id: &StepId) -> Result<(), Refusal> {
+    fn continue_with_phrase(&mut self, id: &StepId) -> Decided {
         let (step, model) = (self.step(id)?, self.model(id)?);
         let stopped = step.hosts_where(|row| matches!(row.status, RowStatus::Stopped { .. }));
         if !stopped.is_empty() {
@@ -368,7 +342,7 @@ impl Draft {
                     return Err(Refusal::NoSuch(format!("host {host} in the inventory")));
                 }
                 if let Some(left_out) = self.state.is_left_out(&host) {
-                    return Err(Refusal::NotYet(left_out.words()));
+                    return not_yet(left_out.words());
                 }
                 vec![host]
             }
@@ -405,7 +379,7 @@ impl Draft {
         out_of_turn(&self.state, id).filter(|_| !settles)
     }
 
-    pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> Result<(), Refusal> {
+    pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> Decided {
         let step = self.step(id)?;
         let row = step.row(host).ok_or_else(|| no_row(id, host))?;
         let claimed = self
@@ -414,10 +388,10 @@ impl Draft {
             .is_some_and(|model| step.is_only_claimed(model));
         match &row.status {
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if claimed => {
-                Err(Refusal::NotYet(BY_HAND_ONLY.to_owned()))
+                not_yet(BY_HAND_ONLY)
             }
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if step.asks_again() => {
-                Err(Refusal::NotYet(PHRASE_IS_OLD.to_owned()))
+                not_yet(PHRASE_IS_OLD)
             }
             RowStatus::Stopped { .. } => self.next_action(id, host),
             // The checks fail, so run all actions again.
@@ -426,17 +400,15 @@ impl Draft {
             RowStatus::Waiting
             | RowStatus::Running { .. }
             | RowStatus::LeftOut { .. }
-            | RowStatus::Done { .. } => Err(Refusal::NotYet(format!(
-                "there is nothing to run again on {host}"
-            ))),
+            | RowStatus::Done { .. } => not_yet(format!("there is nothing to run again on {host}")),
         }
     }
 
-    pub(super) fn skip(&mut self, id: &StepId, reason: &str) -> Result<(), Refusal> {
+    pub(super) fn skip(&mut self, id: &StepId, reason: &str) -> Decided {
         let model = self.model(id)?;
         if !model.may_skip {
             let why = "this step cannot be skipped; do it by hand (h), or override a check (o)";
-            return Err(Refusal::NotYet(why.to_owned()));
+            return not_yet(why);
         }
         let step = self.step(id)?;
         let open = step.rows.iter().any(|row| {
@@ -446,27 +418,23 @@ impl Draft {
             )
         });
         if !matches!(step.status, StepStatus::Ready | StepStatus::Active) || open {
-            return Err(Refusal::NotYet(
-                "only the current step can be skipped, and only while none of its actions is running".to_owned(),
-            ));
+            return not_yet(
+                "only the current step can be skipped, and only while none of its actions is running",
+            );
         }
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
+        require_reason(reason)?;
         self.emit(Event::StepSkipped {
             step: id.clone(),
             reason: reason.to_owned(),
         })
     }
 
-    pub(super) fn go_back(&mut self, id: &StepId, reason: &str) -> Result<(), Refusal> {
+    pub(super) fn go_back(&mut self, id: &StepId, reason: &str) -> Decided {
         if self.state.step(id).is_none() {
             return Err(no_step(id));
         }
-        no_way_back(&self.state, id).map_or(Ok(()), |why| Err(Refusal::NotYet(why)))?;
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
+        no_way_back(&self.state, id).map_or(Ok(()), not_yet)?;
+        require_reason(reason)?;
         self.emit(Event::WentBack {
             step: id.clone(),
             reason: reason.to_owned(),
@@ -478,30 +446,28 @@ impl Draft {
         id: &StepId,
         host: Option<&HostName>,
         reason: &str,
-    ) -> Result<(), Refusal> {
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
-        let model = self.model(id)?.clone();
+    ) -> Decided {
+        require_reason(reason)?;
+        let model = self.model(id)?;
         let open = self.state.changes();
         if open > 0 && model.runs_undo() {
-            return Err(Refusal::NotYet(format!(
+            return not_yet(format!(
                 "{open} changes are still on the list (u): undo each by hand and confirm it there, then run this step"
-            )));
+            ));
         }
         let step = self.step(id)?;
         match step.status {
             StepStatus::Ready => {
-                let missing = not_ready(&self.state, step, &model).into_iter().next();
+                let missing = not_ready(&self.state, step, model).into_iter().next();
                 if let Some(why) = missing {
-                    return Err(Refusal::NotYet(why));
+                    return not_yet(why);
                 }
-                let hosts = self.hosts_to_do(&model)?;
+                let hosts = self.hosts_to_do(model)?;
                 // A new step runs on all hosts, and nobody has confirmed the others.
                 if let Some(host) = host.filter(|_| hosts.len() > 1) {
-                    return Err(Refusal::NotYet(format!(
+                    return not_yet(format!(
                         "this step also runs on other hosts and has not started: start it (r), then say what you did on {host}"
-                    )));
+                    ));
                 }
                 self.emit(Event::StepStarted {
                     step: id.clone(),
@@ -510,7 +476,7 @@ impl Draft {
             }
             StepStatus::Active => {}
             StepStatus::Locked | StepStatus::Closed(_) => {
-                return Err(Refusal::NotYet("this is not the current step".to_owned()));
+                return not_yet("this is not the current step");
             }
         }
         let step = self.step(id)?;
@@ -522,9 +488,7 @@ impl Draft {
                 )
         });
         if free.is_empty() {
-            return Err(Refusal::NotYet(
-                "an action is running, or all actions are already done".to_owned(),
-            ));
+            return not_yet("an action is running, or all actions are already done");
         }
         for host in free {
             self.emit(Event::RowByHand {
@@ -542,24 +506,20 @@ impl Draft {
         host: &HostName,
         gate: usize,
         reason: &str,
-    ) -> Result<(), Refusal> {
+    ) -> Decided {
         let model = self.model(id)?;
         let row = self.step(id)?.row(host).ok_or_else(|| no_row(id, host))?;
         if !row.status.is_verifying() {
-            return Err(Refusal::NotYet(format!(
-                "the checks of {host} have not started yet"
-            )));
+            return not_yet(format!("the checks of {host} have not started yet"));
         }
         let views = row_gates(model, row, self.now);
         let view = views
             .get(gate)
             .ok_or_else(|| Refusal::NoSuch(format!("check {gate} in step {id}")))?;
         if view.open {
-            return Err(Refusal::NotYet("that check has passed".to_owned()));
+            return not_yet("that check has passed");
         }
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
+        require_reason(reason)?;
         let seen = view.reason.clone();
         self.emit(Event::Overridden {
             step: id.clone(),
@@ -570,12 +530,7 @@ impl Draft {
         })
     }
 
-    pub(super) fn settle(
-        &mut self,
-        attempt: AttemptId,
-        happened: bool,
-        reason: &str,
-    ) -> Result<(), Refusal> {
+    pub(super) fn settle(&mut self, attempt: AttemptId, happened: bool, reason: &str) -> Decided {
         let doubtful = self
             .state
             .attempts
@@ -586,10 +541,8 @@ impl Draft {
                 "action {attempt} with an unknown result"
             )));
         }
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
-        let outputs = serde_json::Value::Null;
+        require_reason(reason)?;
+        let outputs = Value::Null;
         self.emit(Event::DoubtSettled {
             attempt,
             happened,
@@ -598,7 +551,7 @@ impl Draft {
         })
     }
 
-    pub(super) fn undo_by_hand(&mut self, entry: UndoId, reason: &str) -> Result<(), Refusal> {
+    pub(super) fn undo_by_hand(&mut self, entry: UndoId, reason: &str) -> Decided {
         let open = self
             .state
             .undo
@@ -610,22 +563,18 @@ impl Draft {
             .values()
             .any(|attempt| attempt.undoes == Some(entry));
         if !open || runs {
-            return Err(Refusal::NotYet(
-                "that change is already undone, or being undone".to_owned(),
-            ));
+            return not_yet("that change is already undone, or being undone");
         }
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
+        require_reason(reason)?;
         self.emit(Event::UndoByHand {
             entry,
             reason: reason.to_owned(),
         })
     }
 
-    pub(super) fn abandon(&mut self, reason: &str) -> Result<(), Refusal> {
+    pub(super) fn abandon(&mut self, reason: &str) -> Decided {
         if matches!(self.state.life, Life::Ending { .. }) {
-            return Err(Refusal::NotYet("the session is already ending".to_owned()));
+            return not_yet("the session is already ending");
         }
         // A stop command that never ends must not block the abort: the cleanup stops the service again.
         let may_stop_again = self.state.attempts.values().all(|attempt| {
@@ -636,11 +585,9 @@ impl Draft {
         if !may_stop_again {
             let why = "an action is running or has an unknown result: wait for it, or say whether it happened (d), then abort. \
                        Pause (p) starts nothing new";
-            return Err(Refusal::NotYet(why.to_owned()));
+            return not_yet(why);
         }
-        if !says_something(reason) {
-            return Err(Refusal::NoReason);
-        }
+        require_reason(reason)?;
         let doubtful = self
             .state
             .attempts
@@ -652,7 +599,7 @@ impl Draft {
                 attempt,
                 happened: false,
                 how,
-                outputs: serde_json::Value::Null,
+                outputs: Value::Null,
             })?;
         }
         let replaced = self

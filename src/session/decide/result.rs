@@ -1,41 +1,25 @@
-//! Results of actions and checks, and two events that interrupt the normal course: a resume, and a jump of the clock.
+//! Takes the results of actions and checks, and finds out what became of an action without a result.
 
-use std::sync::Arc;
+use serde_json::Value;
 
-use super::{Draft, Refusal};
+use super::{Decided, Draft, Refusal, not_yet, resume::OLD_PHRASE};
 use crate::{
-    Attempt, AttemptId, Context, Effect, Event, Finding, Known, Look, Order, Outcome, Purpose,
-    Report, StepStatus,
+    Attempt, AttemptId, Effect, Event, Finding, Known, Look, Order, Outcome, Purpose, Report,
     gate::LOOK_TIMEOUT_MS,
-    inventory_change::{differences, first_step_to_repeat, why_not_inventory},
-    state::RowStatus,
-    view::row_gates,
 };
 use runbook::{
-    inventory::Inventory,
-    kind::catalog,
-    model::{Confirm, HostName, StepId},
+    kind::{Kind, catalog},
+    model::{InDoubt, StepId},
 };
-use text::units::Stamp;
-
-/// After this time, a typed phrase no longer starts anything, in milliseconds.
-const PHRASE_MS_MAX: u64 = 10 * 60 * 1_000;
-const OLD_PHRASE: &str = "its phrase was typed more than 10 minutes ago, so Firstlight does not start it: check, then run it again";
 
 /// Time between two checks whether a host answers again, in milliseconds.
-const HOST_AGAIN_MS: u64 = 10_000;
+pub(super) const HOST_AGAIN_MS: u64 = 10_000;
 
 /// Time between two checks whether an action has happened, in milliseconds.
 const LOOK_AGAIN_MS: u64 = 2_000;
 
-impl Draft {
-    pub(super) fn clock_jumped(&mut self, by_ms: i64) -> Result<(), Refusal> {
-        self.emit(Event::ClockJumped { by_ms })?;
-        self.check_all_gates();
-        Ok(())
-    }
-
-    pub(super) fn finished(&mut self, id: AttemptId, outcome: &Outcome) -> Result<(), Refusal> {
+impl Draft<'_> {
+    pub(super) fn finished(&mut self, id: AttemptId, outcome: &Outcome) -> Decided {
         let Some(attempt) = self.state.attempts.get(&id) else {
             // Only the first result of an attempt counts.
             return Ok(());
@@ -58,7 +42,7 @@ impl Draft {
         }
     }
 
-    pub(super) fn looked(&mut self, purpose: &Purpose, report: &Report) -> Result<(), Refusal> {
+    pub(super) fn looked(&mut self, purpose: &Purpose, report: &Report) -> Decided {
         match purpose {
             Purpose::Gate {
                 step,
@@ -74,110 +58,7 @@ impl Draft {
         }
     }
 
-    fn gate_checked(
-        &mut self,
-        step: &StepId,
-        host: &HostName,
-        gate: usize,
-        epoch: u32,
-        report: &Report,
-    ) -> Result<(), Refusal> {
-        let Some(row) = self.state.row(step, host) else {
-            return Ok(());
-        };
-        if row.epoch != epoch || !row.status.is_verifying() {
-            return Ok(());
-        }
-        let Some(state) = row.gates.get(gate) else {
-            return Ok(());
-        };
-        let outputs = self.gate_outputs(step, gate, report);
-        let known = self
-            .gate_register(step, gate)
-            .and_then(|register| self.state.outputs.get(&register)?.get(host));
-        let unchanged = state
-            .seen
-            .as_ref()
-            .is_some_and(|seen| seen.finding == report.finding);
-        if unchanged && (outputs.is_null() || known == Some(&outputs)) {
-            let seen = report.seen.clone();
-            self.emit(Event::Refreshed {
-                step: step.clone(),
-                host: host.clone(),
-                gate,
-                seen,
-            })?;
-        } else {
-            self.emit(Event::Observed {
-                step: step.clone(),
-                host: host.clone(),
-                gate,
-                finding: report.finding,
-                seen: report.seen.clone(),
-                details: report.details.clone(),
-                outputs,
-            })?;
-        }
-        let every = self
-            .state
-            .model(step)
-            .and_then(|model| model.gates.get(gate))
-            .map_or(1_000, |gate| gate.every_ms);
-        if self.state.has_its_turn(step) {
-            self.look_back_if_overdue(step, host, gate)?;
-            self.finish_row_if_open(step, host)?;
-        }
-        self.check_gate(step, host, gate, every);
-        Ok(())
-    }
-
-    /// Checks earlier results again if a check does not pass in time, because they may have changed. Repeats that with
-    /// growing intervals.
-    fn look_back_if_overdue(
-        &mut self,
-        id: &StepId,
-        host: &HostName,
-        gate: usize,
-    ) -> Result<(), Refusal> {
-        let Some((_, model)) = self.state.step_model(id) else {
-            return Ok(());
-        };
-        let Some(row) = self.state.row(id, host) else {
-            return Ok(());
-        };
-        let views = row_gates(model, row, self.now);
-        let (RowStatus::Verifying { since }, Some(shut)) = (&row.status, views.get(gate)) else {
-            return Ok(());
-        };
-        let again = row
-            .looked_back
-            .is_none_or(|at| self.now.since(*since) > 2 * at.since(*since));
-        let rests =
-            self.state.looking_back.is_empty() && self.state.relied_on_gates().next().is_some();
-        if shut.open || !shut.overdue || !again || !rests {
-            return Ok(());
-        }
-        self.emit(Event::LooksBack {
-            step: id.clone(),
-            host: host.clone(),
-        })?;
-        self.look_back();
-        Ok(())
-    }
-
-    fn gate_register(&self, step: &StepId, gate: usize) -> Option<runbook::model::Register> {
-        self.state.model(step)?.gates.get(gate)?.register.clone()
-    }
-
-    /// Keeps only the outputs of a check that the runbook uses, so that the journal stays small.
-    fn gate_outputs(&self, step: &StepId, gate: usize, report: &Report) -> serde_json::Value {
-        match self.gate_register(step, gate) {
-            Some(_) if report.finding == Finding::Holds => report.outputs.clone(),
-            Some(_) | None => serde_json::Value::Null,
-        }
-    }
-
-    fn happened_checked(&mut self, id: AttemptId, report: &Report) -> Result<(), Refusal> {
+    fn happened_checked(&mut self, id: AttemptId, report: &Report) -> Decided {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
@@ -207,7 +88,7 @@ impl Draft {
         }
     }
 
-    fn did_not_happen_checked(&mut self, id: AttemptId, report: &Report) -> Result<(), Refusal> {
+    fn did_not_happen_checked(&mut self, id: AttemptId, report: &Report) -> Decided {
         if !self.state.attempts.contains_key(&id) {
             return Ok(());
         }
@@ -220,7 +101,7 @@ impl Draft {
         )
     }
 
-    fn doubt(&mut self, attempt: AttemptId, why: String) -> Result<(), Refusal> {
+    pub(super) fn doubt(&mut self, attempt: AttemptId, why: String) -> Decided {
         self.emit(Event::AttemptDoubted {
             attempt,
             why,
@@ -229,7 +110,7 @@ impl Draft {
     }
 
     /// Asks a host that answers again for the result of an action; otherwise checks again later.
-    fn answers_checked(&mut self, id: AttemptId, report: &Report) -> Result<(), Refusal> {
+    fn answers_checked(&mut self, id: AttemptId, report: &Report) -> Decided {
         let attempt = self.state.attempts.get(&id);
         if !attempt.is_some_and(|attempt| attempt.doubt.is_some() && !attempt.asked) {
             return Ok(());
@@ -262,137 +143,8 @@ impl Draft {
         }));
     }
 
-    fn looked_back(
-        &mut self,
-        step: &StepId,
-        host: &HostName,
-        gate: usize,
-        report: &Report,
-    ) -> Result<(), Refusal> {
-        let asked = self
-            .state
-            .looking_back
-            .contains(&(step.clone(), host.clone(), gate));
-        let unseen = self.state.drift_that_counts().any(|drift| {
-            (&drift.step, &drift.host, drift.gate, drift.finding)
-                == (step, host, gate, Finding::Unknown)
-        });
-        if !(asked || unseen) {
-            // An answer from before a later resume, or a second one.
-            return Ok(());
-        }
-        // Repeat the check until it can tell. Only one such series runs at a time.
-        if report.finding == Finding::Unknown && !(asked && unseen) {
-            self.look_back_at(step, host, gate, HOST_AGAIN_MS);
-        }
-        if report.finding == Finding::Unknown && !asked {
-            return Ok(());
-        }
-        let (mut finding, mut seen) = (report.finding, report.seen.clone());
-        if finding == Finding::Holds
-            && let Some((moved, from, to)) = self.would_move(step, host, gate, report)
-        {
-            finding = Finding::Fails;
-            seen = format!("{seen}; {moved} ran on {from}, but belongs on {to} now");
-        }
-        self.emit(Event::LookedBack {
-            step: step.clone(),
-            host: host.clone(),
-            gate,
-            finding,
-            seen,
-        })
-    }
-
-    /// The first step that would now belong on another host than the one on which it ran.
-    fn would_move(
-        &self,
-        step: &StepId,
-        host: &HostName,
-        gate: usize,
-        report: &Report,
-    ) -> Option<(StepId, HostName, HostName)> {
-        let register = self.gate_register(step, gate)?;
-        let mut then = self.state.clone();
-        Arc::make_mut(
-            Arc::make_mut(&mut then.outputs)
-                .entry(register)
-                .or_default(),
-        )
-        .insert(host.clone(), report.outputs.clone());
-        then.moved().into_iter().next()
-    }
-
-    pub(super) fn resume(
-        &mut self,
-        operator: &str,
-        machine: &str,
-        version: &str,
-        pid: u32,
-    ) -> Result<(), Refusal> {
-        self.emit(Event::Resumed {
-            operator: operator.to_owned(),
-            machine: machine.to_owned(),
-            version: version.to_owned(),
-            pid,
-        })?;
-        if self.state.is_over() {
-            self.watch_excluded_hosts();
-            return Ok(());
-        }
-        let open: Vec<AttemptId> = self.state.attempts.keys().copied().collect();
-        for id in open {
-            self.continue_attempt(id)?;
-        }
-        self.ask_again_for_old_phrases()?;
-        self.reopen_moved()?;
-        self.check_all_gates();
-        self.look_back();
-        self.watch_excluded_hosts();
-        Ok(())
-    }
-
-    /// Stops hosts that have not started yet, if the phrase of their step is old: after a resume, the engineer decides
-    /// again.
-    fn ask_again_for_old_phrases(&mut self) -> Result<(), Refusal> {
-        let rows: Vec<(StepId, HostName)> = self
-            .state
-            .steps
-            .iter()
-            .filter(|step| {
-                step.started
-                    .is_some_and(|started| self.is_old_phrase(&step.id, started))
-            })
-            .flat_map(|step| step.rows.iter().map(|row| (step.id.clone(), row)))
-            .filter(|(_, row)| {
-                matches!(
-                    row.status,
-                    RowStatus::Waiting | RowStatus::Stopped { again: true, .. }
-                )
-            })
-            .map(|(step, row)| (step, row.host.clone()))
-            .collect();
-        for (step, host) in rows {
-            self.emit(Event::RowStopped {
-                step,
-                host,
-                why: OLD_PHRASE.to_owned(),
-            })?;
-        }
-        Ok(())
-    }
-
-    /// True if the phrase of a step is too old to start anything.
-    fn is_old_phrase(&self, step: &StepId, typed: Stamp) -> bool {
-        let asks = self
-            .state
-            .model(step)
-            .is_some_and(|model| matches!(model.confirm, Confirm::Phrase(_)));
-        asks && self.now.since(typed) > PHRASE_MS_MAX
-    }
-
     /// An action with an unknown result has not happened. It only runs again automatically while its phrase is fresh.
-    fn had_not_happened(&mut self, id: AttemptId, how: String) -> Result<(), Refusal> {
+    fn had_not_happened(&mut self, id: AttemptId, how: String) -> Decided {
         let attempt = self
             .state
             .attempts
@@ -400,7 +152,7 @@ impl Draft {
             .filter(|attempt| attempt.undoes.is_none());
         let old = attempt.filter(|attempt| self.is_old_phrase(&attempt.step, attempt.since));
         let row = old.map(|attempt| (attempt.step.clone(), attempt.host.clone()));
-        let outputs = serde_json::Value::Null;
+        let outputs = Value::Null;
         self.emit(Event::DoubtSettled {
             attempt: id,
             happened: false,
@@ -408,88 +160,17 @@ impl Draft {
             outputs,
         })?;
         match row {
-            Some((step, host)) => self.emit(Event::RowStopped {
-                step,
-                host,
-                why: format!("counts as not done: {how}; {OLD_PHRASE}"),
-            }),
+            Some((step, host)) => self.stop_row(
+                &step,
+                &host,
+                format!("counts as not done: {how}; {OLD_PHRASE}"),
+            ),
             None => Ok(()),
         }
     }
 
-    /// Switches to a corrected inventory. Checks that used old values run again.
-    pub(super) fn take_inventory(
-        &mut self,
-        operator: &str,
-        name: &str,
-        new: &Inventory,
-    ) -> Result<(), Refusal> {
-        if let Some(why) = why_not_inventory(&self.state, new) {
-            return Err(Refusal::NotYet(why));
-        }
-        let differs = differences(self.state.inventory(), new);
-        if differs.is_empty() {
-            return Ok(());
-        }
-        let again = first_step_to_repeat(&self.state, new);
-        let (operator, name) = (operator.to_owned(), name.to_owned());
-        self.emit(Event::InventoryTaken {
-            operator,
-            name,
-            inventory: Box::new(new.clone()),
-            differs,
-        })?;
-        if let Some(step) = again {
-            return self.emit(Event::WentBack {
-                step,
-                reason: "it used the old inventory".to_owned(),
-            });
-        }
-        let active = self
-            .state
-            .steps
-            .iter()
-            .filter(|step| step.status == StepStatus::Active);
-        let rows = active.flat_map(|step| {
-            let hosts = step.hosts_where(|row| row.status.is_verifying());
-            hosts.into_iter().map(|host| (step.id.clone(), host))
-        });
-        for (step, host) in rows.collect::<Vec<_>>() {
-            if let Some((_, model)) = self.state.step_model(&step) {
-                let model = model.clone();
-                self.begin_gates(&step, &model, &host)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn continue_attempt(&mut self, id: AttemptId) -> Result<(), Refusal> {
-        let Some(attempt) = self.state.attempts.get(&id) else {
-            return Ok(());
-        };
-        let why = "the process that ran it has ended without a result".to_owned();
-        if attempt.kind.looks() {
-            let outcome = Outcome::Cancelled {
-                why: format!("{why}; it changes nothing"),
-            };
-            return self.emit(Event::AttemptFinished {
-                attempt: id,
-                outcome,
-                took_ms: 0,
-            });
-        }
-        if self.state.is_kept(attempt) {
-            self.ask_host_for_result(id);
-            return Ok(());
-        }
-        if attempt.doubt.is_none() {
-            self.doubt(id, why)?;
-        }
-        self.find_out_result(id)
-    }
-
     /// The action counts as running until its host has answered.
-    fn ask_host_for_result(&mut self, id: AttemptId) {
+    pub(super) fn ask_host_for_result(&mut self, id: AttemptId) {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return;
         };
@@ -518,7 +199,7 @@ impl Draft {
     /// Finds out whether an action has happened. If its host may have a saved result, that is asked first, before
     /// anything else is sent there. An action that the runbook calls idempotent runs again; any other waits for the
     /// engineer.
-    fn find_out_result(&mut self, id: AttemptId) -> Result<(), Refusal> {
+    pub(super) fn find_out_result(&mut self, id: AttemptId) -> Decided {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
@@ -537,7 +218,7 @@ impl Draft {
         attempt.undoes.is_some() || self.state.may_repeat(attempt)
     }
 
-    fn run_again_if_allowed(&mut self, id: AttemptId) -> Result<(), Refusal> {
+    fn run_again_if_allowed(&mut self, id: AttemptId) -> Decided {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
@@ -548,14 +229,14 @@ impl Draft {
         Ok(())
     }
 
-    pub(super) fn check_if_it_happened(&mut self, id: AttemptId) -> Result<(), Refusal> {
+    pub(super) fn check_if_it_happened(&mut self, id: AttemptId) -> Decided {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Err(Refusal::NoSuch(format!(
                 "action {id} with an unknown result"
             )));
         };
         if attempt.doubt.is_none() {
-            return Err(Refusal::NotYet("it is still running".to_owned()));
+            return not_yet("it is still running");
         }
         let ruled = if attempt.undoes.is_some() {
             None
@@ -578,9 +259,7 @@ impl Draft {
                     "Firstlight is asking its host for the result".to_owned(),
                 );
             }
-            return Err(Refusal::NotYet(
-                "only you can say whether it happened, with a reason".to_owned(),
-            ));
+            return not_yet("only you can say whether it happened, with a reason");
         };
         self.check_unknown_result(id, Purpose::Happened { attempt: id }, kind, LOOK_AGAIN_MS)
     }
@@ -589,102 +268,25 @@ impl Draft {
         &mut self,
         id: AttemptId,
         purpose: Purpose,
-        kind: runbook::kind::Kind,
+        kind: Kind,
         after_ms: u64,
-    ) -> Result<(), Refusal> {
+    ) -> Decided {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
         let (host, step) = (attempt.host.clone(), attempt.step.clone());
         match self.rendered(&step, &host, &kind) {
             Ok(kind) => {
-                let known = self.known_for(&kind);
-                self.effect(Effect::Look(Look {
-                    purpose,
-                    host,
-                    kind,
-                    known,
-                    after_ms,
-                    timeout_ms: LOOK_TIMEOUT_MS,
-                }));
+                self.effect(Effect::Look(self.look(purpose, &host, kind, after_ms)));
                 Ok(())
             }
             Err(refusal) => self.doubt(id, format!("cannot check: {refusal}")),
         }
     }
 
-    fn in_doubt_rule(&self, step: &StepId) -> Option<runbook::model::InDoubt> {
+    fn in_doubt_rule(&self, step: &StepId) -> Option<InDoubt> {
         self.state
             .model(step)
             .and_then(|model| model.in_doubt.clone())
-    }
-
-    /// Checks the results of earlier steps again, if later ones rely on them.
-    pub(super) fn look_back(&mut self) {
-        let relied_on = self.state.gates_to_look_back_at();
-        let gates: Vec<_> = relied_on
-            .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate))
-            .collect();
-        for (step, host, gate) in gates {
-            self.look_back_at(&step, &host, gate, 0);
-        }
-    }
-
-    fn look_back_at(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
-        let row = self
-            .state
-            .step(step)
-            .and_then(|known| known.rows.iter().find(|row| &row.host == host));
-        let Some(state) = row.and_then(|row| row.gates.get(gate)) else {
-            return;
-        };
-        let kind = state.order.kind.clone();
-        let (purpose, known) = (
-            Purpose::StillSo {
-                step: step.clone(),
-                host: host.clone(),
-                gate,
-            },
-            self.known_for(&kind),
-        );
-        let host = host.clone();
-        self.effect(Effect::Look(Look {
-            purpose,
-            host,
-            kind,
-            known,
-            after_ms,
-            timeout_ms: LOOK_TIMEOUT_MS,
-        }));
-    }
-
-    pub(super) fn check_all_gates(&mut self) {
-        let rows: Vec<(StepId, HostName, usize)> = self
-            .state
-            .steps
-            .iter()
-            .flat_map(|step| step.rows.iter().map(move |row| (step, row)))
-            .filter(|(_, row)| row.status.is_verifying())
-            .flat_map(|(step, row)| {
-                (0..row.gates.len()).map(move |gate| (step.id.clone(), row.host.clone(), gate))
-            })
-            .collect();
-        for (step, host, gate) in rows {
-            self.check_gate(&step, &host, gate, 0);
-        }
-    }
-
-    /// Fills in the values of an action or a check that does not belong to the hosts of its step.
-    pub(super) fn rendered(
-        &self,
-        step: &StepId,
-        host: &HostName,
-        kind: &runbook::kind::Kind,
-    ) -> Result<runbook::kind::Kind, Refusal> {
-        let rendered = Context::new(&self.state, host).kind(kind);
-        rendered.map_err(super::cannot_render(format!(
-            "{} in step {step}",
-            kind.name()
-        )))
     }
 }

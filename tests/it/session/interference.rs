@@ -77,8 +77,7 @@ struct Started {
 
 impl World for Started {
     fn attempt(&mut self, order: &Order) -> Outcome {
-        let stops = format!("{:?}", order.kind).starts_with("Service(Stop");
-        if stops {
+        if order.kind.stopped_service().is_some() {
             (self.up, self.stops) = (false, self.stops + 1);
         }
         match typed(&order.kind) {

@@ -334,7 +334,11 @@ pub(super) fn comes_to<W: World>(sim: &mut Sim<W>, step: &str) {
             sim.tick_all();
             sim.run().unwrap();
         }
-        while !turn(sim) && !sim.waits_for_a_person() && sim.answer_one() {}
+        for _ in 0..10_000 {
+            if turn(sim) || sim.waits_for_a_person() || !sim.answer_one() {
+                break;
+            }
+        }
     }
 }
 

@@ -1,0 +1,254 @@
+//! Starts the actions of a step on a host, and those that undo changes.
+
+use super::{Decided, Draft, Refusal, cannot_render, not_yet, person::BY_HAND_ONLY};
+use crate::{
+    AttemptId, Context, Effect, Event, Known, Order, Outcome, RowStatus, UndoEntry, UndoId,
+    questions::is_lost,
+};
+use runbook::{
+    kind::Kind,
+    model::{Action, Danger, HostName, Register, Step, StepId, Undo},
+};
+
+impl Draft<'_> {
+    /// Starts the next action of a host, or its checks.
+    pub(super) fn next_action(&mut self, id: &StepId, host: &HostName) -> Decided {
+        if self.state.held {
+            return Ok(());
+        }
+        let model = self.model(id)?;
+        let lost = self.state.lost_secrets(model).next().map(is_lost);
+        if let Some(why) = lost {
+            return self.stop_row(id, host, why);
+        }
+        let next = self.state.row(id, host).map_or(0, |row| row.next);
+        let Some(action) = model.actions.get(next) else {
+            return self.begin_gates(id, model, host);
+        };
+        if let Some(when) = &action.when {
+            let applies = Context::new(&self.state, host)
+                .applies(when)
+                .map_err(cannot_render("whether an action is needed"))?;
+            if !applies {
+                return self.skip_action(id, host, next);
+            }
+        }
+        let step = self.step(id)?;
+        if step.is_only_claimed(model) && !action.kind.looks() {
+            return self.stop_row(id, host, BY_HAND_ONLY);
+        }
+        // The step continues when that service is stopped.
+        if !action.kind.looks() && self.state.waits_for_returned_host(id) {
+            return Ok(());
+        }
+        if action.kind.undoes() {
+            let newest = self.state.still_changed().next().cloned();
+            return match newest {
+                Some(entry) => self.undo_entry(model, next, entry),
+                None => self.skip_action(id, host, next),
+            };
+        }
+        self.attempt(model, host, next, action)
+    }
+
+    /// Runs all actions of a host again, or its checks if there are none.
+    pub(super) fn start_over(&mut self, id: &StepId, host: &HostName) -> Decided {
+        let model = self.model(id)?;
+        if model
+            .actions
+            .first()
+            .is_some_and(|action| action.kind.undoes())
+        {
+            return not_yet(
+                "an undone change is not undone twice; Firstlight still runs the checks",
+            );
+        }
+        if model.danger == Danger::PointOfNoReturn {
+            let why =
+                "this step has no undo and must not run twice; Firstlight still runs the checks";
+            return not_yet(why);
+        }
+        self.restart_rows(id, vec![host.clone()])
+    }
+
+    fn skip_action(&mut self, id: &StepId, host: &HostName, action: usize) -> Decided {
+        self.emit(Event::ActionNotNeeded {
+            step: id.clone(),
+            host: host.clone(),
+            action,
+        })
+    }
+
+    /// Starts the action with the number `at`.
+    pub(crate) fn attempt(
+        &mut self,
+        model: &Step,
+        host: &HostName,
+        at: usize,
+        action: &Action,
+    ) -> Decided {
+        let mut order = self.order(model, host, action.kind.clone());
+        if let Err(refusal) = self.render_order(model, &mut order) {
+            return self.refuse_attempt(self.order(model, host, action.kind.clone()), at, &refusal);
+        }
+        self.record_start(
+            &order,
+            at,
+            None,
+            order.kind.inverse(),
+            action.register.clone(),
+        )?;
+        self.effect(Effect::Attempt(order));
+        Ok(())
+    }
+
+    /// Creates the next attempt, without safety checks.
+    fn order(&self, model: &Step, host: &HostName, kind: Kind) -> Order {
+        Order {
+            attempt: AttemptId(self.state.next_attempt),
+            step: model.id.clone(),
+            host: host.clone(),
+            kind,
+            guards: Vec::new(),
+            known: Known::new(),
+            timeout_ms: model.timeout_ms,
+        }
+    }
+
+    /// Fills in the values of an action, and adds its safety checks and the outputs that they need.
+    fn render_order(&self, model: &Step, order: &mut Order) -> Decided {
+        let Order {
+            attempt,
+            step,
+            host,
+            kind,
+            guards,
+            known,
+            ..
+        } = order;
+        *kind = self.rendered(step, host, kind)?;
+        kind.settle_names(&format!("{}-{attempt}", self.state.session.opened.session));
+        if !kind.looks() {
+            guards.extend(self.programs_guard(step, host));
+            for guard in &model.guard {
+                if self.state.guard_counts(model, host, guard, kind) {
+                    guards.push(self.rendered(step, host, guard)?);
+                }
+            }
+        }
+        *known = self.known_on(host, kind);
+        known.extend(guards.iter().flat_map(|guard| self.known_for(guard)));
+        Ok(())
+    }
+
+    /// Records an action that cannot start because a value is missing. The host can try again when the value is there.
+    fn refuse_attempt(&mut self, mut order: Order, at: usize, why: &Refusal) -> Decided {
+        order.timeout_ms = 0;
+        self.record_start(&order, at, None, None, None)?;
+        self.finished(
+            order.attempt,
+            &Outcome::Refused {
+                why: why.to_string(),
+            },
+        )
+    }
+
+    /// Undoes one change. The safety checks of the step run before it, on the host of the change.
+    pub(crate) fn undo_entry(&mut self, model: &Step, at: usize, entry: UndoEntry) -> Decided {
+        let mut order = self.order(model, &entry.host, entry.kind);
+        for guard in &model.guard {
+            order
+                .guards
+                .push(self.rendered(&model.id, &entry.host, guard)?);
+        }
+        self.record_start(&order, at, Some(entry.id), None, None)?;
+        order.known = self.known_on(&order.host, &order.kind);
+        self.effect(Effect::Attempt(order));
+        Ok(())
+    }
+
+    fn record_start(
+        &mut self,
+        order: &Order,
+        action: usize,
+        undoes: Option<UndoId>,
+        inverse: Option<Kind>,
+        register: Option<Register>,
+    ) -> Decided {
+        self.emit(Event::AttemptStarted {
+            attempt: order.attempt,
+            step: order.step.clone(),
+            host: order.host.clone(),
+            action,
+            undoes,
+            kind: order.kind.clone(),
+            guards: order.guards.clone(),
+            inverse,
+            register,
+            timeout_ms: order.timeout_ms,
+        })
+    }
+
+    /// The runbook's own actions to undo a step on a host.
+    pub(super) fn own_undo(
+        &self,
+        id: &StepId,
+        model: &Step,
+        host: &HostName,
+    ) -> Result<Vec<Kind>, Refusal> {
+        let mut undo = Vec::new();
+        // If an action found everything done already, it is not undone: a service that was down before is not started.
+        let acted = self.state.row(id, host).is_some_and(|row| row.has_acted);
+        let acted = acted || model.actions.iter().all(|action| action.kind.looks());
+        if let Undo::Actions(undoing) = &model.undo
+            && acted
+        {
+            for one in undoing {
+                let counts = one
+                    .when
+                    .as_ref()
+                    .map(|when| Context::new(&self.state, host).applies(when))
+                    .transpose();
+                if counts.map_err(cannot_render("whether it can be undone"))? != Some(false) {
+                    undo.push(self.rendered(id, host, &one.kind)?);
+                }
+            }
+        }
+        Ok(undo)
+    }
+
+    /// Adds the undo of steps that failed halfway to the list of changes.
+    pub(super) fn register_half_done(&mut self) -> Decided {
+        let half = self
+            .state
+            .half_done()
+            .filter_map(|(model, row)| match &row.status {
+                RowStatus::Stopped { why, .. } => {
+                    Some((model.id.clone(), row.host.clone(), why.clone()))
+                }
+                _ => None,
+            });
+        for (step, host, why) in half.collect::<Vec<_>>() {
+            let undo = self.own_undo(&step, self.model(&step)?, &host)?;
+            self.emit(Event::RowVerifying {
+                step: step.clone(),
+                host: host.clone(),
+                gates: Vec::new(),
+                undo,
+            })?;
+            self.emit(Event::RowStopped { step, host, why })?;
+        }
+        Ok(())
+    }
+
+    /// Fills in the values of an action or a check that does not belong to the hosts of its step.
+    pub(super) fn rendered(
+        &self,
+        step: &StepId,
+        host: &HostName,
+        kind: &Kind,
+    ) -> Result<Kind, Refusal> {
+        let rendered = Context::new(&self.state, host).kind(kind);
+        rendered.map_err(cannot_render(format!("{} in step {step}", kind.name())))
+    }
+}

@@ -1,0 +1,244 @@
+//! The checks of a step on a host: starts them, takes their results, and completes the host.
+
+use serde_json::Value;
+
+use super::{Decided, Draft, Refusal, cannot_render};
+use crate::{
+    Context, Effect, Event, Evidence, Finding, GateOrder, Purpose, Report, RowStatus, gate_view,
+};
+use runbook::{
+    model::{HostName, Register, Step, StepId},
+    template::RenderError,
+};
+
+/// The longest description of a check without a text in the runbook.
+const SAY_MAX: usize = 120;
+
+impl Draft<'_> {
+    pub(super) fn begin_gates(&mut self, id: &StepId, model: &Step, host: &HostName) -> Decided {
+        let mut gates = Vec::new();
+        for gate in &model.gates {
+            gates.push(self.gate_order(id, host, gate)?);
+        }
+        let undo = self.own_undo(id, model, host)?;
+        self.emit(Event::RowVerifying {
+            step: id.clone(),
+            host: host.clone(),
+            gates,
+            undo,
+        })?;
+        for gate in 0..model.gates.len() {
+            self.check_gate(id, host, gate, 0);
+        }
+        Ok(())
+    }
+
+    fn gate_order(
+        &self,
+        id: &StepId,
+        host: &HostName,
+        gate: &runbook::model::Gate,
+    ) -> Result<GateOrder, Refusal> {
+        let context = Context::new(&self.state, host);
+        if let Some(Err(why)) = gate
+            .when
+            .as_ref()
+            .map(|when| context.applies(when))
+            .filter(|found| found.as_ref().is_err_and(RenderError::never))
+        {
+            return Err(cannot_render("whether a check is needed")(why));
+        }
+        let not_needed = match &gate.when {
+            Some(when) if !context.applies(when).unwrap_or(false) => Some(context.why_not(when)),
+            Some(_) | None => None,
+        };
+        let by_hand = self
+            .state
+            .row(id, host)
+            .is_some_and(|row| row.by_hand.is_some());
+        let (kind, not_needed) = match (&not_needed, self.rendered(id, host, &gate.kind)) {
+            (Some(_), _) => (gate.kind.clone(), not_needed),
+            (None, Ok(kind)) => (kind, None),
+            // The step was done by hand, so the output of its action will never be known.
+            (None, Err(Refusal::Render { why, .. })) if by_hand => (
+                gate.kind.clone(),
+                Some(format!(
+                    "the step was done by hand, so this cannot be checked ({why})"
+                )),
+            ),
+            (None, Err(refusal)) => return Err(refusal),
+        };
+        let say = match &gate.say {
+            Some(say) => context.show(say),
+            None => runbook::plan::describe(&kind)
+                .chars()
+                .take(SAY_MAX)
+                .collect(),
+        };
+        Ok(GateOrder {
+            kind,
+            say,
+            not_needed,
+        })
+    }
+
+    /// Asks for a check, unless the checks of this host are over or it is not needed.
+    pub(super) fn check_gate(&mut self, id: &StepId, host: &HostName, gate: usize, after_ms: u64) {
+        let Some(row) = self.state.row(id, host) else {
+            return;
+        };
+        let Some(state) = row.gates.get(gate) else {
+            return;
+        };
+        if !state.counts() || !row.status.is_verifying() {
+            return;
+        }
+        let purpose = Purpose::Gate {
+            step: id.clone(),
+            host: host.clone(),
+            gate,
+            epoch: row.epoch,
+        };
+        let mut look = self.look(purpose, host, state.order.kind.clone(), after_ms);
+        // Some checks take long, such as the digest of a large file, so the runbook can allow more time.
+        if let Some(gate) = self.state.model(id).and_then(|model| model.gates.get(gate)) {
+            look.timeout_ms = look.timeout_ms.max(gate.within_ms);
+        }
+        self.effect(Effect::Look(look));
+    }
+
+    /// Completes a host if all its checks have passed. A step that only reports the state of the cluster is also
+    /// complete if a check has failed for its full time, or if waiting is pointless.
+    pub(super) fn finish_row_if_open(&mut self, id: &StepId, host: &HostName) -> Decided {
+        let (phase, model) = self.step_model(id)?;
+        let Some(step) = self.state.step(id) else {
+            return Ok(());
+        };
+        let Some(row) = step.row(host) else {
+            return Ok(());
+        };
+        let RowStatus::Verifying { since } = row.status else {
+            return Ok(());
+        };
+        if self.state.waits_for_returned_host(id) {
+            return Ok(());
+        }
+        let in_vain = phase.serves && self.state.is_waiting_useless(step);
+        let looked_back = in_vain
+            || phase.serves
+                && self.state.looking_back.is_empty()
+                && self.state.drifted().is_none()
+                && (row.looked_back.is_some() || self.state.relied_on_gates().next().is_none());
+        let mut evidence = Vec::new();
+        for (gate, state) in model.gates.iter().zip(&row.gates) {
+            let view = gate_view(gate, state, since, self.now);
+            // A passed check may have to stay stable for some time.
+            let fails = state
+                .seen
+                .as_ref()
+                .is_some_and(|seen| seen.finding != Finding::Holds);
+            let told = phase.serves
+                && state.seen.is_some()
+                && (view.overdue || in_vain && fails)
+                && looked_back;
+            if !view.open && !told {
+                return Ok(());
+            }
+            let at_utc_ms = state.seen.as_ref().map_or(0, |seen| seen.last.utc_ms);
+            evidence.push(Evidence {
+                seen: view.reason,
+                at_utc_ms,
+            });
+        }
+        self.emit(Event::RowDone {
+            step: id.clone(),
+            host: host.clone(),
+            evidence,
+        })
+    }
+
+    pub(super) fn check_all_gates(&mut self) {
+        let rows: Vec<(StepId, HostName, usize)> = self
+            .state
+            .steps
+            .iter()
+            .flat_map(|step| step.rows.iter().map(move |row| (step, row)))
+            .filter(|(_, row)| row.status.is_verifying())
+            .flat_map(|(step, row)| {
+                (0..row.gates.len()).map(move |gate| (step.id.clone(), row.host.clone(), gate))
+            })
+            .collect();
+        for (step, host, gate) in rows {
+            self.check_gate(&step, &host, gate, 0);
+        }
+    }
+
+    pub(super) fn gate_checked(
+        &mut self,
+        step: &StepId,
+        host: &HostName,
+        gate: usize,
+        epoch: u32,
+        report: &Report,
+    ) -> Decided {
+        let Some(row) = self.state.row(step, host) else {
+            return Ok(());
+        };
+        if row.epoch != epoch || !row.status.is_verifying() {
+            return Ok(());
+        }
+        let Some(state) = row.gates.get(gate) else {
+            return Ok(());
+        };
+        let outputs = self.gate_outputs(step, gate, report);
+        let known = self
+            .gate_register(step, gate)
+            .and_then(|register| self.state.outputs.get(register)?.get(host));
+        let unchanged = state
+            .seen
+            .as_ref()
+            .is_some_and(|seen| seen.finding == report.finding);
+        if unchanged && (outputs.is_null() || known == Some(&outputs)) {
+            let seen = report.seen.clone();
+            self.emit(Event::Refreshed {
+                step: step.clone(),
+                host: host.clone(),
+                gate,
+                seen,
+            })?;
+        } else {
+            self.emit(Event::Observed {
+                step: step.clone(),
+                host: host.clone(),
+                gate,
+                finding: report.finding,
+                seen: report.seen.clone(),
+                details: report.details.clone(),
+                outputs,
+            })?;
+        }
+        let every = self
+            .state
+            .model(step)
+            .and_then(|model| model.gates.get(gate))
+            .map_or(1_000, |gate| gate.every_ms);
+        if self.state.has_its_turn(step) {
+            self.look_back_if_overdue(step, host, gate)?;
+            self.finish_row_if_open(step, host)?;
+        }
+        self.check_gate(step, host, gate, every);
+        Ok(())
+    }
+
+    pub(super) fn gate_register(&self, step: &StepId, gate: usize) -> Option<&Register> {
+        self.state.model(step)?.gates.get(gate)?.register.as_ref()
+    }
+
+    /// Keeps only the outputs of a check that the runbook uses, so that the journal stays small.
+    fn gate_outputs(&self, step: &StepId, gate: usize, report: &Report) -> Value {
+        match self.gate_register(step, gate) {
+            Some(_) if report.finding == Finding::Holds => report.outputs.clone(),
+            Some(_) | None => Value::Null,
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Repeats the checks of earlier steps, and runs the steps again whose results are outdated.
+
+use super::{Decided, Draft, Refusal, result::HOST_AGAIN_MS};
+use crate::{
+    Effect, Event, Finding, Purpose, Report, RowStatus,
+    outdated::{Cause, Outdated, Redo},
+    row_gates,
+};
+use runbook::model::{HostName, StepId};
+
+impl Draft<'_> {
+    /// Runs everything again that this cause has made invalid. Returns false if there is nothing.
+    pub(super) fn redo_outdated(&mut self, cause: Cause<'_>) -> Result<bool, Refusal> {
+        let outdated = self.state.outdated(cause);
+        let is_any = !outdated.is_empty();
+        for Outdated { step, why, redo } in outdated {
+            match redo {
+                Redo::Step(hosts) => self.reopen(&step, why, hosts)?,
+                Redo::StepAndFindings(hosts) => {
+                    self.reopen(&step, why, hosts)?;
+                    self.redo_outdated(Cause::Repeated(&step))?;
+                }
+                Redo::Questions(inputs) => {
+                    for input in inputs {
+                        self.emit(Event::Answered {
+                            input,
+                            answer: None,
+                        })?;
+                    }
+                    self.reopen(&step, why, Vec::new())?;
+                }
+                Redo::Rows(hosts) => self.restart_rows(&step, hosts)?,
+                Redo::AllFromHere => self.emit(Event::WentBack { step, reason: why })?,
+            }
+        }
+        Ok(is_any)
+    }
+
+    fn reopen(&mut self, step: &StepId, why: String, hosts: Vec<HostName>) -> Decided {
+        let step = step.clone();
+        self.emit(Event::StepReopened { step, why, hosts })
+    }
+
+    /// Runs the actions of these hosts again. They may have been in vain because an earlier result has changed.
+    pub(super) fn restart_rows(&mut self, id: &StepId, hosts: Vec<HostName>) -> Decided {
+        for host in hosts {
+            self.emit(Event::RowRestarted {
+                step: id.clone(),
+                host,
+            })?;
+        }
+        self.look_back();
+        Ok(())
+    }
+
+    /// Checks earlier results again if a check does not pass in time, because they may have changed. Repeats that with
+    /// growing intervals.
+    pub(super) fn look_back_if_overdue(
+        &mut self,
+        id: &StepId,
+        host: &HostName,
+        gate: usize,
+    ) -> Decided {
+        let Some(row) = self.state.row(id, host) else {
+            return Ok(());
+        };
+        let RowStatus::Verifying { since } = row.status else {
+            return Ok(());
+        };
+        let views = row_gates(self.model(id)?, row, self.now);
+        let is_due = views.get(gate).is_some_and(|view| view.overdue)
+            && row
+                .looked_back
+                .is_none_or(|at| self.now.since(since) > 2 * at.since(since))
+            && self.state.looking_back.is_empty()
+            && self.state.relied_on_gates().next().is_some();
+        if !is_due {
+            return Ok(());
+        }
+        self.emit(Event::LooksBack {
+            step: id.clone(),
+            host: host.clone(),
+        })?;
+        self.look_back();
+        Ok(())
+    }
+
+    pub(super) fn looked_back(
+        &mut self,
+        step: &StepId,
+        host: &HostName,
+        gate: usize,
+        report: &Report,
+    ) -> Decided {
+        let asked = self
+            .state
+            .looking_back
+            .contains(&(step.clone(), host.clone(), gate));
+        let unseen = self.state.drift_that_counts().any(|drift| {
+            (&drift.step, &drift.host, drift.gate, drift.finding)
+                == (step, host, gate, Finding::Unknown)
+        });
+        if !(asked || unseen) {
+            // An answer from before a later resume, or a second one.
+            return Ok(());
+        }
+        // Repeat the check until it can tell. Only one such series runs at a time.
+        if report.finding == Finding::Unknown && !(asked && unseen) {
+            self.look_back_at(step, host, gate, HOST_AGAIN_MS);
+        }
+        if report.finding == Finding::Unknown && !asked {
+            return Ok(());
+        }
+        let (mut finding, mut seen) = (report.finding, report.seen.clone());
+        if finding == Finding::Holds
+            && let Some((moved, from, to)) = self.would_move(step, host, gate, report)
+        {
+            finding = Finding::Fails;
+            seen = format!("{seen}; {moved} ran on {from}, but belongs on {to} now");
+        }
+        self.emit(Event::LookedBack {
+            step: step.clone(),
+            host: host.clone(),
+            gate,
+            finding,
+            seen,
+        })
+    }
+
+    /// Checks the results of earlier steps again, if later ones rely on them.
+    pub(super) fn look_back(&mut self) {
+        let relied_on = self.state.gates_to_look_back_at();
+        let gates: Vec<_> = relied_on
+            .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate))
+            .collect();
+        for (step, host, gate) in gates {
+            self.look_back_at(&step, &host, gate, 0);
+        }
+    }
+
+    /// The first step that would now belong on another host than the one on which it ran.
+    fn would_move(
+        &self,
+        step: &StepId,
+        host: &HostName,
+        gate: usize,
+        report: &Report,
+    ) -> Option<(StepId, HostName, HostName)> {
+        let register = self.gate_register(step, gate)?;
+        let mut then = self.state.clone();
+        then.set_outputs(register, host, &report.outputs);
+        then.moved().into_iter().next()
+    }
+
+    fn look_back_at(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
+        if let Some(state) = self
+            .state
+            .row(step, host)
+            .and_then(|row| row.gates.get(gate))
+        {
+            let purpose = Purpose::StillSo {
+                step: step.clone(),
+                host: host.clone(),
+                gate,
+            };
+            self.effect(Effect::Look(self.look(
+                purpose,
+                host,
+                state.order.kind.clone(),
+                after_ms,
+            )));
+        }
+    }
+}
