@@ -11,7 +11,7 @@ use std::{
 
 use foldhash::fast::FixedState;
 
-use super::summary::{Diagnosis, Election, End, Sample, Scan};
+use super::summary::{Diagnosis, Election, End, Sample, Scan, Scans};
 use ::text::words::duration;
 
 /// Kinds of lines about a message that every replica receives.
@@ -123,8 +123,8 @@ impl SharedMessages {
 
 /// Returns the first and the last time of these messages.
 fn period(messages: &[(u64, i64)]) -> Option<(i64, i64)> {
-    let first = messages.iter().map(|(_, at)| *at).min()?;
-    Some((first, messages.iter().map(|(_, at)| *at).max()?))
+    let times = messages.iter().map(|(_, at)| *at);
+    times.clone().min().zip(times.max())
 }
 
 fn count_within(messages: &[(u64, i64)], period: &RangeInclusive<i64>) -> usize {
@@ -149,15 +149,9 @@ enum Clocks {
 }
 
 fn compare_clocks(one: &Scan, other: &Scan) -> Clocks {
-    match judge_differences(&one.shared_messages.differences(&other.shared_messages)) {
-        Clocks::Ahead(ms)
-            if ms != 0
-                && !one
-                    .shared_messages
-                    .matches_over_time(&other.shared_messages, ms) =>
-        {
-            Clocks::Unknown
-        }
+    let (one, other) = (&one.shared_messages, &other.shared_messages);
+    match judge_differences(&one.differences(other)) {
+        Clocks::Ahead(ms) if ms != 0 && !one.matches_over_time(other, ms) => Clocks::Unknown,
         found => found,
     }
 }
@@ -165,40 +159,43 @@ fn compare_clocks(one: &Scan, other: &Scan) -> Clocks {
 /// Draws a conclusion from the time differences of equal messages, which must be sorted. Repeated messages, after a new
 /// log or a restart, have scattered differences. The differences of one message are close together.
 fn judge_differences(apart: &[i64]) -> Clocks {
-    let (from, most) = densest(apart);
+    let (middle, most) = densest(apart);
     if most < SHARED_MIN || most * 4 < apart.len() {
         return Clocks::Unknown;
     }
-    let middle = apart.get(from + most / 2).copied().unwrap_or_default();
+
     let others = apart
         .iter()
         .copied()
         .filter(|ms| (ms - middle).abs() > 2 * WAY_MS)
         .collect::<Vec<i64>>();
-    let (next, count) = densest(&others);
+    let (second, count) = densest(&others);
     if count >= CHANGING_MIN && count * 4 >= apart.len() {
-        let second = others.get(next + count / 2).copied().unwrap_or_default();
         return Clocks::Changing(middle.min(second), middle.max(second));
     }
     Clocks::Ahead(if middle.abs() < WAY_MS { 0 } else { middle })
 }
 
-/// Finds the position where most of them are close together, and how many there are.
-fn densest(apart: &[i64]) -> (usize, usize) {
+/// Finds the largest group of differences that are close together. Returns its median and its size.
+fn densest(apart: &[i64]) -> (i64, usize) {
     let counts = apart.iter().enumerate().map(|(from, first)| {
         let later = apart.get(from..).unwrap_or_default();
         (from, later.partition_point(|ms| *ms <= first + WAY_MS))
     });
-    counts.max_by_key(|(_, count)| *count).unwrap_or_default()
+    let (from, count) = counts.max_by_key(|(_, count)| *count).unwrap_or_default();
+    (
+        apart.get(from + count / 2).copied().unwrap_or_default(),
+        count,
+    )
 }
 
 /// Counts the other hosts whose clocks agree with this one, and then those that are ahead of it.
-fn agreement(hosts: &BTreeMap<String, Scan>, name: &str) -> (usize, i64) {
+fn agreement(hosts: &Scans, name: &str, scan: &Scan) -> (usize, i64) {
     let (mut same, mut ahead) = (0, 0);
     for (_, other) in hosts.iter().filter(|(other, _)| *other != name) {
-        match hosts.get(name).map(|scan| compare_clocks(scan, other)) {
-            Some(Clocks::Ahead(0)) => same += 1,
-            Some(Clocks::Ahead(ms)) => ahead += i64::from(ms > 0),
+        match compare_clocks(scan, other) {
+            Clocks::Ahead(0) => same += 1,
+            Clocks::Ahead(1..) => ahead += 1,
             _ => {}
         }
     }
@@ -207,37 +204,30 @@ fn agreement(hosts: &BTreeMap<String, Scan>, name: &str) -> (usize, i64) {
 
 /// Converts the times of several hosts to one clock, that of most hosts, and reports the changes. If only two hosts
 /// differ, the clock that is behind counts.
-pub fn on_one_clock(hosts: &mut BTreeMap<String, Scan>) -> Vec<Diagnosis> {
-    let names: Vec<String> = hosts.keys().cloned().collect();
-    let known = names.iter().filter(|name| {
-        hosts
-            .get(*name)
-            .is_some_and(|scan| !scan.shared_messages.0.is_empty())
-    });
-    let Some(right) = known
+pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
+    let known = hosts
+        .iter()
+        .filter(|(_, scan)| !scan.shared_messages.0.is_empty());
+    let Some((right, scan)) = known
         .rev()
-        .max_by_key(|name| agreement(hosts, name))
-        .cloned()
+        .max_by_key(|(name, scan)| agreement(hosts, name, scan))
     else {
-        return simultaneous_leaders(hosts, &names);
+        return Vec::from_iter(simultaneous_leaders(hosts, &BTreeMap::new()));
     };
     // Start with the clock that counts, and go over any host in between.
+    let mut next = vec![(right, scan, 0)];
+    let right = right.clone();
     let mut by = BTreeMap::from([(right.clone(), 0)]);
     let mut changing = Vec::new();
-    let mut next = vec![right.clone()];
-    while let Some(from) = next.pop() {
-        let ahead = by.get(&from).copied().unwrap_or_default();
-        for name in &names {
-            let (Some(one), Some(other)) = (hosts.get(name), hosts.get(&from)) else {
-                continue;
-            };
+    while let Some((from, other, ahead)) = next.pop() {
+        for (name, one) in &*hosts {
             if by.contains_key(name) {
                 continue;
             }
             match compare_clocks(one, other) {
                 Clocks::Ahead(ms) => {
                     by.insert(name.clone(), ahead + ms);
-                    next.push(name.clone());
+                    next.push((name, one, ahead + ms));
                 }
                 Clocks::Changing(low, high) => {
                     changing.push((name.clone(), from.clone(), low, high));
@@ -265,11 +255,7 @@ pub fn on_one_clock(hosts: &mut BTreeMap<String, Scan>) -> Vec<Diagnosis> {
         );
         found.extend(hosts.get(&name).map(|scan| diagnosis(scan, &message)));
     }
-    let unknown: Vec<String> = names
-        .into_iter()
-        .filter(|name| !by.contains_key(name) || by.len() == 1)
-        .collect();
-    found.extend(simultaneous_leaders(hosts, &unknown));
+    found.extend(simultaneous_leaders(hosts, &by));
     found
 }
 
@@ -294,46 +280,38 @@ fn signed_duration(ms: i64) -> String {
 }
 
 fn diagnosis(scan: &Scan, message: &str) -> Diagnosis {
-    let mut one = scan.diagnosis("clocks-apart", false, &SHARED, message.to_owned());
+    let mut one = scan.diagnosis("clocks-apart", false, &SHARED, message);
     one.evidence.truncate(2);
     one
 }
 
-/// Reports two leaders at the same time. No message shows whose clock is wrong.
-fn simultaneous_leaders(hosts: &BTreeMap<String, Scan>, unknown: &[String]) -> Vec<Diagnosis> {
-    for (host, other) in unknown
+/// Reports two leaders at the same time, if no message shows whose clock is wrong. `compared` has the hosts whose
+/// clocks were compared with each other.
+fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Option<Diagnosis> {
+    let unknown = hosts
         .iter()
-        .flat_map(|host| hosts.keys().map(move |other| (host, other)))
-    {
-        if host == other {
-            continue;
-        }
-        let (Some(one), Some(next)) = (hosts.get(host), hosts.get(other)) else {
-            continue;
-        };
-        let pairs = one
-            .elections
-            .iter()
-            .flat_map(|one| next.elections.iter().map(move |next| (one, next)));
-        let found = pairs
-            .filter_map(|(one, next)| both_led_ms(one, next).or_else(|| both_led_ms(next, one)))
-            .max();
-        if let Some(ms) = found {
+        .filter(|(host, _)| compared.len() == 1 || !compared.contains_key(*host));
+    for (host, one) in unknown {
+        for (other, next) in hosts.iter().filter(|(other, _)| *other != host) {
+            let overlaps = one.elections.iter().flat_map(|own| {
+                next.elections.iter().filter_map(|theirs| {
+                    both_led_ms(own, theirs).or_else(|| both_led_ms(theirs, own))
+                })
+            });
+            let Some(ms) = overlaps.max() else { continue };
             let message = format!(
                 "{host} and {other} led at the same time for {}, by their logs: a clock or time zone is wrong, or one leader was cut off from ZooKeeper. Compare `date -u` on both. Until then, the order of events is uncertain",
                 duration(ms.unsigned_abs())
             );
-            let elected = [one, next].map(|scan| scan.last_of("elected").cloned());
-            return vec![Diagnosis {
-                code: "clocks-unsure".to_owned(),
-                message,
-                bad: false,
-                kinds: vec!["elected".to_owned()],
-                evidence: elected.into_iter().flatten().collect(),
-            }];
+            let elected = [one, next]
+                .into_iter()
+                .filter_map(|scan| scan.last_of("elected"));
+            return Some(
+                Diagnosis::new("clocks-unsure", false, &message).with(&["elected"], elected),
+            );
         }
     }
-    Vec::new()
+    None
 }
 
 /// Returns how long both led at the same time, if `one` was elected first and both registered.
@@ -362,11 +340,14 @@ impl Scan {
             samples.extend(&mut election.ended_at);
         }
         times.extend(self.last_positions.iter_mut().map(|last| &mut last.time_ms));
-        samples.extend(&mut self.unread_first);
-        samples.extend(&mut self.died);
-        samples.extend(&mut self.mixed);
-        samples.extend(&mut self.unopened);
-        samples.extend(&mut self.blocked);
+        let single = [
+            &mut self.unread_first,
+            &mut self.died,
+            &mut self.mixed,
+            &mut self.unopened,
+            &mut self.blocked,
+        ];
+        samples.extend(single.into_iter().flatten());
         times.extend(samples.into_iter().map(|sample| &mut sample.time_ms));
         for time_ms in times {
             *time_ms = time_ms.map(|ms| ms - by_ms);

@@ -1,13 +1,11 @@
 //! Diagnoses that need the logs of several hosts.
 
-use std::collections::BTreeMap;
-
 use super::{
     evidence::{HostLogSummary, leadership, trouble, within},
     java_date::JavaDate,
     loopback::loopback_diagnosis,
     patterns::Health,
-    summary::{Diagnosis, Election, End, EndCause, Sample, Scan, plural},
+    summary::{Diagnosis, Election, End, EndCause, Scan, Scans, plural},
 };
 use crate::replog::verdict::Leadership;
 use ::text::words::duration;
@@ -60,7 +58,7 @@ const OF_REPLICAS: [&str; 10] = [
 ];
 
 /// Returns the diagnoses of all hosts together. Each host has one scan.
-pub fn across(hosts: &BTreeMap<String, Scan>) -> Vec<Diagnosis> {
+pub fn across(hosts: &Scans) -> Vec<Diagnosis> {
     if hosts.values().any(|scan| scan.only_notes) {
         let known = hosts.iter().filter(|(_, scan)| !scan.only_notes);
         return across(
@@ -83,47 +81,47 @@ pub fn across(hosts: &BTreeMap<String, Scan>) -> Vec<Diagnosis> {
         logs_that_end_early(hosts),
     ];
     // The last lines of each log show which replica votes, and which directory has opened since.
-    let last = if let Some(extract) = incomplete_logs(hosts) {
-        vec![extract]
-    } else if let Some(pieces) = pieces {
-        vec![pieces]
-    } else {
-        [voting_replicas(hosts), damaged_directories(hosts)]
-            .into_iter()
-            .flatten()
-            .collect()
+    let last = match incomplete_logs(hosts).or(pieces) {
+        Some(unclear) => [Some(unclear), None],
+        None => [voting_replicas(hosts), damaged_directories(hosts)],
     };
-    let mut all: Vec<Diagnosis> = last.into_iter().chain(told.into_iter().flatten()).collect();
+    let mut all: Vec<Diagnosis> = last.into_iter().chain(told).flatten().collect();
     if !all.iter().any(|found| found.bad) {
         all.extend(explain_uncertainty(hosts));
     }
     all
 }
 
-/// The newest leadership of all hosts, with its host.
-fn newest_leader(hosts: &BTreeMap<String, Scan>) -> Option<(&String, &Scan, &Election)> {
-    let all = hosts.iter().flat_map(|(host, scan)| {
+/// A leadership, with its host and the scan of that host.
+type Leader<'h> = (&'h String, &'h Scan, &'h Election);
+
+fn leaders(hosts: &Scans) -> impl Iterator<Item = Leader<'_>> {
+    hosts.iter().flat_map(|(host, scan)| {
         scan.elections
             .iter()
             .map(move |election| (host, scan, election))
-    });
+    })
+}
+
+fn newest_leader(hosts: &Scans) -> Option<Leader<'_>> {
     let has_several = hosts
         .values()
         .filter(|scan| !scan.elections.is_empty())
         .count()
         > 1;
-    let all = all.filter(|(.., election)| election.started_ms.is_some() || !has_several);
-    all.max_by_key(|(.., election)| election.started_ms)
+    leaders(hosts)
+        .filter(|(.., election)| election.started_ms.is_some() || !has_several)
+        .max_by_key(|(.., election)| election.started_ms)
 }
 
 /// Explains why these logs do not prove that the cluster is healthy, although they have no bad line.
-fn explain_uncertainty(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+fn explain_uncertainty(hosts: &Scans) -> Option<Diagnosis> {
     // The reason why a scheduler does not start is more important.
     if hosts.values().any(|scan| scan.blocked.is_some()) {
         return None;
     }
     let (message, ended_at) = if let Some((message, leader)) = explain_leader(hosts) {
-        (message, leader.ended_at.clone())
+        (message, leader.ended_at.as_ref())
     } else if hosts.values().any(|scan| scan.matched > 0) && !hosts.values().any(shows_health) {
         let message = "these lines do not show whether a scheduler leads, or whether a replica votes and writes";
         (message.to_owned(), None)
@@ -131,18 +129,15 @@ fn explain_uncertainty(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         return None;
     };
     let message = format!("{message}. Scan the complete logs, beginning before the trouble");
-    let mut one = diagnosis(NOT_TOLD, false, message, &[]);
-    one.evidence.extend(ended_at);
-    Some(one)
+    Some(Diagnosis::new(NOT_TOLD, false, &message).with(&[], ended_at))
 }
 
 /// Returns the newest leader, and why it is unknown what became of it.
-fn explain_leader(hosts: &BTreeMap<String, Scan>) -> Option<(String, &Election)> {
+fn explain_leader(hosts: &Scans) -> Option<(String, &Election)> {
     let (host, scan, leader) = newest_leader(hosts)?;
     let has_replica = hosts
         .values()
-        .flat_map(|scan| scan.counts.keys())
-        .any(|kind| OF_REPLICAS.contains(&kind.as_str()));
+        .any(|scan| OF_REPLICAS.iter().any(|kind| scan.has(kind)));
     let early_ms = ended_early_by_ms(hosts, scan);
     let message = match leader.end {
         Some(End::Unexplained | End::Died) if !leader.registered => format!(
@@ -178,26 +173,22 @@ fn shows_health(scan: &Scan) -> bool {
     let good = scan.counts.values().any(|kind| {
         kind.health == Health::Good && !kind.own && (ended.is_none() || kind.last_ms > ended)
     });
-    good || scan.status_is_voting() || WORKS.iter().any(|kind| scan.counts.contains_key(*kind))
+    good || scan.status_is_voting() || WORKS.iter().any(|kind| scan.has(kind))
 }
 
 /// Reports logs with too many missing lines.
-fn incomplete_logs(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
-    let names: Vec<&str> = hosts
-        .iter()
-        .filter(|(_, scan)| scan.is_extract())
-        .map(|(host, _)| host.as_str())
-        .collect();
+fn incomplete_logs(hosts: &Scans) -> Option<Diagnosis> {
+    let names = hosts_where(hosts, Scan::is_extract);
     let message = format!(
         "too much of the log of {} is missing or cannot be read, so it is unknown which replica votes and which is damaged. Scan the complete logs",
         names.join(", ")
     );
-    (!names.is_empty()).then(|| diagnosis("extract", true, message, &[]))
+    (!names.is_empty()).then(|| Diagnosis::new("extract", true, &message))
 }
 
 /// Recognises pieces of one log: long logs that each begin a moment after another one ends. Their last lines are not of
 /// the same time.
-fn pieces_of_one_log(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+fn pieces_of_one_log(hosts: &Scans) -> Option<Diagnosis> {
     let mut spans: Vec<(i64, i64, &String)> = hosts
         .iter()
         .filter_map(|(host, scan)| Some((scan.first_ms?, scan.last_ms?, host)))
@@ -205,8 +196,8 @@ fn pieces_of_one_log(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
     spans.sort_unstable();
     let are_long = hosts.values().all(|scan| scan.lines >= PIECE_LINES);
     let follow_each_other = spans
-        .windows(2)
-        .all(|two| matches!(two, [one, next] if (0..=PIECES_APART_MS).contains(&(next.0 - one.1))));
+        .array_windows()
+        .all(|[one, next]| (0..=PIECES_APART_MS).contains(&(next.0 - one.1)));
     if spans.len() < 2 || spans.len() < hosts.len() || !are_long || !follow_each_other {
         return None;
     }
@@ -216,11 +207,11 @@ fn pieces_of_one_log(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         "{} follow each other without a gap. If they are pieces of one host's log, give them its name: `host={first} host={next}`",
         names.join(", ")
     );
-    Some(diagnosis("pieces", false, message, &[]))
+    Some(Diagnosis::new("pieces", false, &message))
 }
 
 /// Returns how long before the newest line of all hosts a log ends, in milliseconds; 0 if its times are unknown.
-fn ended_early_by_ms(hosts: &BTreeMap<String, Scan>, scan: &Scan) -> i64 {
+fn ended_early_by_ms(hosts: &Scans, scan: &Scan) -> i64 {
     let newest = hosts.values().filter_map(|scan| scan.last_ms).max();
     newest
         .zip(scan.last_ms)
@@ -228,7 +219,7 @@ fn ended_early_by_ms(hosts: &BTreeMap<String, Scan>, scan: &Scan) -> i64 {
 }
 
 /// Reports logs that end long before the others.
-fn logs_that_end_early(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+fn logs_that_end_early(hosts: &Scans) -> Option<Diagnosis> {
     let apart = hosts
         .iter()
         .map(|(host, scan)| (host, ended_early_by_ms(hosts, scan)));
@@ -240,55 +231,43 @@ fn logs_that_end_early(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         "these logs end long before the others: {}. The host may be dead since then, or the file is an old copy",
         old.join(", ")
     );
-    (!old.is_empty()).then(|| diagnosis("ends-apart", false, message, &[]))
+    (!old.is_empty()).then(|| Diagnosis::new("ends-apart", false, &message))
 }
 
-fn diagnosis(code: &str, bad: bool, message: String, from: &[(&Scan, &[&str])]) -> Diagnosis {
-    let mut whole = Diagnosis {
-        code: code.to_owned(),
-        message,
-        bad,
-        kinds: Vec::new(),
-        evidence: Vec::new(),
-    };
-    for (scan, kinds) in from {
-        let one = scan.diagnosis(code, bad, kinds, String::new());
-        whole.kinds.extend(one.kinds);
-        whole.evidence.extend(one.evidence);
+/// Creates a bad diagnosis, with the lines of one kind in several logs as evidence.
+fn shown_by(code: &str, message: &str, scans: &[&Scan], kind: &str) -> Diagnosis {
+    let mut found = Diagnosis::new(code, true, message);
+    for scan in scans {
+        found = found.with_kinds_of(scan, &[kind]);
     }
-    whole.kinds.sort();
-    whole.kinds.dedup();
-    whole.evidence.truncate(EVIDENCE);
-    whole
+    found.kinds.dedup();
+    found.evidence.truncate(EVIDENCE);
+    found
 }
 
 /// Reports which replicas vote.
-fn voting_replicas(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
-    let (known, silent): (Vec<_>, Vec<_>) = hosts
-        .iter()
-        .partition(|(_, scan)| scan.last_status.is_some() || scan.unopened.is_some());
+fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
+    let known: Vec<&Scan> = hosts
+        .values()
+        .filter(|scan| votes(scan).is_some())
+        .collect();
     if known.len() < 2 {
         return None;
     }
-    let (voting, others): (Vec<_>, Vec<_>) = known
-        .iter()
-        .copied()
-        .partition(|(_, scan)| scan.unopened.is_none() && scan.status_is_voting());
-    let (voting, others, silent) = (names(&voting), names(&others), names(&silent));
-    let stuck = known.iter().any(|(_, scan)| scan.stuck());
+    let voting = hosts_where(hosts, |scan| votes(scan) == Some(true));
+    let others = hosts_where(hosts, |scan| votes(scan) == Some(false));
+    let silent = hosts_where(hosts, |scan| votes(scan).is_none());
+    let stuck = known.iter().any(|scan| scan.stuck());
     let (code, bad, message) = match (voting.as_slice(), others.as_slice()) {
-        ([], _) if known.iter().any(|(_, scan)| scan.voter_answers()) => {
+        ([], _) if known.iter().any(|scan| scan.voter_answers()) => {
             let message = "the only replica that votes is one whose log was not read. It may have the last copy of the data: back it up before you initialize any replica";
-            let answers: Vec<(&Scan, &[&str])> = known
-                .iter()
-                .map(|(_, scan)| (*scan, ["recover-response"].as_slice()))
-                .collect();
-            return Some(diagnosis("survivor", true, message.to_owned(), &answers));
+            return Some(shown_by("survivor", message, &known, "recover-response"));
         }
-        ([], _) if known.iter().any(|(_, scan)| scan.count("not-initialized") > 0) => (
+        ([], _) if known.iter().any(|scan| scan.has("not-initialized")) => (
             "all-uninitialized",
             true,
-            "no replica is initialized: initialize all of them (if there is data, it is elsewhere)".to_owned(),
+            "no replica is initialized: initialize all of them (if there is data, it is elsewhere)"
+                .to_owned(),
         ),
         ([], _) if !silent.is_empty() => (
             "survivor",
@@ -307,11 +286,12 @@ fn voting_replicas(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
                 "only {one} votes, and has the last copy of the data: back it up before you initialize any replica"
             ),
         ),
-        ([_, ..], []) if known.iter().any(|(_, scan)| scan.count("quorum-ignored") > 0) => return None,
+        ([_, ..], []) if known.iter().any(|scan| scan.has("quorum-ignored")) => return None,
         ([_, ..], []) => (
             "all-voting",
             false,
-            "every replica whose log was read votes, by its last status: do not initialize any".to_owned(),
+            "every replica whose log was read votes, by its last status: do not initialize any"
+                .to_owned(),
         ),
         // It is reported as damaged.
         (_, [one]) if hosts.get(*one).is_some_and(|scan| scan.unopened.is_some()) => return None,
@@ -326,58 +306,70 @@ fn voting_replicas(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         (_, [one]) => (
             "one-behind",
             false,
-            format!("{one} does not vote, but the others do. Leave it alone: it copies the log from them"),
+            format!(
+                "{one} does not vote, but the others do. Leave it alone: it copies the log from them"
+            ),
         ),
-        _ => ("some-behind", true, format!("{} do not vote", others.join(", "))),
+        _ => (
+            "some-behind",
+            true,
+            format!("{} do not vote", others.join(", ")),
+        ),
     };
     let evidence = known
         .iter()
-        .filter_map(|(_, scan)| scan.unopened.as_ref().or_else(|| scan.last_status_at()));
-    Some(Diagnosis {
-        code: code.to_owned(),
-        message,
-        bad,
-        kinds: vec!["replica-status".to_owned(), "status-persisted".to_owned()],
-        evidence: evidence.cloned().collect(),
-    })
+        .filter_map(|scan| scan.unopened.as_ref().or_else(|| scan.last_status_at()));
+    Some(
+        Diagnosis::new(code, bad, &message).with(&["replica-status", "status-persisted"], evidence),
+    )
 }
 
-fn names<'h>(hosts: &[(&'h String, &Scan)]) -> Vec<&'h str> {
-    hosts.iter().map(|(host, _)| host.as_str()).collect()
+/// Returns the hosts whose scans fulfil a condition.
+fn hosts_where(hosts: &Scans, is: fn(&Scan) -> bool) -> Vec<&str> {
+    hosts
+        .iter()
+        .filter(|(_, scan)| is(scan))
+        .map(|(host, _)| host.as_str())
+        .collect()
+}
+
+/// Returns whether a replica votes; `None` if its log does not say.
+fn votes(scan: &Scan) -> Option<bool> {
+    if scan.unopened.is_some() {
+        return Some(false);
+    }
+    scan.last_status.is_some().then(|| scan.status_is_voting())
 }
 
 /// Reports the recent leaders of all hosts, and why they ended.
-fn recent_leaders(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
     let says: Vec<HostLogSummary> = hosts.values().map(HostLogSummary::of).collect();
     let recent = within(&says);
     let (leadership, words) = leadership(&says);
     let trouble = trouble(&recent);
     if let Some(EndCause::Content(told)) = trouble {
-        let words = if told {
-            "crashed on an entry of the log"
+        // Without a line that says so, someone may have stopped them.
+        let (words, unless) = if told {
+            ("crashed on an entry of the log", "")
         } else {
-            "ended as soon as they had read the snapshot"
-        };
-        // This is no evidence if someone stopped them.
-        let unless = if told {
-            ""
-        } else {
-            "unless someone stopped them, "
+            (
+                "ended as soon as they had read the snapshot",
+                "unless someone stopped them, ",
+            )
         };
         let words = format!(
             "{} {words}: {unless}the log's content is corrupt, and its quorum is fine",
             count_leaders(&recent, &CONTENT)
         );
-        return Some(leaders_ended("dies-on-content", words, &recent, &CONTENT));
+        return Some(leaders_ended("dies-on-content", &words, &recent, &CONTENT));
     }
     if leadership == Leadership::NotRegistering {
         let words = "leaders end because they do not register with Mesos: check Mesos, not the log";
-        let causes = [EndCause::Mesos];
         return Some(leaders_ended(
             "mesos-side",
-            words.to_owned(),
+            words,
             &recent,
-            &causes,
+            &[EndCause::Mesos],
         ));
     }
     if trouble == Some(EndCause::Quorum) {
@@ -393,7 +385,12 @@ fn recent_leaders(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
             count_leaders(&recent, &causes),
             plural(led.count() as u64, "host")
         );
-        return Some(leaders_ended("no-quorum-rotation", words, &recent, &causes));
+        return Some(leaders_ended(
+            "no-quorum-rotation",
+            &words,
+            &recent,
+            &causes,
+        ));
     }
     if leadership == Leadership::Flapping {
         let causes = [
@@ -401,7 +398,7 @@ fn recent_leaders(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
             &[EndCause::Quorum, EndCause::Mesos, EndCause::Other],
         ]
         .concat();
-        return Some(leaders_ended("flapping", words, &recent, &causes));
+        return Some(leaders_ended("flapping", &words, &recent, &causes));
     }
     stable_leader(hosts)
 }
@@ -412,25 +409,16 @@ const CONTENT: [EndCause; 2] = [EndCause::Content(false), EndCause::Content(true
 /// Creates the diagnosis of leaders that ended for one of these causes. The newest ones show the current state.
 fn leaders_ended(
     code: &str,
-    message: String,
+    message: &str,
     recent: &[&Election],
     causes: &[EndCause],
 ) -> Diagnosis {
-    let those = recent.iter().rev().filter(|election| {
-        election
-            .cause()
-            .is_none_or(|against| causes.contains(&against))
-    });
-    Diagnosis {
-        code: code.to_owned(),
-        message,
-        bad: true,
-        kinds: vec!["elected".to_owned()],
-        evidence: those
-            .filter_map(|election| election.ended_at.clone())
-            .take(EVIDENCE)
-            .collect(),
-    }
+    let lines = recent
+        .iter()
+        .rev()
+        .filter(|election| election.cause().is_none_or(|cause| causes.contains(&cause)))
+        .filter_map(|election| election.ended_at.as_ref());
+    Diagnosis::new(code, true, message).with(&["elected"], lines.take(EVIDENCE))
 }
 
 /// Describes how many of the recent leaders ended for one of these causes.
@@ -447,12 +435,12 @@ fn count_leaders(recent: &[&Election], causes: &[EndCause]) -> String {
 }
 
 /// Reports the newest leader, if it still leads and has registered.
-fn stable_leader(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+fn stable_leader(hosts: &Scans) -> Option<Diagnosis> {
     let (host, scan, newest) = newest_leader(hosts)?;
     if newest.end.is_some() || !newest.registered || ended_early_by_ms(hosts, scan) > SILENT_MS {
         return None;
     }
-    let writes = scan.count("writer-started") > 0 || scan.count("coordinator-write") > 0;
+    let writes = scan.has("writer-started") || scan.has("coordinator-write");
     let message = format!("{host} leads{}", if writes { " and writes" } else { "" });
     let kinds = [
         "elected",
@@ -462,7 +450,7 @@ fn stable_leader(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         "writer-started",
         "coordinator-write",
     ];
-    let mut one = scan.diagnosis("stable-leader", false, &kinds, message);
+    let mut one = scan.diagnosis("stable-leader", false, &kinds, &message);
     one.evidence
         .retain(|line| line.time_ms >= newest.started_ms);
     Some(one)
@@ -470,23 +458,17 @@ fn stable_leader(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
 
 /// Reports a leader that read an older state than the leaders before it. Either an old replica replaced the newer
 /// state, or someone restored a backup.
-fn state_went_back(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
-    let all = hosts.iter().flat_map(|(host, scan)| {
-        scan.elections
-            .iter()
-            .map(move |election| (host, scan, election))
-    });
-    let mut all: Vec<_> = all
+fn state_went_back(hosts: &Scans) -> Option<Diagnosis> {
+    let mut all: Vec<_> = leaders(hosts)
         .filter(|(.., election)| election.started_ms.is_some())
         .collect();
     all.sort_by_key(|(.., election)| election.started_ms);
     let (mut before, mut back) = (None, None);
     for (host, scan, election) in all {
-        if let Some((text, date)) = election
-            .snapshot
-            .as_ref()
-            .and_then(|text| Some((text, JavaDate::parse(text)?)))
+        if let Some(text) = &election.snapshot
+            && let Some(date) = JavaDate::parse(text)
         {
+            let text = text.trim();
             let newer = before.filter(|(_, _, _, newer)| date.is_before(newer) == Some(true));
             back = newer.map(|newer| (newer, (host, scan, text))).or(back);
             before = Some((host, scan, text, date));
@@ -498,20 +480,18 @@ fn state_went_back(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
     }
     let ((first, newer, of, _), (then, older, back_to)) = back?;
     let message = format!(
-        "the state went back: {then} read a snapshot of {}, although {first} had read one of {} before. Unless someone committed a backup in between, all changes since then are lost, and tasks that were started since then are killed",
-        back_to.trim(),
-        of.trim()
+        "the state went back: {then} read a snapshot of {back_to}, although {first} had read one of {of} before. Unless someone committed a backup in between, all changes since then are lost, and tasks that were started since then are killed"
     );
-    let kinds = ["snapshot-applied"].as_slice();
-    let mut told = diagnosis(
+    let mut found = shown_by(
         "state-went-back",
-        true,
-        message,
-        &[(newer, kinds), (older, kinds)],
+        &message,
+        &[newer, older],
+        "snapshot-applied",
     );
-    told.evidence
-        .retain(|line| line.text.contains(of.trim()) || line.text.contains(back_to.trim()));
-    Some(told)
+    found
+        .evidence
+        .retain(|line| line.text.contains(of) || line.text.contains(back_to));
+    Some(found)
 }
 
 /// The end of a replica's log at its last start.
@@ -550,7 +530,7 @@ impl<'h> LogEnd<'h> {
 }
 
 /// Compares the positions of the replicas at their last start.
-fn lost_positions(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+fn lost_positions(hosts: &Scans) -> Option<Diagnosis> {
     let ends: Vec<LogEnd<'_>> = hosts
         .iter()
         .filter_map(|(host, scan)| LogEnd::of(host, scan))
@@ -565,28 +545,18 @@ fn lost_positions(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         "{} ended at {}, {} at {}: {words}",
         first.host, first.position, last.host, last.position
     );
-    Some(diagnosis(
+    Some(shown_by(
         "positions-differ",
-        true,
-        message,
-        &[
-            (first.scan, &["recovered-positions"]),
-            (last.scan, &["recovered-positions"]),
-        ],
+        &message,
+        &[first.scan, last.scan],
+        "recovered-positions",
     ))
 }
 
 /// Reports damaged directories.
-fn damaged_directories(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
-    let broken: Vec<(&String, &Sample)> = hosts
-        .iter()
-        .filter_map(|(host, scan)| Some((host, scan.unopened.as_ref()?)))
-        .collect();
-    let names = broken
-        .iter()
-        .map(|(host, _)| host.as_str())
-        .collect::<Vec<_>>()
-        .join(", ");
+fn damaged_directories(hosts: &Scans) -> Option<Diagnosis> {
+    let broken = hosts_where(hosts, |scan| scan.unopened.is_some());
+    let names = broken.join(", ");
     let (code, message) = match broken.as_slice() {
         [_] if hosts.len() > 1 && hosts.values().any(|scan| scan.matched == 0) => (
             "some-damaged",
@@ -608,17 +578,9 @@ fn damaged_directories(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
         ),
         _ => return None,
     };
-    let evidence = broken
-        .into_iter()
-        .map(|(_, line)| line.clone())
-        .take(EVIDENCE)
-        .collect();
-    let kinds = vec!["recover-failed".to_owned(), "record-corrupt".to_owned()];
-    Some(Diagnosis {
-        code: code.to_owned(),
-        message,
-        bad: true,
-        kinds,
-        evidence,
-    })
+    let lines = hosts.values().filter_map(|scan| scan.unopened.as_ref());
+    Some(
+        Diagnosis::new(code, true, &message)
+            .with(&["recover-failed", "record-corrupt"], lines.take(EVIDENCE)),
+    )
 }

@@ -4,11 +4,9 @@ use csv::{ByteRecord, ReaderBuilder};
 use memchr::memchr2;
 
 use super::{
-    file_format::Lines,
+    file_format::Output,
     line::{Head, head, line_starts},
-    log_store::{
-        Entry, is_host, is_source, is_text, is_time, may_be_host, parse_time, shared_zone,
-    },
+    log_store::{Entry, HOSTS, SOURCE, TEXTS, TIMES, may_be_host, parse_time, shared_zone},
     time::Clock,
 };
 
@@ -18,7 +16,7 @@ const ROW_BYTES: usize = 1 << 20;
 const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 
 /// A table, row by row.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct CsvTable {
     separator: u8,
     /// The column with the lines.
@@ -37,7 +35,7 @@ pub(super) struct CsvTable {
 impl CsvTable {
     /// Returns the table that begins with this row. Either its head names the lines, or it has no head and a cell
     /// contains a line.
-    pub(super) fn detect(first: &[u8]) -> Option<Self> {
+    pub fn detect(first: &[u8]) -> Option<Self> {
         // A line with commas is not a table.
         if matches!(head(first), Head::Levelled(_)) {
             return None;
@@ -50,7 +48,7 @@ impl CsvTable {
     }
 
     /// Returns the table if this row is its head: it names the lines, and their times or hosts.
-    pub(super) fn detect_head(row: &[u8]) -> Option<Self> {
+    pub fn detect_head(row: &[u8]) -> Option<Self> {
         let row = row.trim_ascii_end();
         if matches!(head(row), Head::Levelled(_)) {
             return None;
@@ -58,23 +56,23 @@ impl CsvTable {
         SEPARATORS.into_iter().find_map(|separator| {
             let cells = cells(row, separator).filter(|_| row.contains(&separator))?;
             let is_head = cells.iter().all(|cell| std::str::from_utf8(cell).is_ok())
-                && (column(&cells, is_time).is_some() || column(&cells, is_host).is_some());
+                && (named(&cells, &TIMES).is_some() || named(&cells, &HOSTS).is_some());
             Self::with_head(&cells, separator).filter(|_| is_head)
         })
     }
 
     fn with_head(cells: &ByteRecord, separator: u8) -> Option<Self> {
-        let text = column(cells, is_text)?;
-        let (time, time_of_day) = match (column(cells, is_date), column(cells, is_time_of_day)) {
+        let text = named(cells, &TEXTS)?;
+        let (time, time_of_day) = match (named(cells, &["date"]), named(cells, &["time"])) {
             (Some(date), Some(time)) => (Some(date), Some(time)),
-            _ => (column(cells, is_time), None),
+            _ => (named(cells, &TIMES), None),
         };
         Some(Self {
             separator,
             text,
             time,
             time_of_day,
-            host: column(cells, is_host).or_else(|| column(cells, is_source)),
+            host: named(cells, &HOSTS).or_else(|| named(cells, &[SOURCE])),
             is_last: text + 1 == cells.len(),
             ..Self::default()
         })
@@ -110,13 +108,7 @@ impl CsvTable {
         })
     }
 
-    pub(super) fn feed(
-        &mut self,
-        bytes: &[u8],
-        clock: &Clock,
-        found: &mut Vec<Entry>,
-        lines: &mut Lines<'_>,
-    ) {
+    pub fn feed(&mut self, bytes: &[u8], out: &mut Output<'_>) {
         let mut rest = bytes;
         while let Some(at) = memchr2(b'"', b'\n', rest) {
             let (row, after) = rest.split_at(at + 1);
@@ -125,14 +117,14 @@ impl CsvTable {
             if row.ends_with(b"\"") {
                 self.quoted = !self.quoted;
             } else if !self.quoted || self.row.len() > ROW_BYTES {
-                self.end_row(clock, found, lines);
+                self.end_row(out);
             }
         }
         self.row.extend_from_slice(rest);
     }
 
     /// Reads the complete row.
-    pub(super) fn end_row(&mut self, clock: &Clock, found: &mut Vec<Entry>, lines: &mut Lines<'_>) {
+    pub fn end_row(&mut self, out: &mut Output<'_>) {
         let row = std::mem::take(&mut self.row);
         self.quoted = false;
         if row.trim_ascii().is_empty() {
@@ -147,10 +139,10 @@ impl CsvTable {
             cell_text(&cells, Some(self.text))
         };
         let Some(text) = text else {
-            return lines(&row);
+            return (out.lines)(&row);
         };
         // This is a head, or a title above it.
-        if is_text(&text) || text.trim().is_empty() {
+        if is_one_of(&text, &TEXTS) || text.trim().is_empty() {
             return;
         }
         let time_of_day = cell_text(&cells, self.time_of_day).unwrap_or_default();
@@ -161,8 +153,8 @@ impl CsvTable {
                     .trim_end()
                     .to_owned()
             });
-        let time_ms = time.as_deref().and_then(|time| parse_time(time, clock));
-        found.push(Entry {
+        let time_ms = time.as_deref().and_then(|time| parse_time(time, out.clock));
+        out.entries.push(Entry {
             time_ms,
             host: cell_text(&cells, self.host)
                 .map(|host| host.trim().to_owned())
@@ -170,7 +162,9 @@ impl CsvTable {
             // People type a space after a comma.
             text: Some(text.trim_start_matches(' ').to_owned()),
             number: 0,
-            zone: time.as_deref().and_then(|time| shared_zone(time, clock)),
+            zone: time
+                .as_deref()
+                .and_then(|time| shared_zone(time, out.clock)),
             odd_time: time.filter(|_| time_ms.is_none()),
         });
     }
@@ -210,12 +204,13 @@ fn is_milliseconds(cell: &[u8]) -> bool {
     cell.iter().take(3).all(u8::is_ascii_digit) && cell.get(3) == Some(&b' ')
 }
 
-fn is_date(name: &str) -> bool {
-    name.trim().eq_ignore_ascii_case("date")
+/// Returns the first column whose cell has one of these names.
+fn named(cells: &ByteRecord, names: &[&str]) -> Option<usize> {
+    column(cells, |cell| is_one_of(cell, names))
 }
 
-fn is_time_of_day(name: &str) -> bool {
-    name.trim().eq_ignore_ascii_case("time")
+fn is_one_of(cell: &str, names: &[&str]) -> bool {
+    names.contains(&cell.trim().to_lowercase().as_str())
 }
 
 /// Returns whether a cell can be the name of a host. A level is none: `ERROR` has neither a digit nor a dot.

@@ -2,6 +2,8 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use super::time::is_number;
+
 /// The separators within a date.
 const BETWEEN: [char; 7] = ['-', '_', '.', ' ', ',', ':', '+'];
 const MONTHS: [&str; 12] = [
@@ -31,7 +33,7 @@ const WEEKDAYS: [&str; 7] = [
 const SHORT: usize = 3;
 
 /// The names that count as a day.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub enum Days {
     /// A date with its year.
     Sure,
@@ -51,13 +53,11 @@ pub fn without_days(path: &Path, days: Days) -> PathBuf {
             continue;
         };
         let name = name.to_string_lossy();
-        let limit = [None, Some(12), Some(31), Some(23)]
-            .get(above)
-            .copied()
-            .flatten();
-        let goes_on = limit.is_some_and(|limit| {
-            name.len() <= 2 && number(&name).is_some_and(|part| part <= limit)
-        });
+        let goes_on = name.len() <= 2
+            && matches!(
+                (above, number(&name)),
+                (1, Some(..=12)) | (2, Some(..=31)) | (3, Some(..=23))
+            );
         above = if goes_on {
             above + 1
         } else if is_year(&name) {
@@ -81,22 +81,19 @@ fn without_date(name: &str, days: Days) -> String {
     if is_day_alone(&parts, days) {
         return String::new();
     }
-    for at in 0..parts.len() {
+    for (at, &(from, _)) in parts.iter().enumerate() {
         let Some(len) = parts.get(at..).and_then(date_parts) else {
             continue;
         };
-        let from = parts.get(at).map_or(0, |(from, _)| *from);
+
         // A time after the date belongs to it.
         let to = parts
             .iter()
             .skip(at + len)
             .find(|(_, part)| number(part).is_none() && !["t", "z", "h", "utc"].contains(part))
             .map_or(name.len(), |(to, _)| *to);
-        let (before, after) = (
-            name.get(..from).unwrap_or_default(),
-            name.get(to..).unwrap_or_default(),
-        );
-        let before = before.trim_end_matches(BETWEEN);
+        let before = name.split_at(from).0.trim_end_matches(BETWEEN);
+        let after = name.split_at(to).1;
         return if before.is_empty() || after.is_empty() {
             format!("{before}{after}")
         } else {
@@ -109,20 +106,14 @@ fn without_date(name: &str, days: Days) -> String {
 /// Returns the groups of digits and letters in a name, each with its position.
 fn groups(name: &str) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
-    let mut from = 0;
-    let ends = name
-        .char_indices()
-        .zip(name.chars().skip(1))
-        .filter(|((_, a), b)| char_kind(*a) != char_kind(*b));
-    for end in ends
-        .map(|((at, char), _)| at + char.len_utf8())
-        .chain([name.len()])
-    {
-        let part = name.get(from..end).unwrap_or_default();
-        if !part.starts_with(BETWEEN) && !part.is_empty() {
-            found.push((from, part));
+    let mut rest = name;
+    while let Some(kind) = rest.chars().next().map(char_kind) {
+        let end = rest.find(|next| char_kind(next) != kind);
+        let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
+        if !part.starts_with(BETWEEN) {
+            found.push((name.len() - rest.len(), part));
         }
-        from = end;
+        rest = after;
     }
     found
 }
@@ -142,7 +133,7 @@ fn date_parts(parts: &[(usize, &str)]) -> Option<usize> {
             Some(3)
         }
         // A whole month.
-        [(_, one), (_, two)] if is_year(one) && month(two).is_some() => Some(2),
+        [(_, one), (_, two)] if is_year(one) && is_month(two) => Some(2),
         _ => None,
     }
 }
@@ -152,7 +143,7 @@ fn is_date_of_digits(text: &str) -> bool {
     let Some((start, end)) = text.split_at_checked(4) else {
         return false;
     };
-    text.bytes().all(|byte| byte.is_ascii_digit())
+    is_number(text)
         && (matches!(text.len(), 8 | 10 | 12 | 14) && is_year(start) && begins_with_day(end)
             || text.len() == 8 && is_year(end) && begins_with_day(start))
 }
@@ -169,9 +160,7 @@ fn begins_with_day(digits: &str) -> bool {
 fn is_day_alone(parts: &[(usize, &str)], days: Days) -> bool {
     match (parts, days) {
         ([(_, day)], Days::Sure) => WEEKDAYS.contains(day) || ["today", "yesterday"].contains(day),
-        ([(_, day)], Days::Perhaps) => {
-            is_day_alone(parts, Days::Sure) || position_by_prefix(&WEEKDAYS, day).is_some()
-        }
+        ([(_, day)], Days::Perhaps) => is_day_alone(parts, Days::Sure) || is_named(&WEEKDAYS, day),
         ([(_, one), (_, other)], Days::Perhaps) => {
             is_day(one, other) || *one == "day" && number(other).is_some()
         }
@@ -179,37 +168,30 @@ fn is_day_alone(parts: &[(usize, &str)], days: Days) -> bool {
     }
 }
 
-/// Finds the name, complete or abbreviated.
-fn position_by_prefix(names: &[&str], text: &str) -> Option<usize> {
-    names
-        .iter()
-        .position(|name| text.len() >= SHORT && name.starts_with(text))
+/// Returns whether a text is one of these names, complete or abbreviated.
+fn is_named(names: &[&str], text: &str) -> bool {
+    text.len() >= SHORT && names.iter().any(|name| name.starts_with(text))
 }
 
 /// Returns whether this is a month and a day, in either order.
 fn is_day(one: &str, other: &str) -> bool {
-    month(one).is_some() && is_day_of_month(other) || is_day_of_month(one) && month(other).is_some()
+    is_month(one) && is_day_of_month(other) || is_day_of_month(one) && is_month(other)
 }
 
 fn is_day_of_month(text: &str) -> bool {
-    text.len() <= 2 && number(text).is_some_and(|day| (1..=31).contains(&day))
+    text.len() <= 2 && matches!(number(text), Some(1..=31))
 }
 
-fn month(text: &str) -> Option<u32> {
-    match number(text) {
-        Some(month) => (text.len() <= 2 && (1..=12).contains(&month)).then_some(month),
-        None => position_by_prefix(&MONTHS, text).and_then(|at| u32::try_from(at + 1).ok()),
-    }
+fn is_month(text: &str) -> bool {
+    text.len() <= 2 && matches!(number(text), Some(1..=12)) || is_named(&MONTHS, text)
 }
 
 fn is_year(text: &str) -> bool {
-    text.len() == 4 && number(text).is_some_and(|year| (2009..2100).contains(&year))
+    text.len() == 4 && matches!(number(text), Some(2009..2100))
 }
 
 fn number(text: &str) -> Option<u32> {
-    (!text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()))
-        .then(|| text.parse().ok())
-        .flatten()
+    text.parse().ok().filter(|_| is_number(text))
 }
 
 #[cfg(test)]

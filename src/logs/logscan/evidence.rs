@@ -1,6 +1,6 @@
 //! Evidence from the schedulers' logs for the verdict on their replicas: leaders and unusual messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     open_errors::is_obstacle,
@@ -12,7 +12,7 @@ use crate::replog::verdict::{Answer, Leadership, Messages};
 const FLAPPING: u64 = 3;
 /// The period before the newest line in which leadership is judged, in milliseconds. It is long enough for leaders
 /// that change every few minutes, and too short to include yesterday's upgrade.
-pub const WINDOW_MS: i64 = 60 * 60 * 1000;
+const WINDOW_MS: i64 = 60 * 60 * 1000;
 /// The count of a host whose replica does not vote by its last status.
 const NOT_VOTING: &str = "not-voting";
 /// Kinds of lines that only occur if replicas do not vote or do not answer.
@@ -109,13 +109,13 @@ pub fn leadership(hosts: &[HostLogSummary]) -> (Leadership, String) {
         plural(recent, "election")
     );
     let within = within(hosts);
-    let newest = within.last().copied().or_else(|| {
-        let timed = hosts
-            .iter()
-            .flat_map(|host| &host.elections)
-            .filter(|election| election.started_ms.is_some());
-        timed.max_by_key(|election| election.started_ms)
-    });
+    let all = hosts.iter().flat_map(|host| &host.elections);
+    let timed = all.filter(|election| election.started_ms.is_some());
+    let newest = within
+        .last()
+        .copied()
+        .or_else(|| timed.max_by_key(|election| election.started_ms));
+    let leading = newest.filter(|election| election.end.is_none());
     if not_registering(&within) {
         let says = format!("leaders end because they do not register with Mesos ({window})");
         (Leadership::NotRegistering, says)
@@ -128,13 +128,13 @@ pub fn leadership(hosts: &[HostLogSummary]) -> (Leadership, String) {
             _ => "the leader keeps changing",
         };
         (Leadership::Flapping, format!("{says} ({window})"))
-    } else if newest.is_some_and(|election| election.end.is_none() && !election.registered) {
+    } else if leading.is_some_and(|election| !election.registered) {
         // A leader that has not registered yet may still end.
         (
             Leadership::Unknown,
             format!("the newest leader has not registered yet ({window})"),
         )
-    } else if newest.is_some_and(|election| election.end.is_none()) {
+    } else if leading.is_some() {
         (Leadership::Stable, format!("one leader stays ({window})"))
     } else {
         (Leadership::Unknown, String::new())
@@ -178,8 +178,9 @@ pub(super) fn within(hosts: &[HostLogSummary]) -> Vec<&Election> {
 /// Returns why most of these leaders ended, if the replicated log is the cause. Without a line that says so, several
 /// must have ended in the same way.
 pub(super) fn trouble(recent: &[&Election]) -> Option<EndCause> {
-    let ended = recent.iter().filter_map(|election| election.cause());
-    let ended: Vec<EndCause> = ended
+    let ended: Vec<EndCause> = recent
+        .iter()
+        .filter_map(|election| election.cause())
         .filter(|against| *against != EndCause::Nothing)
         .collect();
     let often = ended.len() as u64 >= FLAPPING;
@@ -235,15 +236,13 @@ pub fn messages(hosts: &[HostLogSummary]) -> Messages {
     }
 
     // These errors stop a scheduler from starting, but do not mean that the replicas are bad.
-    let mut kept_out: Vec<&str> = hosts
+    let obstacles: BTreeSet<&str> = hosts
         .iter()
         .flat_map(|host| host.counts.keys())
         .map(String::as_str)
         .filter(|kind| is_obstacle(kind))
         .collect();
-    kept_out.sort_unstable();
-    kept_out.dedup();
-    let kept_out = match kept_out.as_slice() {
+    let kept_out = match Vec::from_iter(obstacles).as_slice() {
         [] => String::new(),
         kinds => format!(
             "; a scheduler could not open its log, which looks healthy ({})",

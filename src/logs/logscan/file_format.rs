@@ -33,12 +33,14 @@ const FALLS_SHARE: usize = 5;
 const HEAD_LINES: usize = 12;
 
 /// Reads a file's bytes in portions of any size.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct FileReader {
     decoder: Decoder,
     form: FileFormat,
+    /// The text so far, while the format is unknown.
+    begin: Vec<u8>,
     /// Passes on each line at once, because the file is being followed.
-    pub(super) as_it_comes: bool,
+    pub as_it_comes: bool,
     entries: Vec<Entry>,
     /// The number of entries in this file.
     count: u64,
@@ -46,10 +48,11 @@ pub(super) struct FileReader {
     kept: usize,
 }
 
-#[derive(Debug)]
+#[derive(Default)]
 enum FileFormat {
     /// The first line is not complete yet.
-    Beginning(Vec<u8>),
+    #[default]
+    Unknown,
     /// A log, as its program or its host wrote it.
     Lines,
     /// A log with its newest line first, as a log viewer saved it. This is the incomplete line.
@@ -61,85 +64,87 @@ enum FileFormat {
     Reformatted(Reformatted),
 }
 
-impl Default for FileFormat {
-    fn default() -> Self {
-        Self::Beginning(Vec::new())
-    }
-}
-
 /// The receiver of text that is read line by line.
 pub(super) type Lines<'l> = dyn FnMut(&[u8]) + 'l;
 
+/// The place for everything that a format extracts from a portion of a file.
+pub(super) struct Output<'o> {
+    pub clock: &'o Clock,
+    /// Entries that must be sorted before they are read.
+    pub entries: Vec<Entry>,
+    pub lines: &'o mut Lines<'o>,
+}
+
+impl Output<'_> {
+    /// Adds each line of a text as an entry.
+    pub fn add_lines(&mut self, text: &[u8]) {
+        self.entries.extend(single_lines(text, self.clock));
+    }
+}
+
 impl FileReader {
-    /// Creates an intake for the next file.
-    pub(super) fn for_next_file(&self) -> Self {
-        Self {
-            as_it_comes: self.as_it_comes,
-            ..Self::default()
-        }
-    }
-
     /// Reads the next bytes. Complete lines are passed on immediately.
-    pub(super) fn take(&mut self, bytes: &[u8], clock: &Clock, lines: &mut Lines<'_>) {
+    pub fn take(&mut self, bytes: &[u8], clock: &Clock, lines: &mut Lines<'_>) {
+        let mut out = Output {
+            clock,
+            entries: Vec::new(),
+            lines,
+        };
         let mut decoder = std::mem::take(&mut self.decoder);
-        self.read_text(decoder.feed(bytes), clock, lines);
+        self.read_text(decoder.feed(bytes), &mut out);
         self.decoder = decoder;
+        self.add_entries(out);
     }
 
-    fn read_text(&mut self, text: &[u8], clock: &Clock, lines: &mut Lines<'_>) {
-        let mut found = Vec::new();
+    fn read_text(&mut self, text: &[u8], out: &mut Output<'_>) {
         match &mut self.form {
-            FileFormat::Lines => lines(&normalize_line_ends(text)),
+            FileFormat::Lines => (out.lines)(&normalize_line_ends(text)),
             FileFormat::Archive(_) => {}
-            FileFormat::Document(document) => document.feed(text, clock, &mut found, lines),
-            FileFormat::Table(table) => {
-                table.feed(&normalize_line_ends(text), clock, &mut found, lines);
-            }
-            FileFormat::Reformatted(rewritten) => rewritten.feed(text, lines),
-            FileFormat::NewestFirst(line) => {
-                line.extend_from_slice(text);
-                if let Some(end) = memrchr(b'\n', line) {
-                    let rest = line.split_off(end + 1);
-                    found = single_lines(&std::mem::replace(line, rest), clock);
+            FileFormat::Document(document) => document.feed(text, out),
+            FileFormat::Table(table) => table.feed(&normalize_line_ends(text), out),
+            FileFormat::Reformatted(rewritten) => rewritten.feed(text, out.lines),
+            FileFormat::NewestFirst(waiting) => {
+                waiting.extend_from_slice(text);
+                if let Some(end) = memrchr(b'\n', waiting) {
+                    out.add_lines(waiting.drain(..=end).as_slice());
                 }
             }
-            FileFormat::Beginning(begin) => {
-                begin.extend_from_slice(text);
+            FileFormat::Unknown => {
+                self.begin.extend_from_slice(text);
                 // If the file is being followed, its first line must be enough.
-                let watched = self.as_it_comes && begin.contains(&b'\n');
-                if watched || begin.len() >= BEGIN_BYTES || begin.contains(&0) {
-                    let begin = std::mem::take(begin);
-                    self.detect_and_read(&begin, clock, lines);
+                let watched = self.as_it_comes && self.begin.contains(&b'\n');
+                if watched || self.begin.len() >= BEGIN_BYTES || self.begin.contains(&0) {
+                    self.detect_and_read(out);
                 }
             }
         }
-        self.add_entries(found, clock);
     }
 
-    fn detect_and_read(&mut self, begin: &[u8], clock: &Clock, lines: &mut Lines<'_>) {
+    fn detect_and_read(&mut self, out: &mut Output<'_>) {
+        let begin = std::mem::take(&mut self.begin);
         self.form = if self.as_it_comes {
             FileFormat::Lines
         } else {
-            detect_format(begin, clock)
+            detect_format(&begin, out.clock)
         };
-        self.read_text(begin, clock, lines);
+        self.read_text(&begin, out);
     }
 
-    fn add_entries(&mut self, found: Vec<Entry>, clock: &Clock) {
-        for mut entry in found {
+    fn add_entries(&mut self, out: Output<'_>) {
+        for mut entry in out.entries {
             self.count += 1;
             entry.number = self.count;
             // The store's name for the time may be unknown, but the line has its own time.
             entry.time_ms = entry
                 .time_ms
-                .or_else(|| parse(entry.text.as_deref()?.lines().next()?, clock).time_ms);
+                .or_else(|| parse(entry.text.as_deref()?.lines().next()?, out.clock).time_ms);
             self.kept += entry.text.as_ref().map_or(0, String::len);
             self.entries.push(entry);
         }
     }
 
     /// The entries so far, oldest first, if there are too many to wait for the rest.
-    pub(super) fn take_if_too_many(&mut self) -> Vec<Entry> {
+    pub fn take_if_too_many(&mut self) -> Vec<Entry> {
         if self.kept < KEPT_BYTES {
             return Vec::new();
         }
@@ -148,7 +153,7 @@ impl FileReader {
     }
 
     /// Returns the kind of an archive that was not read, and how to unpack it.
-    pub(super) fn archive(&self) -> Option<&'static str> {
+    pub fn archive(&self) -> Option<&'static str> {
         if let FileFormat::Archive(is) = self.form {
             Some(is)
         } else {
@@ -157,46 +162,45 @@ impl FileReader {
     }
 
     /// Ends the file, and returns the entries, oldest first.
-    pub(super) fn finish(&mut self, clock: &Clock, lines: &mut Lines<'_>) -> Vec<Entry> {
+    pub fn finish(&mut self, clock: &Clock, lines: &mut Lines<'_>) -> Vec<Entry> {
+        let mut out = Output {
+            clock,
+            entries: Vec::new(),
+            lines,
+        };
         let mut decoder = std::mem::take(&mut self.decoder);
-        self.read_text(decoder.finish(), clock, lines);
-        if let FileFormat::Beginning(begin) = &mut self.form {
-            let begin = std::mem::take(begin);
-            self.detect_and_read(&begin, clock, lines);
+        self.read_text(decoder.finish(), &mut out);
+        if let FileFormat::Unknown = self.form {
+            self.detect_and_read(&mut out);
         }
-        let mut found = Vec::new();
+        let has_entries = !self.entries.is_empty() || !out.entries.is_empty();
         match &mut self.form {
-            FileFormat::Beginning(_) | FileFormat::Lines | FileFormat::Archive(_) => {}
-            FileFormat::NewestFirst(line) => found = single_lines(line, clock),
+            FileFormat::Unknown | FileFormat::Lines | FileFormat::Archive(_) => {}
+            FileFormat::NewestFirst(line) => out.add_lines(line),
             // The rest was cut off. It may still contain a line, which belongs after the others.
-            FileFormat::Document(document) if !self.entries.is_empty() => {
-                found = single_lines(document.buffer.trim_ascii(), clock);
+            FileFormat::Document(document) if has_entries => {
+                out.add_lines(document.buffer.trim_ascii());
             }
-            FileFormat::Document(document) => lines(document.buffer.trim_ascii()),
-            FileFormat::Table(table) => table.end_row(clock, &mut found, lines),
-            FileFormat::Reformatted(rewritten) => rewritten.finish(lines),
+            FileFormat::Document(document) => (out.lines)(document.buffer.trim_ascii()),
+            FileFormat::Table(table) => table.end_row(&mut out),
+            FileFormat::Reformatted(rewritten) => rewritten.finish(out.lines),
         }
-        self.add_entries(found, clock);
+        self.add_entries(out);
         sort_by_time(std::mem::take(&mut self.entries))
     }
 }
 
 /// Replaces single carriage returns, as terminals and old machines write them, by normal line ends.
 fn normalize_line_ends(text: &[u8]) -> Cow<'_, [u8]> {
-    let alone: Vec<usize> = memchr_iter(b'\r', text)
-        .filter(|at| {
-            text.get(at + 1)
-                .is_some_and(|next| !matches!(next, b'\n' | b'\r'))
-        })
-        .collect();
-    if alone.is_empty() {
-        return Cow::Borrowed(text);
+    let mut normal = Cow::Borrowed(text);
+    for at in memchr_iter(b'\r', text) {
+        if !matches!(text.get(at + 1), None | Some(b'\n' | b'\r'))
+            && let Some(byte) = normal.to_mut().get_mut(at)
+        {
+            *byte = b'\n';
+        }
     }
-    let mut text = text.to_vec();
-    for at in alone {
-        text.get_mut(at).into_iter().for_each(|byte| *byte = b'\n');
-    }
-    Cow::Owned(text)
+    normal
 }
 
 /// Sorts entries, oldest first. An entry without a time stays after the one before it.
@@ -210,10 +214,10 @@ fn sort_by_time(mut entries: Vec<Entry>) -> Vec<Entry> {
     if entries.iter().any(|entry| entry.odd_time.is_some()) {
         return entries;
     }
-    let mut last = i64::MIN;
+    let mut last = None;
     for entry in &mut entries {
-        last = entry.time_ms.unwrap_or(last);
-        entry.time_ms = entry.time_ms.or((last > i64::MIN).then_some(last));
+        last = entry.time_ms.or(last);
+        entry.time_ms = last;
     }
     entries.sort_by_key(|entry| entry.time_ms);
     entries
@@ -226,13 +230,13 @@ fn times_of(entries: &[Entry]) -> Vec<i64> {
 /// Counts neighbours in a list of times that fulfil a condition.
 fn count_steps(times: &[i64], is: fn(i64, i64) -> bool) -> usize {
     times
-        .windows(2)
-        .filter(|two| matches!(two, [one, next] if is(*one, *next)))
+        .array_windows()
+        .filter(|[one, next]| is(*one, *next))
         .count()
 }
 
 /// Returns each line as an entry, with its time.
-pub(super) fn single_lines(text: &[u8], clock: &Clock) -> Vec<Entry> {
+fn single_lines(text: &[u8], clock: &Clock) -> Vec<Entry> {
     String::from_utf8_lossy(text)
         .lines()
         .map(|line| {
@@ -259,25 +263,19 @@ fn is_out_of_order(begin: &[u8], clock: &Clock) -> bool {
 
 /// Recognises the format by the beginning of the file.
 fn detect_format(begin: &[u8], clock: &Clock) -> FileFormat {
-    match Packed::told(begin) {
-        Some(Packed::Tar) => {
-            return FileFormat::Archive(
-                "a tar archive: unpack it (tar xf), and name its directory",
-            );
-        }
-        Some(Packed::Zip) => {
-            return FileFormat::Archive("a zip archive: unpack it (unzip), and name its directory");
-        }
-        Some(Packed::Gzip | Packed::By(_)) => {
-            return FileFormat::Archive("compressed twice: unpack it once");
-        }
-        None => {}
+    if let Some(packed) = Packed::told(begin) {
+        return FileFormat::Archive(match packed {
+            Packed::Tar => "a tar archive: unpack it (tar xf), and name its directory",
+            Packed::Zip => "a zip archive: unpack it (unzip), and name its directory",
+            Packed::Gzip | Packed::By(_) => "compressed twice: unpack it once",
+        });
     }
     let text = begin.trim_ascii_start();
-    let whole = begin.len() < BEGIN_BYTES || text.iter().any(|byte| matches!(byte, b'\n' | b'\r'));
+    let line_end = memchr2(b'\n', b'\r', text);
+    let whole = begin.len() < BEGIN_BYTES || line_end.is_some();
     let first = text
-        .get(..memchr2(b'\n', b'\r', text).unwrap_or(text.len()))
-        .unwrap_or_default()
+        .split_at(line_end.unwrap_or(text.len()))
+        .0
         .trim_ascii_end();
     let opens = match text {
         [b'{', rest @ ..] => matches!(rest.trim_ascii_start(), [b'"' | b'}', ..] | []),

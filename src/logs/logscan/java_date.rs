@@ -3,7 +3,7 @@
 //! It has whole seconds, and a time zone whose abbreviation may have several meanings (CST, IST). It is therefore
 //! never converted to a time, only compared with one.
 
-use super::time::month_number;
+use super::time::{Clock, month_number};
 
 /// The text before the date of a snapshot that a scheduler reads from its log.
 pub const SNAPSHOT_APPLIED: &str = "Applying snapshot taken on ";
@@ -34,15 +34,17 @@ impl JavaDate {
         let mut clock = time.split(':').map(|part| part.parse::<i8>().ok());
         let (hour, minute, second) = (clock.next()??, clock.next()??, clock.next()??);
         let year = year.get(..4)?.parse::<i16>().ok()?;
-        let date = jiff::civil::Date::new(year, month_number(month)?, day.parse().ok()?).ok()?;
-        let at = date.to_datetime(jiff::civil::Time::new(hour, minute, second, 0).ok()?);
-        let wall_ms = at
-            .to_zoned(jiff::tz::TimeZone::UTC)
-            .ok()?
-            .timestamp()
-            .as_millisecond();
+        let wall = jiff::civil::DateTime::new(
+            year,
+            month_number(month)?,
+            day.parse().ok()?,
+            hour,
+            minute,
+            second,
+            0,
+        );
         Some(Self {
-            wall_ms,
+            wall_ms: Clock::fixed(0, 0).ms_of(wall.ok()?)?,
             zone: zone.to_owned(),
         })
     }

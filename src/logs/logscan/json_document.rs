@@ -4,19 +4,18 @@ use memchr::memchr2;
 use serde_json::Value;
 
 use super::{
-    file_format::{Lines, single_lines},
-    log_store::{Entry, in_value, is_column},
-    time::Clock,
+    file_format::Output,
+    log_store::{in_value, is_column},
 };
 
 /// The largest element of a document, in bytes. Anything longer is not a line.
 const ELEMENT_BYTES: usize = 64 << 20;
 
 /// Parses JSON in pieces: each element of a list, or each document, is read once it is complete, and then deleted.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct JsonDocument {
     /// The elements that are not complete yet.
-    pub(super) buffer: Vec<u8>,
+    pub buffer: Vec<u8>,
     /// The start of each open list or object, and whether it is a list.
     open: Vec<(usize, bool)>,
     in_text: bool,
@@ -25,7 +24,7 @@ pub(super) struct JsonDocument {
 }
 
 /// The places where lines were found so far.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+#[derive(Default, PartialEq)]
 enum LinesIn {
     #[default]
     Nothing,
@@ -36,13 +35,7 @@ enum LinesIn {
 }
 
 impl JsonDocument {
-    pub(super) fn feed(
-        &mut self,
-        bytes: &[u8],
-        clock: &Clock,
-        found: &mut Vec<Entry>,
-        lines: &mut Lines<'_>,
-    ) {
+    pub fn feed(&mut self, bytes: &[u8], out: &mut Output<'_>) {
         let mut rest = bytes;
         while let Some((byte, after)) = rest.split_first() {
             if self.in_text && !self.escaped {
@@ -66,17 +59,17 @@ impl JsonDocument {
             match byte {
                 b'"' => self.in_text = true,
                 b'{' | b'[' => self.open.push((self.buffer.len() - 1, *byte == b'[')),
-                b'}' | b']' => self.close(clock, found, lines),
+                b'}' | b']' => self.close(out),
                 _ => {}
             }
             if self.buffer.len() > ELEMENT_BYTES {
-                lines(&self.buffer);
+                (out.lines)(&self.buffer);
                 *self = Self::default();
             }
         }
     }
 
-    fn close(&mut self, clock: &Clock, found: &mut Vec<Entry>, lines: &mut Lines<'_>) {
+    fn close(&mut self, out: &mut Output<'_>) {
         let Some((at, is_list)) = self.open.pop() else {
             return;
         };
@@ -90,19 +83,19 @@ impl JsonDocument {
             return;
         }
         let entries = value
-            .map(|value| in_value(&value, clock))
+            .map(|value| in_value(&value, out.clock))
             .unwrap_or_default();
         if !entries.is_empty() {
-            found.extend(entries);
+            out.entries.extend(entries);
             self.lines_in = LinesIn::This;
             self.buffer.truncate(at);
             self.buffer.extend_from_slice(b"null");
         } else if outermost && self.lines_in == LinesIn::Others {
-            found.extend(single_lines(element, clock));
+            out.add_lines(element);
         } else if outermost && self.lines_in == LinesIn::Nothing {
             // No known member has a line, but the text may contain some.
-            lines(element);
-            lines(b"\n");
+            (out.lines)(element);
+            (out.lines)(b"\n");
         }
         if outermost {
             self.buffer.clear();

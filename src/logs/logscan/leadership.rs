@@ -19,7 +19,7 @@ const LAST_WORDS_MS: i64 = 2_000;
 const STARTING_MS: i64 = 10_000;
 
 /// Kinds of lines that matter here, besides those that explain an end.
-const TELLING: &[&str] = &[
+const RELEVANT: &[&str] = &[
     "process-start",
     "elected",
     "registered",
@@ -45,15 +45,15 @@ const TELLING: &[&str] = &[
 ];
 
 /// Returns whether a kind of line matters here.
-pub(super) fn tells(kind: &str) -> bool {
-    TELLING.contains(&kind)
+pub(super) fn affects_leadership(kind: &str) -> bool {
+    RELEVANT.contains(&kind)
         || is_obstacle(kind)
         || OWN_STATUS.contains(&kind)
         || cause_of(kind).is_some()
 }
 
 /// The certainty with which a line explains the end of a leader. A more certain one replaces earlier ones.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Certainty {
     /// A problem that a process may survive.
     Perhaps,
@@ -67,7 +67,7 @@ enum Certainty {
 }
 
 /// State between lines. The results are in the [`Scan`].
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct LeadershipTracker {
     /// The reason for the end of the current leader, as far as it is known, with its line.
     cause: Option<(End, Certainty, Sample)>,
@@ -84,13 +84,14 @@ pub(super) struct LeadershipTracker {
 
 impl LeadershipTracker {
     /// Reads a line. `fatal` means that its program ends with it.
-    pub(super) fn read(
+    pub fn read(
         &mut self,
         scan: &mut Scan,
-        (kind, status): (&str, Option<&str>),
+        kind: &str,
+        status: Option<&str>,
         message: &str,
         fatal: bool,
-        sample: Sample,
+        sample: &Sample,
     ) {
         if !self
             .lifecycle
@@ -100,11 +101,11 @@ impl LeadershipTracker {
         }
         match kind {
             "process-start" => {
-                self.end_leadership(scan, End::Died, sample.clone());
+                self.end_leadership(scan, End::Died, sample);
                 (self.cause, self.stopping) = (None, None);
                 self.note_start(scan);
             }
-            "elected" => self.begin_leadership(scan, sample.clone()),
+            "elected" => self.begin_leadership(scan, sample),
             "registered" | "reregistered" | "active" => {
                 self.change_leader(scan, |election| election.registered = true);
             }
@@ -121,7 +122,7 @@ impl LeadershipTracker {
             "shutdown"
                 if self.leading
                     && sample.text.contains(SIGNALLED)
-                    && just_elected(scan, &sample) =>
+                    && just_elected(scan, sample) =>
             {
                 self.cause = Some((End::Shutdown, Certainty::Reason, sample.clone()));
             }
@@ -130,36 +131,23 @@ impl LeadershipTracker {
             }
             // A call that failed did not end anything.
             "call-failed" => {
-                self.cause = self
-                    .cause
-                    .take()
-                    .filter(|(cause, ..)| *cause != End::Commit);
+                self.cause.take_if(|(end, ..)| *end == End::Commit);
             }
             // The quorum exists after all.
             "writer-started" => {
-                self.cause = self
-                    .cause
-                    .take()
-                    .filter(|(_, knows, _)| *knows != Certainty::Symptom);
+                self.cause
+                    .take_if(|(_, certainty, _)| *certainty == Certainty::Symptom);
             }
             "dead" | "run-exited" => {
-                let registered = scan
-                    .elections
-                    .last()
-                    .is_some_and(|election| election.registered);
-                self.end_leadership(
-                    scan,
-                    if registered {
-                        End::Shutdown
-                    } else {
-                        End::Unexplained
-                    },
-                    sample.clone(),
-                );
+                let end = match scan.elections.last() {
+                    Some(election) if election.registered => End::Shutdown,
+                    _ => End::Unexplained,
+                };
+                self.end_leadership(scan, end, sample);
                 self.ending = true;
             }
-            "leadership-over" => self.end_leadership(scan, End::Unexplained, sample.clone()),
-            CRASHED | "aborted" | "process-exited" => self.note_death(scan, sample.clone()),
+            "leadership-over" => self.end_leadership(scan, End::Unexplained, sample),
+            CRASHED | "aborted" | "process-exited" => self.note_death(scan, sample),
             "recovered-positions" => {
                 self.note_start(scan);
                 (scan.unopened, scan.blocked) = (None, None);
@@ -172,7 +160,7 @@ impl LeadershipTracker {
             _ if is_obstacle(kind) => scan.blocked = Some(sample.clone()),
             "promised" => note_status(scan, Some("VOTING"), false),
             _ if OWN_STATUS.contains(&kind) => note_status(scan, status, kind == "replica-status"),
-            _ => self.note_cause(scan, kind, &sample),
+            _ => self.note_cause(scan, kind, sample),
         }
         if fatal {
             self.note_death(scan, sample);
@@ -185,7 +173,7 @@ impl LeadershipTracker {
     }
 
     /// Notes that the process is gone. It did not crash if it logged its end before. The first of several lines counts.
-    fn note_death(&mut self, scan: &mut Scan, sample: Sample) {
+    fn note_death(&mut self, scan: &mut Scan, sample: &Sample) {
         if !self.ending && scan.died.is_none() {
             scan.died = Some(sample.clone());
         }
@@ -194,10 +182,10 @@ impl LeadershipTracker {
 
     /// Remembers the first reason for the coming end.
     fn note_cause(&mut self, scan: &mut Scan, kind: &str, sample: &Sample) {
-        let Some((end, knows)) = cause_of(kind) else {
+        let Some((end, certainty)) = cause_of(kind) else {
             return;
         };
-        if knows == Certainty::Reason && !self.leading && end != End::Quit {
+        if certainty == Certainty::Reason && !self.leading && end != End::Quit {
             correct_end(scan, end, sample);
         }
         if !self.leading && matches!(end, End::Shutdown | End::Quit) {
@@ -207,13 +195,13 @@ impl LeadershipTracker {
             && self
                 .cause
                 .as_ref()
-                .is_none_or(|(_, known, _)| knows > *known)
+                .is_none_or(|(_, known, _)| certainty > *known)
         {
-            self.cause = Some((end, knows, sample.clone()));
+            self.cause = Some((end, certainty, sample.clone()));
         }
     }
 
-    fn begin_leadership(&mut self, scan: &mut Scan, sample: Sample) {
+    fn begin_leadership(&mut self, scan: &mut Scan, sample: &Sample) {
         let mut same_time = scan
             .elections
             .iter()
@@ -229,7 +217,7 @@ impl LeadershipTracker {
             self.leading = false;
             return;
         }
-        self.end_leadership(scan, End::Died, sample.clone());
+        self.end_leadership(scan, End::Died, sample);
         self.cause = self
             .stopping
             .take()
@@ -240,16 +228,10 @@ impl LeadershipTracker {
             scan.elections_dropped += 1;
         }
         scan.elections.push(Election {
-            file: sample.file,
+            file: sample.file.clone(),
             line: sample.line,
-            ended_at: None,
             started_ms: sample.time_ms,
-            registered: false,
-            ended_ms: None,
-            end: None,
-            snapshot: None,
-            empty_state: false,
-            committed_nothing: false,
+            ..Election::default()
         });
     }
 
@@ -261,14 +243,13 @@ impl LeadershipTracker {
         }
     }
 
-    fn end_leadership(&mut self, scan: &mut Scan, otherwise: End, here: Sample) {
-        let time_ms = here.time_ms;
-        let (end, at) = self
-            .cause
-            .take()
-            .map_or((otherwise, here), |(end, _, at)| (end, at));
+    fn end_leadership(&mut self, scan: &mut Scan, otherwise: End, here: &Sample) {
+        let (end, at) = match self.cause.take() {
+            Some((end, _, at)) => (end, at),
+            None => (otherwise, here.clone()),
+        };
         self.change_leader(scan, |election| {
-            election.ended_ms = time_ms;
+            election.ended_ms = here.time_ms;
             election.end = Some(end);
             election.ended_at = Some(at);
         });
@@ -287,31 +268,27 @@ impl Election {
 
 /// A process that ends normally logs the reason a moment later, unless someone stopped it.
 fn correct_end(scan: &mut Scan, end: End, sample: &Sample) {
-    let Some(election) = scan
-        .elections
-        .last_mut()
-        .filter(|election| election.end == Some(End::Shutdown))
-    else {
-        return;
-    };
-    let right_after = election
-        .ended_ms
-        .zip(sample.time_ms)
-        .is_some_and(|(ended, now)| now - ended < LAST_WORDS_MS);
-    if !election.was_signalled() && right_after {
+    if let Some(election) = scan.elections.last_mut()
+        && election.end == Some(End::Shutdown)
+        && !election.was_signalled()
+        && is_soon_after(election.ended_ms, sample, LAST_WORDS_MS)
+    {
         (election.end, election.ended_at) = (Some(end), Some(sample.clone()));
     }
 }
 
 /// Returns whether the newest leadership began a moment before this line.
 fn just_elected(scan: &Scan, sample: &Sample) -> bool {
-    let started = scan
-        .elections
+    scan.elections
         .last()
-        .and_then(|election| election.started_ms);
-    started
-        .zip(sample.time_ms)
-        .is_some_and(|(started, now)| now - started < STARTING_MS)
+        .is_some_and(|election| is_soon_after(election.started_ms, sample, STARTING_MS))
+}
+
+/// Returns whether a line was logged less than `within_ms` after a time, if both times are known.
+fn is_soon_after(time_ms: Option<i64>, line: &Sample, within_ms: i64) -> bool {
+    time_ms
+        .zip(line.time_ms)
+        .is_some_and(|(then, now)| now - then < within_ms)
 }
 
 /// Notes the replica's status. `again` means that the replica repeats it with each attempt to join.

@@ -14,13 +14,13 @@ const BACK_MS: i64 = 2 * 3_600_000;
 const PROCESSES_MAX: usize = 8;
 
 /// The running processes, newest last: the state after the last step of each, and its time.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Lifecycle(Vec<(String, Option<i64>)>);
 
 impl Lifecycle {
     /// Reads a message. Returns false if it is a step of a process after which another one had already begun.
     /// `newest_ms` is the latest time so far.
-    pub(super) fn is_one_process(
+    pub fn is_one_process(
         &mut self,
         message: &str,
         time_ms: Option<i64>,

@@ -24,7 +24,7 @@ const LATE_MS: i64 = 60_000;
 const PREFIX_BYTES: usize = 256;
 
 /// A parsed line.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct Line<'a> {
     /// `I`, `W`, `E`, `F` or `D`, if the line has a level.
     pub level: Option<char>,
@@ -42,10 +42,7 @@ pub struct Line<'a> {
 /// Parses a line. Without a known prefix, the whole line is the message.
 pub fn parse<'a>(text: &'a str, clock: &Clock) -> Line<'a> {
     let text = text.trim_end_matches(['\r', '\n', ' ']);
-    if let Some(line) = parse_levelled(text, clock) {
-        return line;
-    }
-    if let Some(line) = parse_logback(text, clock) {
+    if let Some(line) = parse_levelled(text, clock).or_else(|| parse_logback(text, clock)) {
         return line;
     }
     let Some((stamped, host, rest)) = split_prefix(text, clock) else {
@@ -73,7 +70,10 @@ pub(super) fn with_outer_time<'a>(line: Line<'a>, stamp: Option<ZonedTime<'a>>) 
             Some(own),
             stamp.zone.filter(|_| (own - stamp.ms).abs() <= LATE_MS),
         ),
-        own => (corrected_zone(own, Some(stamp.ms)), stamp.zone),
+        own => (
+            Some(own.map_or(stamp.ms, |own| corrected_zone(own, stamp.ms))),
+            stamp.zone,
+        ),
     };
     Line {
         time_ms,
@@ -90,12 +90,9 @@ fn without_level(text: &str) -> Line<'_> {
             .map_or((None, text), |(place, message)| (Some(place), message)),
     };
     Line {
-        level: None,
-        time_ms: None,
-        host: None,
         origin,
         message,
-        zone: None,
+        ..Line::default()
     }
 }
 
@@ -154,14 +151,11 @@ fn without_line_number(text: &str, separator: char) -> &str {
 }
 
 /// Returns the time of a line without a zone, with the help of the time at which a log store received it.
-fn corrected_zone(line_ms: Option<i64>, entry_ms: Option<i64>) -> Option<i64> {
-    let (Some(line), Some(entry)) = (line_ms, entry_ms) else {
-        return line_ms.or(entry_ms);
-    };
+fn corrected_zone(line: i64, entry: i64) -> i64 {
     let apart = line - entry;
     let zone = (apart + QUARTER_MS / 2).div_euclid(QUARTER_MS) * QUARTER_MS;
     let is_zone = (HOUR_MS..=ZONES_MS).contains(&zone.abs()) && (apart - zone).abs() <= LATE_MS;
-    Some(if is_zone { line - zone } else { line })
+    if is_zone { line - zone } else { line }
 }
 
 /// Finds the starts of lines with a level, also if several lines were joined into one, as after a copy without line
@@ -202,24 +196,16 @@ fn is_line_start(text: &[u8]) -> bool {
 
 /// Returns the line that begins here, without the closing quote.
 fn without_quote(text: &str, at: usize) -> Option<&str> {
-    let inner = text.get(at..)?;
-    let quote = text
-        .get(..at)?
-        .chars()
-        .next_back()
-        .filter(|char| matches!(char, '"' | '\'' | '`'))?;
-    if quote != '"' {
-        return inner.strip_suffix(quote);
+    let (before, inner) = text.split_at_checked(at)?;
+    match before.chars().next_back()? {
+        quote @ ('\'' | '`') => inner.strip_suffix(quote),
+        '"' => inner.match_indices('"').find_map(|(at, _)| {
+            let (line, rest) = inner.split_at(at);
+            // A quote that belongs to the line is doubled, or has a backslash before it.
+            (!line.ends_with(['\\', '"']) && !rest.starts_with("\"\"")).then_some(line)
+        }),
+        _ => None,
     }
-    let (end, _) = inner.match_indices('"').find(|(at, _)| {
-        // A quote that belongs to the line is doubled, or has a backslash before it.
-        let before = inner
-            .get(..*at)
-            .and_then(|before| before.chars().next_back());
-        let after = inner.get(at + 1..).and_then(|after| after.chars().next());
-        !matches!(before, Some('\\' | '"')) && after != Some('"')
-    })?;
-    inner.get(..end)
 }
 
 /// `Immdd hh:mm:ss.fraction ...`.
@@ -227,60 +213,50 @@ fn parse_levelled<'a>(text: &'a str, clock: &Clock) -> Option<Line<'a>> {
     let mut chars = text.chars();
     let level = chars.next().filter(|level| "IWEFD".contains(*level))?;
     let (date, rest) = chars.as_str().split_once(' ')?;
-    let (year, month, day) = match date.len() {
-        4 => (None, number(date.get(..2)?)?, number(date.get(2..)?)?),
-        8 => (
-            Some(number(date.get(..4)?)?),
-            number(date.get(4..6)?)?,
-            number(date.get(6..)?)?,
-        ),
+    let (year, date) = match date.len() {
+        4 => (None, date),
+        8 => (Some(number(date.get(..4)?)?), date.get(4..)?),
         _ => return None,
     };
+    let (month, day) = (number(date.get(..2)?)?, number(date.get(2..)?)?);
     let (time, rest) = rest.split_once(' ')?;
-    let time_of_day = time_of_day(time)?;
-    let time_ms = complete(year, month, day, time_of_day, clock)?;
+    let time_ms = complete(year, month, day, time_of_day(time)?, clock)?;
     let (origin, message) = origin(rest.trim_start());
     Some(Line {
         level: Some(level),
         time_ms: Some(time_ms),
-        host: None,
         origin,
         message,
-        zone: None,
+        ..Line::default()
     })
 }
 
 /// Splits the text between the time and the message.
 fn origin(rest: &str) -> (Option<&str>, &str) {
-    if let Some((inside, message)) = rest
-        .strip_prefix('[')
-        .and_then(|rest| rest.split_once("] "))
-    {
+    if let Some((inside, message)) = rest.strip_prefix('[').and_then(split_at_bracket) {
         return (inside.rsplit_once(", ").map(|(_, logger)| logger), message);
     }
-    if let Some(inside) = rest
-        .strip_prefix('[')
-        .and_then(|rest| rest.strip_suffix(']'))
-    {
-        return (inside.rsplit_once(", ").map(|(_, logger)| logger), "");
-    }
-    if let Some((tid, after)) = rest.split_once(' ') {
-        let glog = after
-            .split_once("] ")
-            .or_else(|| after.strip_suffix(']').map(|origin| (origin, "")));
-        if let Some((origin, message)) = glog
-            .filter(|(origin, _)| tid.bytes().all(|b| b.is_ascii_digit()) && origin.contains(':'))
+    if let Some((thread, after)) = rest.split_once(' ') {
+        if let Some((origin, message)) = split_at_bracket(after)
+            && thread.bytes().all(|byte| byte.is_ascii_digit())
+            && origin.contains(':')
         {
             return (Some(origin), message);
         }
         // Aurora up to 0.11: THREAD123 class.method: message
-        if tid.starts_with("THREAD")
+        if thread.starts_with("THREAD")
             && let Some((origin, message)) = after.split_once(": ")
         {
             return (Some(origin), message);
         }
     }
     (None, rest)
+}
+
+/// Splits a text at the bracket before its message. The message may be empty.
+fn split_at_bracket(text: &str) -> Option<(&str, &str)> {
+    text.split_once("] ")
+        .or_else(|| Some((text.strip_suffix(']')?, "")))
 }
 
 /// Parses the default format of logback and log4j: a time, the thread in brackets and the level in either order, the
@@ -303,11 +279,9 @@ fn parse_logback<'a>(text: &'a str, clock: &Clock) -> Option<Line<'a>> {
     })?;
     let line = Line {
         level: Some(level),
-        time_ms: None,
-        host: None,
         origin: words.next_back(),
         message,
-        zone: None,
+        ..Line::default()
     };
     Some(with_outer_time(line, stamp(text, clock)))
 }
@@ -362,10 +336,9 @@ fn is_syslog_name(name: &str, others: &[u8]) -> bool {
 fn rfc5424_message(text: &str) -> Option<&str> {
     let mut rest = text.splitn(4, ' ').nth(3)?;
     while let Some(data) = rest.strip_prefix('[') {
-        let end = data
+        let (end, _) = data
             .match_indices(']')
-            .find(|(at, _)| !data.get(..*at).is_some_and(|data| data.ends_with('\\')))?
-            .0;
+            .find(|(at, _)| !data.split_at(*at).0.ends_with('\\'))?;
         rest = data.get(end + 1..)?;
     }
     let message = rest.strip_prefix('-').unwrap_or(rest).trim_start();
@@ -380,11 +353,7 @@ fn parse_syslog_time<'a>(text: &'a str, clock: &Clock) -> Option<(ZonedTime<'a>,
         return plain;
     };
     // This may be the name of a host. Its program comes next.
-    if after
-        .split(' ')
-        .next()
-        .is_none_or(|next| next.ends_with(':'))
-    {
+    if after.split(' ').next()?.ends_with(':') {
         return plain;
     }
     // The local time of the host.
@@ -414,7 +383,7 @@ pub(super) fn head(line: &[u8]) -> Head {
         [b'I' | b'W' | b'E' | b'F' | b'D', a, b, c, d, rest @ ..]
             if [a, b, c, d].iter().all(|byte| byte.is_ascii_digit()) =>
         {
-            let near = rest.get(..rest.len().min(PREFIX_BYTES)).unwrap_or_default();
+            let near = rest.get(..PREFIX_BYTES).unwrap_or(rest);
             // Aurora's older format has no brackets.
             let bare = line
                 .get(19..)
@@ -440,14 +409,13 @@ pub const JOURNAL_ARGS: [&str; 4] = ["--no-pager", "--all", "--output=json", "--
 /// Returns the time of a line, if there is one, and the line as its program wrote it, without the format of the
 /// journal or a container.
 pub fn timed<'a>(text: &'a str, clock: &Clock) -> (Option<i64>, Cow<'a, str>) {
-    let entry = text
-        .starts_with('{')
-        .then(|| in_line(text, clock).into_iter().next())
-        .flatten();
-    match entry.and_then(|entry| Some((entry.time_ms, entry.text?))) {
-        Some((time_ms, text)) => (time_ms, Cow::Owned(text)),
-        None => (parse(text, clock).time_ms, Cow::Borrowed(text)),
+    if text.starts_with('{')
+        && let Some(entry) = in_line(text, clock).into_iter().next()
+        && let Some(inner) = entry.text
+    {
+        return (entry.time_ms, Cow::Owned(inner));
     }
+    (parse(text, clock).time_ms, Cow::Borrowed(text))
 }
 
 #[cfg(test)]

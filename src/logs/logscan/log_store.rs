@@ -3,18 +3,18 @@
 //! It knows journald, containers' `json-file`, Elasticsearch and Kibana, Logstash, Fluentd, Loki and Grafana, Google
 //! Cloud, `CloudWatch`, Splunk and Graylog. In other formats it accepts any text that begins like a scheduler's line.
 
-use jiff::{SignedDuration, Timestamp, civil::DateTime, fmt::strtime};
+use jiff::{Timestamp, civil::DateTime, fmt::strtime};
 use serde_json::{Map, Value};
 
 use super::{
     line::parse,
-    time::{Clock, DAY_MS},
+    time::{Clock, DAY_MS, is_number, on_day},
     timestamp::{parse_named_month, split_zone, zoned},
 };
 
 /// The members that can contain the line, in the order of the search. They are in lower case, because some names
 /// differ only in their case.
-const TEXTS: [&str; 16] = [
+pub(super) const TEXTS: [&str; 16] = [
     "syslogmessage",
     "log_message",
     "logmessage",
@@ -33,7 +33,7 @@ const TEXTS: [&str; 16] = [
     "log message",
 ];
 /// The members that can contain the time.
-const TIMES: [&str; 11] = [
+pub(super) const TIMES: [&str; 11] = [
     "timegenerated",
     "timegenerated [utc]",
     "__realtime_timestamp",
@@ -47,7 +47,7 @@ const TIMES: [&str; 11] = [
     "receivetimestamp",
 ];
 /// The members that can contain the host.
-const HOSTS: [&str; 20] = [
+pub(super) const HOSTS: [&str; 20] = [
     "_hostname",
     "hostname",
     "host",
@@ -70,7 +70,7 @@ const HOSTS: [&str; 20] = [
     "kubernetes.pod.name",
 ];
 /// Graylog's name for the host. In Splunk it is the file.
-const SOURCE: &str = "source";
+pub(super) const SOURCE: &str = "source";
 /// The members in which Loki, Filebeat and Google Cloud store the host.
 const LABELS: [&str; 5] = ["stream", "labels", "agent", "beat", "resource"];
 /// No line is more than a day newer than now, and few are older than a year.
@@ -110,26 +110,6 @@ pub(super) fn in_value(value: &Value, clock: &Clock) -> Vec<Entry> {
     found
 }
 
-/// Returns whether a member with this name contains lines.
-pub(super) fn is_text(name: &str) -> bool {
-    TEXTS.contains(&name.trim().to_lowercase().as_str())
-}
-
-/// Returns whether a column with this name contains times.
-pub(super) fn is_time(name: &str) -> bool {
-    TIMES.contains(&name.trim().to_lowercase().as_str())
-}
-
-/// Returns whether a column with this name contains hosts.
-pub(super) fn is_host(name: &str) -> bool {
-    HOSTS.contains(&name.trim().to_lowercase().as_str())
-}
-
-/// Returns whether this is Graylog's column of sources, which contains the host.
-pub(super) fn is_source(name: &str) -> bool {
-    name.trim().eq_ignore_ascii_case(SOURCE)
-}
-
 /// Returns whether a text is a host name, and not a file. It may include a group, as in `prod/s1`.
 pub(super) fn may_be_host(text: &str) -> bool {
     !text.is_empty() && !text.starts_with('/')
@@ -146,7 +126,7 @@ pub(super) fn is_column(value: &Value) -> bool {
             !cells.iter().any(|cell| cell.is_array() || cell.is_object())
                 && loki_line(cells).is_none()
         }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => false,
+        _ => false,
     }
 }
 
@@ -162,8 +142,7 @@ fn loki_line(cells: &[Value]) -> Option<(&Value, &str)> {
 
 /// Returns the columns of Grafana's tables. Each is a list of cells, with its name in it or in a separate list.
 fn columns(members: &Map<String, Value>) -> Option<Vec<(&str, &Vec<Value>)>> {
-    let fields = members.get("fields").and_then(Value::as_array);
-    if let Some(fields) = fields {
+    if let Some(Value::Array(fields)) = members.get("fields") {
         return fields
             .iter()
             .map(|field| {
@@ -329,7 +308,7 @@ fn host_name(value: &Value) -> Option<String> {
 }
 
 fn is_epoch(text: &str) -> bool {
-    text.len() >= 9 && text.bytes().all(|byte| byte.is_ascii_digit())
+    text.len() >= 9 && is_number(text)
 }
 
 fn time_ms(value: &Value, clock: &Clock) -> Option<i64> {
@@ -366,7 +345,7 @@ pub(super) fn shared_zone(text: &str, clock: &Clock) -> Option<(String, bool)> {
 pub(super) fn parse_time(text: &str, clock: &Clock) -> Option<i64> {
     let text = text.trim();
     if let Some(wall) = spreadsheet_serial(text) {
-        return zoned(wall, "", clock).map(|stamp| stamp.ms);
+        return clock.ms_of(wall);
     }
     if is_epoch(&text.replacen('.', "", 1)) {
         return since_epoch(text.parse().ok()?);
@@ -396,11 +375,10 @@ fn spreadsheet_serial(text: &str) -> Option<DateTime> {
     if !(36_526.0..73_051.0).contains(&days) || days.fract() == 0.0 {
         return None;
     }
-    let since = SignedDuration::from_millis((days * DAY_MS as f64).round() as i64);
-    jiff::civil::date(1899, 12, 30)
-        .at(0, 0, 0, 0)
-        .checked_add(since)
-        .ok()
+    on_day(
+        jiff::civil::date(1899, 12, 30),
+        (days * DAY_MS as f64).round() as i64,
+    )
 }
 
 /// Reads a time as spreadsheets write it: `12/20/2026 02:27:52 PM`, `20/12/2026 14:27:52`, `20.12.26 14:27`. If the
@@ -441,17 +419,10 @@ pub(super) fn parse_spreadsheet_time(text: &str, clock: &Clock) -> Option<DateTi
         return found.first().copied();
     }
     found.retain(|wall| {
-        let ms = clock
-            .zone
-            .to_timestamp(*wall)
-            .map_or(i64::MIN, Timestamp::as_millisecond);
+        let ms = clock.ms_of(*wall).unwrap_or(i64::MIN);
         (clock.now_ms - YEAR_MS..=clock.now_ms + DAY_MS).contains(&ms)
     });
-    if let [only] = found.as_slice() {
-        Some(*only)
-    } else {
-        None
-    }
+    found.pop().filter(|_| found.is_empty())
 }
 
 #[cfg(test)]

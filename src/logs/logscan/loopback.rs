@@ -12,7 +12,7 @@ use std::{
 
 use foldhash::fast::FixedState;
 
-use super::summary::{Diagnosis, Scan};
+use super::summary::{Diagnosis, Scan, Scans};
 
 /// Kinds of lines with a request to a quorum, and of lines that follow after an answer.
 const ASKS: [&str; 3] = ["promise-implicit", "promise-ignored", "recover-request"];
@@ -97,15 +97,9 @@ impl ReplicaRequests {
             .newest
             .iter()
             .map(|request| request.address)
-            .filter(is_local)
-            .collect::<BTreeSet<_>>()
-            .into_iter();
-        let (Some(only), None) = (asking.next(), asking.next()) else {
-            return None;
-        };
-        self.unanswered
-            .get(&only)
-            .is_some_and(|count| *count >= UNANSWERED)
+            .filter(is_local);
+        let only = asking.next()?;
+        (asking.all(|other| other == only) && *self.unanswered.get(&only)? >= UNANSWERED)
             .then_some(only)
     }
 
@@ -145,7 +139,7 @@ fn is_local(at: &SocketAddr) -> bool {
 }
 
 /// Reports replicas that announce a loopback address, so that no other replica can answer them.
-pub(super) fn loopback_diagnosis(hosts: &BTreeMap<String, Scan>) -> Option<Diagnosis> {
+pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
     let alone: Vec<(&String, SocketAddr)> = hosts
         .iter()
         .filter_map(|(host, scan)| Some((host, unheard_address(hosts, host, scan)?)))
@@ -193,29 +187,21 @@ pub(super) fn loopback_diagnosis(hosts: &BTreeMap<String, Scan>) -> Option<Diagn
             (alone.iter().map(|(host, _)| *host).collect(), message)
         }
     };
-    let kinds: Vec<&str> = ASKS
-        .into_iter()
-        .chain([MEMBERS, "bound-to-loopback"])
-        .collect();
-    let told = who
-        .into_iter()
-        .filter_map(|host| hosts.get(host))
-        .map(|scan| scan.diagnosis("loopback", true, &kinds, String::new()));
-    let (kinds, evidence): (Vec<_>, Vec<_>) = told
-        .map(|one| (one.kinds, one.evidence.into_iter().next_back()))
-        .unzip();
-    let kinds: BTreeSet<String> = kinds.into_iter().flatten().collect();
-    Some(Diagnosis {
-        code: "loopback".to_owned(),
-        message,
-        bad: true,
-        kinds: kinds.into_iter().collect(),
-        evidence: evidence.into_iter().flatten().collect(),
-    })
+    let mut found = Diagnosis::new("loopback", true, &message);
+    for scan in who.into_iter().filter_map(|host| hosts.get(host)) {
+        let mut own = scan
+            .diagnosis("loopback", true, &ASKS, "")
+            .with_kinds_of(scan, &[MEMBERS, "bound-to-loopback"]);
+        found.kinds.extend(own.kinds);
+        found.evidence.extend(own.evidence.pop());
+    }
+    found.kinds.sort();
+    found.kinds.dedup();
+    Some(found)
 }
 
 /// Returns the loopback address from which a host sends requests, if no other log of that time has them.
-fn unheard_address(hosts: &BTreeMap<String, Scan>, host: &str, scan: &Scan) -> Option<SocketAddr> {
+fn unheard_address(hosts: &Scans, host: &str, scan: &Scan) -> Option<SocketAddr> {
     let at = scan.requests.unanswered_address()?;
 
     let (mut heard, mut missed) = (0, 0);
@@ -240,10 +226,7 @@ fn unheard_address(hosts: &BTreeMap<String, Scan>, host: &str, scan: &Scan) -> O
 
 /// Returns a loopback address in a group whose members are not all on one machine: other members have reachable
 /// addresses, or the group has more schedulers at one moment than addresses.
-fn shared_address(
-    hosts: &BTreeMap<String, Scan>,
-    members: &BTreeSet<SocketAddr>,
-) -> Option<SocketAddr> {
+fn shared_address(hosts: &Scans, members: &BTreeSet<SocketAddr>) -> Option<SocketAddr> {
     let local = members.iter().find(|at| is_local(at))?;
     let knowing = hosts
         .values()

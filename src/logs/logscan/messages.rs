@@ -52,14 +52,27 @@ struct ParsedLine<'a> {
     floating: bool,
 }
 
+impl<'a> ParsedLine<'a> {
+    /// Creates a line without a host, which does not end its program.
+    fn new(line: &'a [u8], message: &'a [u8], floating: bool) -> Self {
+        Self {
+            line,
+            message,
+            host: None,
+            fatal: false,
+            floating,
+        }
+    }
+}
+
 /// A line that may continue in the next one, as in wrapped text: joined with spaces, and without.
-#[derive(Debug)]
 pub(super) struct OpenLine {
     joined: [Vec<u8>; 2],
     pieces: usize,
 }
 
-type Known<'k> = dyn FnMut(KnownLine<'_>) + 'k;
+/// The receiver of lines that match a pattern.
+pub(super) type Known<'k> = dyn FnMut(KnownLine<'_>) + 'k;
 
 impl Scanner {
     /// Reads complete lines. With `single`, the bytes are one line without its end.
@@ -80,7 +93,7 @@ impl Scanner {
             }
             let line = block.get(start..end).unwrap_or_default();
             start = end + 1;
-            let line = line.get(..line.len().min(LINE_BYTES)).unwrap_or(line);
+            let line = line.get(..LINE_BYTES).unwrap_or(line);
             let line = line.strip_suffix(b"\r").unwrap_or(line);
             self.scan.lines += 1;
             self.at_line += 1;
@@ -102,13 +115,8 @@ impl Scanner {
                     newest = line;
                     let message = line.get(at..).unwrap_or_default().trim_ascii_end();
                     self.read_time(line);
-                    let parsed_line = ParsedLine {
-                        line,
-                        message,
-                        host: None,
-                        fatal: line.first() == Some(&b'F'),
-                        floating,
-                    };
+                    let mut parsed_line = ParsedLine::new(line, message, floating);
+                    parsed_line.fatal = line.starts_with(b"F");
                     let is_known = self.match_patterns(&table, &parsed_line, known);
                     if !is_known && line.len() > SEVERAL_BYTES {
                         self.read_joined_lines(&table, line, known);
@@ -118,13 +126,7 @@ impl Scanner {
                 Head::Other => self.read_prefixed(&table, line, known),
                 Head::None => {
                     let message = known_exception(&table, line, floating);
-                    let parsed_line = ParsedLine {
-                        line,
-                        message,
-                        host: None,
-                        fatal: false,
-                        floating,
-                    };
+                    let parsed_line = ParsedLine::new(line, message, floating);
                     (
                         false,
                         self.match_patterns(&table, &parsed_line, known)
@@ -134,10 +136,8 @@ impl Scanner {
             };
             if levelled {
                 // No continuation followed: the line was complete, or cut off.
-                if let Some((whole, at)) =
-                    before.map(|whole| (whole, self.at_line.saturating_sub(1)))
-                {
-                    self.widest_lines.add(whole, at);
+                if let Some(whole) = before {
+                    self.widest_lines.add(whole, self.at_line.saturating_sub(1));
                 }
                 self.widest_lines
                     .note_width(if is_known { line.len() } else { 0 });
@@ -182,12 +182,11 @@ impl Scanner {
         } else {
             [now, native]
         };
-        let Some(back) = last.zip(ms).map(|(last, now)| last - now) else {
-            return ms;
-        };
-        let behind = back > BACK_MS && !PUT_BACK_MS.contains(&back);
-        if (behind || !self.pools.is_one_process(line, ms)) && self.scan.mixed.is_none() {
-            self.scan.mixed = Some(self.sample(ms, line));
+        if let Some((last, now)) = last.zip(ms) {
+            let behind = last - now > BACK_MS && !PUT_BACK_MS.contains(&(last - now));
+            if (behind || !self.pools.is_one_process(line, now)) && self.scan.mixed.is_none() {
+                self.scan.mixed = Some(self.sample(ms, line));
+            }
         }
         ms
     }
@@ -216,24 +215,22 @@ impl Scanner {
         let Some(ms) = time_ms else { return };
         self.time_ms = Some(ms);
         self.scan.first_ms = Some(self.scan.first_ms.map_or(ms, |first| first.min(ms)));
-        self.scan.last_ms = Some(self.scan.last_ms.map_or(ms, |last| last.max(ms)));
+        self.scan.last_ms = self.scan.last_ms.max(time_ms);
     }
 
     /// Reads a line that may have a prefix, or be an object. Returns whether it has a level, and whether a pattern
     /// matches.
     fn read_prefixed(&mut self, table: &Table, line: &[u8], known: &mut Known<'_>) -> (bool, bool) {
         let text = text_of(line);
-        let entries = if text.starts_with('{') {
-            in_line(&text, &self.clock)
-        } else {
-            Vec::new()
-        };
-        if !entries.is_empty() {
-            let mut is_known = false;
-            for entry in &entries {
-                is_known |= self.read_entry(table, entry, known);
+        if text.starts_with('{') {
+            let entries = in_line(&text, &self.clock);
+            if !entries.is_empty() {
+                let mut is_known = false;
+                for entry in &entries {
+                    is_known |= self.read_entry(table, entry, known);
+                }
+                return (true, is_known);
             }
-            return (true, is_known);
         }
         if line.len() > SEVERAL_BYTES && line_starts(line).nth(1).is_some() {
             return (true, self.read_joined_lines(table, line, known));
@@ -255,11 +252,13 @@ impl Scanner {
 
     /// Reads lines that lost their line ends when they were copied.
     fn read_joined_lines(&mut self, table: &Table, line: &[u8], known: &mut Known<'_>) -> bool {
-        let starts: Vec<usize> = line_starts(line).collect();
-        let ends = starts.iter().skip(1).copied().chain([line.len()]);
+        let bounds: Vec<usize> = line_starts(line).chain([line.len()]).collect();
+        if bounds.len() <= 2 {
+            return false;
+        }
         let mut is_known = false;
-        for (start, end) in starts.iter().zip(ends).filter(|_| starts.len() > 1) {
-            let text = text_of(line.get(*start..end).unwrap_or_default());
+        for &[start, end] in bounds.array_windows() {
+            let text = text_of(line.get(start..end).unwrap_or_default());
             let parsed = parse(&text, &self.clock);
             is_known |= self.read_parsed(table, text.as_bytes(), &parsed, None, known);
         }
@@ -400,60 +399,57 @@ impl Scanner {
         parsed_line: &ParsedLine<'_>,
         known: &mut Known<'_>,
     ) -> bool {
+        let ParsedLine {
+            line,
+            message,
+            host,
+            fatal,
+            floating,
+        } = *parsed_line;
         if self.is_outside_period() {
             self.scan.outside += 1;
-            self.scan.outside_known = self.scan.outside_known
-                || table
-                    .find(parsed_line.message, parsed_line.floating)
-                    .is_some();
+            self.scan.outside_known =
+                self.scan.outside_known || table.find(message, floating).is_some();
             return true;
         }
-        let note = self.match_notes(table, parsed_line);
-        let found = table.find(parsed_line.message, parsed_line.floating);
-        let found = found.or_else(|| parsed_line.fatal.then(|| table.crashed()).flatten());
+        let note = self.match_notes(table, line, message);
+        let found = table
+            .find(message, floating)
+            .or_else(|| table.crashed().filter(|_| fatal));
         let Some((status, pattern, role)) = found.and_then(|(at, status)| {
             Some((status, table.patterns().get(at)?, *self.roles.get(at)?))
         }) else {
-            self.report_known(note, parsed_line, known);
+            self.report_known(note, line, known);
             return false;
         };
         let place = self.place();
         self.scan.matched += 1;
         if let Some(tally) = self.tallies.get_mut(role.tally) {
-            tally.add(self.time_ms, status, place, parsed_line.line);
-            if let Some(host) = parsed_line.host {
+            tally.add(self.time_ms, status, place, line);
+            if let Some(host) = host {
                 tally.add_host(host);
             }
         }
         if role.is_shared {
-            self.scan
-                .shared_messages
-                .add(parsed_line.message, self.time_ms);
+            self.scan.shared_messages.add(message, self.time_ms);
         }
         if role.names_callers {
-            self.scan
-                .requests
-                .add(&pattern.kind, parsed_line.message, self.time_ms);
+            self.scan.requests.add(&pattern.kind, message, self.time_ms);
         }
-        if parsed_line.fatal || role.tells {
-            let sample = self.sample(self.time_ms, parsed_line.line);
-            let message = text_of(parsed_line.message);
+        if fatal || role.affects_leadership {
+            let sample = self.sample(self.time_ms, line);
             self.leadership.read(
                 &mut self.scan,
-                (&pattern.kind, status),
-                &message,
-                parsed_line.fatal,
-                sample,
+                &pattern.kind,
+                status,
+                &text_of(message),
+                fatal,
+                &sample,
             );
         }
         // If two match, the worse one counts.
-        self.report_known(
-            note.into_iter()
-                .chain([pattern])
-                .max_by_key(|pattern| pattern.health),
-            parsed_line,
-            known,
-        );
+        let worse = note.filter(|note| note.health > pattern.health);
+        self.report_known(worse.or(Some(pattern)), line, known);
         true
     }
 
@@ -461,11 +457,12 @@ impl Scanner {
     fn match_notes<'t>(
         &mut self,
         table: &'t Table,
-        parsed_line: &ParsedLine<'_>,
+        line: &[u8],
+        message: &[u8],
     ) -> Option<&'t Pattern> {
         let at = table
-            .note(parsed_line.message)
-            .or_else(|| table.note(exception_message(parsed_line.message)?))?;
+            .note(message)
+            .or_else(|| table.note(exception_message(message)?))?;
         // An unknown line is read in several ways.
         let place = self.place();
         if self.noted.0 != place {
@@ -475,27 +472,19 @@ impl Scanner {
             return None;
         }
         self.noted.1.push(at);
-        self.tallies.get_mut(self.roles.get(at)?.tally)?.add(
-            self.time_ms,
-            None,
-            place,
-            parsed_line.line,
-        );
+        self.tallies
+            .get_mut(self.roles.get(at)?.tally)?
+            .add(self.time_ms, None, place, line);
         table.patterns().get(at)
     }
 
-    fn report_known(
-        &self,
-        pattern: Option<&Pattern>,
-        parsed_line: &ParsedLine<'_>,
-        known: &mut Known<'_>,
-    ) {
+    fn report_known(&self, pattern: Option<&Pattern>, line: &[u8], known: &mut Known<'_>) {
         if let Some(pattern) = pattern {
             known(KnownLine {
                 pattern,
                 time_ms: self.time_ms,
                 line: self.at_line,
-                bytes: parsed_line.line,
+                bytes: line,
             });
         }
     }
@@ -510,17 +499,7 @@ impl Scanner {
             }
             EmbeddedMessage::At(at) => {
                 let message = line.get(at..).unwrap_or_default().trim_ascii_end();
-                self.match_patterns(
-                    table,
-                    &ParsedLine {
-                        line,
-                        message,
-                        host: None,
-                        fatal: false,
-                        floating: true,
-                    },
-                    known,
-                )
+                self.match_patterns(table, &ParsedLine::new(line, message, true), known)
             }
         }
     }
@@ -537,8 +516,8 @@ impl Scanner {
     }
 
     /// Returns the file and the number of the current line.
-    fn place(&self) -> (usize, u64) {
-        (self.files.len() - 1, self.at_line)
+    pub(super) fn place(&self) -> (usize, u64) {
+        (self.files.len().saturating_sub(1), self.at_line)
     }
 
     /// Returns the current line as evidence.

@@ -38,12 +38,12 @@ pub use cluster::{NOT_TOLD, across};
 pub use dated_directories::{Days, without_days};
 pub use evidence::{HostLogSummary, ended_by, leadership, messages, recent_elections};
 pub use java_date::{JavaDate, SNAPSHOT_APPLIED};
-pub use line::{JOURNAL_ARGS, Line, parse, timed};
+pub use line::{JOURNAL_ARGS, parse, timed};
 pub use open_errors::is_obstacle;
-pub use patterns::{Health, Pattern, RowError, Table};
+pub use patterns::{Health, Table};
 pub use rotation::{Age, CURRENT, is_log, packed, rotated, whole_log};
 pub use scan::{KnownLine, Scanner};
-pub use summary::{Diagnosis, Election, End, KindCount, LastPositions, Sample, Scan, Zeros};
+pub use summary::{Diagnosis, Election, End, Sample, Scan};
 pub use time::Clock;
-pub use timestamp::SharedZone;
+
 pub use unpack::{Program, Unpack};

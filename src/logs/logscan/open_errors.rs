@@ -81,7 +81,7 @@ pub(super) fn obstacles(scan: &Scan) -> Vec<Diagnosis> {
                 };
                 format!("{says}. {log}: do not restore a backup. {todo}")
             };
-            Some(scan.diagnosis(kind, !opened, &[kind], message))
+            Some(scan.diagnosis(kind, !opened, &[kind], &message))
         });
     obstacles.collect()
 }

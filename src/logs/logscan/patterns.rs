@@ -8,19 +8,17 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    sync::{Arc, OnceLock},
+    sync::{Arc, LazyLock},
 };
 
 use aho_corasick::{AhoCorasick, MatchKind};
 use memchr::memmem;
 use schemars::JsonSchema;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// The meaning of a line for the health of the log.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Health {
     /// Something works.
@@ -47,7 +45,7 @@ const PLACES: usize = 8;
 const KEY: usize = 8;
 
 /// One known line.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Pattern {
     /// Stable name; several patterns may share one.
     pub kind: String,
@@ -67,12 +65,15 @@ pub struct Pattern {
     tail: Gap,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 enum Gap {
     Nothing,
     Anything,
     Status,
 }
+
+/// The index of a pattern that matches a message, and the status in the message.
+type Match = (usize, Option<&'static str>);
 
 /// An invalid row of a table.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -97,7 +98,7 @@ impl Pattern {
         while cells.len() > COLUMNS && cells.last().is_some_and(String::is_empty) {
             cells.pop();
         }
-        let cells: Vec<&str> = cells.iter().map(String::as_str).collect();
+
         let [kind, source, health, releases, text, meaning] = cells.as_slice() else {
             return Err(format!(
                 "{} columns, but six are needed, with a tab between them",
@@ -116,53 +117,37 @@ impl Pattern {
                 ));
             }
         };
-        let (mut parts, mut gap, mut rest) = (Vec::new(), Gap::Nothing, *text);
-        while let Some(at) = rest.find('{') {
-            let (literal, tail) = rest.split_at(at);
-            if !literal.is_empty() {
-                parts.push((
-                    std::mem::replace(&mut gap, Gap::Nothing),
-                    literal.as_bytes().to_vec(),
-                ));
-            }
-            (gap, rest) = match tail.strip_prefix("{}") {
-                Some(after) => (Gap::Anything, after),
-                None => (
-                    Gap::Status,
-                    tail.strip_prefix("{status}")
-                        .ok_or("{ without } or status}")?,
-                ),
+        let (mut parts, mut gap, mut rest) = (Vec::new(), Gap::Nothing, text.as_str());
+        while !rest.is_empty() {
+            (gap, rest) = if let Some(after) = rest.strip_prefix("{}") {
+                (Gap::Anything, after)
+            } else if let Some(after) = rest.strip_prefix("{status}") {
+                (Gap::Status, after)
+            } else if rest.starts_with('{') {
+                return Err("{ without } or status}".to_owned());
+            } else {
+                let (literal, after) = rest.split_at(rest.find('{').unwrap_or(rest.len()));
+                parts.push((gap, literal.into()));
+                (Gap::Nothing, after)
             };
-        }
-        if !rest.is_empty() {
-            parts.push((
-                std::mem::replace(&mut gap, Gap::Nothing),
-                rest.as_bytes().to_vec(),
-            ));
         }
         if kind.is_empty() || parts.is_empty() {
             return Err("the kind or the text of the pattern is missing".to_owned());
         }
-        let releases = (!matches!(*releases, "-" | "")).then(|| (*releases).to_owned());
-        let (kind, source, meaning) = (
-            (*kind).to_owned(),
-            (*source).to_owned(),
-            (*meaning).to_owned(),
-        );
         Ok(Self {
-            kind,
-            source,
+            kind: kind.clone(),
+            source: source.clone(),
             health,
-            releases,
-            meaning,
-            text: (*text).to_owned(),
+            releases: (!matches!(releases.as_str(), "-" | "")).then(|| releases.clone()),
+            meaning: meaning.clone(),
+            text: text.clone(),
             parts,
             tail: gap,
         })
     }
 
-    /// Returns whether the message matches, with the status in it.
-    pub fn matches(&self, message: &[u8]) -> Option<Option<&'static str>> {
+    /// Compares a message with the pattern. If it matches, returns `index` and the status in the message.
+    fn matches(&self, index: usize, message: &[u8]) -> Option<Match> {
         let mut rest = message;
         let mut status = None;
         for (gap, literal) in &self.parts {
@@ -176,9 +161,9 @@ impl Pattern {
             };
         }
         match self.tail {
-            Gap::Anything => Some(status),
-            Gap::Nothing => is_end(rest).then_some(status),
-            Gap::Status => status_at(rest).map(Some),
+            Gap::Anything => Some((index, status)),
+            Gap::Nothing => is_end(rest).then_some((index, status)),
+            Gap::Status => Some((index, Some(status_at(rest)?))),
         }
     }
 
@@ -245,7 +230,7 @@ fn status_at(text: &[u8]) -> Option<&'static str> {
 }
 
 /// All patterns: the built-in ones first.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Table {
     patterns: Vec<Pattern>,
     /// Finds the pattern that recognises a line.
@@ -259,7 +244,7 @@ pub struct Table {
 }
 
 /// Some patterns in the order in which they are tried, with indexes that find the few that may match a message.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Index {
     /// By the first bytes of a message, each with the next bytes, because many patterns may begin with the same text.
     starts: HashMap<[u8; KEY], Vec<(usize, Next)>, foldhash::fast::FixedState>,
@@ -277,24 +262,21 @@ struct Index {
 #[derive(Debug, Clone, Copy)]
 struct Next {
     bytes: u64,
-    said: u64,
+    mask: u64,
 }
 
 impl Next {
     /// Returns the next bytes of a pattern's start.
     fn of(start: &[u8]) -> Self {
-        let count = start.len().saturating_sub(KEY).min(KEY);
-        let mut said = [0; KEY];
-        said.iter_mut().take(count).for_each(|byte| *byte = u8::MAX);
         Self {
             bytes: next(start),
-            said: u64::from_le_bytes(said),
+            mask: next(&vec![u8::MAX; start.len()]),
         }
     }
 
     /// Returns false if a message with these next bytes cannot match.
     fn fits(self, next: u64) -> bool {
-        next & self.said == self.bytes
+        next & self.mask == self.bytes
     }
 }
 
@@ -315,15 +297,14 @@ fn next(text: &[u8]) -> u64 {
 impl Table {
     /// Returns the built-in patterns.
     pub fn embedded() -> Arc<Self> {
-        static TABLE: OnceLock<Arc<Table>> = OnceLock::new();
-        let table = TABLE.get_or_init(|| {
+        static TABLE: LazyLock<Arc<Table>> = LazyLock::new(|| {
             let patterns: Vec<Pattern> = rows(EMBEDDED)
                 .filter_map(|(_, row)| Pattern::read(row).ok())
                 .collect();
             let count = patterns.len();
-            Arc::new(Self::of(patterns, count))
+            Arc::new(Table::of(patterns, count))
         });
-        Arc::clone(table)
+        Arc::clone(&TABLE)
     }
 
     /// Returns the built-in patterns and those of the user.
@@ -352,22 +333,17 @@ impl Table {
             .iter()
             .enumerate()
             .partition(|(_, pattern)| kinds.contains(pattern.kind.as_str()));
-        let (known, notes) = (
-            Index::of(&known),
-            (!notes.is_empty()).then(|| Index::of(&notes)),
-        );
-        let crashed = patterns.iter().position(|pattern| pattern.kind == CRASHED);
         Self {
+            known: Index::of(&known),
+            notes: (!notes.is_empty()).then(|| Index::of(&notes)),
+            crashed: patterns.iter().position(|pattern| pattern.kind == CRASHED),
             patterns,
-            known,
-            notes,
-            crashed,
             built_in,
         }
     }
 
     /// Returns the pattern for a crash that no other pattern knows.
-    pub(super) fn crashed(&self) -> Option<(usize, Option<&'static str>)> {
+    pub(super) fn crashed(&self) -> Option<Match> {
         self.crashed.map(|at| (at, None))
     }
 
@@ -376,14 +352,12 @@ impl Table {
         self.patterns.get(self.built_in..).unwrap_or_default()
     }
 
-    /// Returns whether a pattern is one of the user's notes.
-    pub(super) fn is_note(&self, at: usize) -> bool {
-        let (built_in, own) = self.patterns.split_at(self.built_in);
-        let kind = at
-            .checked_sub(self.built_in)
-            .and_then(|at| own.get(at))
-            .map(|own| &own.kind);
-        kind.is_some_and(|kind| built_in.iter().all(|pattern| pattern.kind != *kind))
+    /// Returns whether a kind is one of the user's notes.
+    pub(super) fn is_note(&self, kind: &str) -> bool {
+        self.patterns
+            .iter()
+            .take(self.built_in)
+            .all(|pattern| pattern.kind != kind)
     }
 
     /// Returns all patterns, with the built-in ones first.
@@ -397,78 +371,66 @@ impl Table {
         &'b self,
         block: &'b [u8],
     ) -> Option<impl Iterator<Item = usize> + 'b> {
-        self.known.anywhere(block)
+        Some(
+            self.known
+                .anywhere
+                .as_ref()?
+                .find_iter(block)
+                .map(|found| found.start()),
+        )
     }
 
     /// Returns the first pattern that matches a message, with the status in it. With `floating`, patterns that match
     /// anywhere are also tried.
-    pub fn find(&self, message: &[u8], floating: bool) -> Option<(usize, Option<&'static str>)> {
+    pub fn find(&self, message: &[u8], floating: bool) -> Option<Match> {
         self.known.find(&self.patterns, message, floating)
     }
 
     /// Returns the first of the user's notes that matches a message.
     pub(super) fn note(&self, message: &[u8]) -> Option<usize> {
         let notes = self.notes.as_ref()?;
-        // Trying every pattern that matches anywhere is slow.
-        let floating = notes
-            .anywhere(message)
-            .is_none_or(|mut hits| hits.next().is_some());
+        let floating = notes.may_match_anywhere(message);
         Some(notes.find(&self.patterns, message, floating)?.0)
     }
 }
 
 impl Index {
     fn of(patterns: &[(usize, &Pattern)]) -> Self {
-        let mut starts: HashMap<[u8; KEY], Vec<(usize, Next)>, _> = HashMap::default();
-        let (mut short, mut floating, mut literals) = (Vec::new(), Vec::new(), Vec::new());
-        for (at, pattern) in patterns {
-            match pattern
-                .start()
-                .map(|start| (start, start.first_chunk::<KEY>()))
-            {
-                Some((start, Some(key))) => {
-                    starts.entry(*key).or_default().push((*at, Next::of(start)));
-                }
-                Some((start, None)) => short.extend(start.first().map(|byte| (*byte, *at))),
-                None => {
-                    floating.push(*at);
-                    literals.extend(pattern.parts.first().map(|(_, literal)| literal.clone()));
-                }
+        let mut index = Self::default();
+        let (mut literals, mut long_starts) = (Vec::new(), Vec::new());
+        for &(at, pattern) in patterns {
+            let Some(start) = pattern.start() else {
+                index.floating.push(at);
+                literals.extend(pattern.parts.first().map(|(_, literal)| literal.as_slice()));
+                continue;
+            };
+            match start.first_chunk() {
+                Some(key) => index
+                    .starts
+                    .entry(*key)
+                    .or_default()
+                    .push((at, Next::of(start))),
+                None => index.short.extend(start.first().map(|byte| (*byte, at))),
+            }
+            if start.len() >= OWN_BYTES {
+                long_starts.push(start);
             }
         }
         let mut builder = AhoCorasick::builder();
+        builder.match_kind(MatchKind::LeftmostFirst);
         // If it is too large to build, every line is checked.
-        let anywhere = builder
-            .match_kind(MatchKind::LeftmostFirst)
-            .build(&literals)
-            .ok();
-        let starting = patterns.iter().filter_map(|(_, pattern)| pattern.start());
-        let long = starting.filter(|start| start.len() >= OWN_BYTES);
-        let within = AhoCorasick::builder()
-            .match_kind(MatchKind::LeftmostFirst)
-            .build(long)
-            .ok();
-        Self {
-            starts,
-            short,
-            floating,
-            anywhere,
-            within,
-        }
+        index.anywhere = builder.build(literals).ok();
+        index.within = builder.build(long_starts).ok();
+        index
     }
 
-    fn anywhere<'b>(&'b self, block: &'b [u8]) -> Option<impl Iterator<Item = usize> + 'b> {
+    fn may_match_anywhere(&self, text: &[u8]) -> bool {
         self.anywhere
             .as_ref()
-            .map(|search| search.find_iter(block).map(|found| found.start()))
+            .is_none_or(|search| search.find(text).is_some())
     }
 
-    fn find(
-        &self,
-        patterns: &[Pattern],
-        message: &[u8],
-        floating: bool,
-    ) -> Option<(usize, Option<&'static str>)> {
+    fn find(&self, patterns: &[Pattern], message: &[u8], floating: bool) -> Option<Match> {
         let bucket = message
             .first_chunk::<KEY>()
             .and_then(|key| self.starts.get(key));
@@ -476,7 +438,7 @@ impl Index {
             let next = next(message);
             list.iter()
                 .filter(|(_, own)| own.fits(next))
-                .find_map(|(at, _)| matches_at(patterns, *at, message))
+                .find_map(|(at, _)| patterns.get(*at)?.matches(*at, message))
         });
         let short = self
             .short
@@ -486,20 +448,11 @@ impl Index {
         let floating: &[usize] = if floating { &self.floating } else { &[] };
         for at in short.chain(floating) {
             if found.is_none_or(|(known, _)| *at < known) {
-                found = matches_at(patterns, *at, message).or(found);
+                found = patterns.get(*at)?.matches(*at, message).or(found);
             }
         }
         found
     }
-}
-
-/// Compares a message with the pattern at this index. Returns the index, and the status in the message.
-fn matches_at(
-    patterns: &[Pattern],
-    at: usize,
-    message: &[u8],
-) -> Option<(usize, Option<&'static str>)> {
-    Some((at, patterns.get(at)?.matches(message)?))
 }
 
 /// The result of a search within a line of an unknown format.
@@ -515,8 +468,7 @@ pub(super) enum EmbeddedMessage {
 impl Table {
     /// Returns whether a pattern that matches anywhere could match this line. Trying each of them is slow.
     pub(super) fn may_match_anywhere(&self, line: &[u8]) -> bool {
-        self.anywhere(line)
-            .is_none_or(|mut hits| hits.next().is_some())
+        self.known.may_match_anywhere(line)
     }
 
     /// Searches for a message after other text, such as the prefix of another logback pattern.

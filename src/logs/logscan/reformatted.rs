@@ -1,8 +1,8 @@
 //! Restores text whose line ends were removed, encoded or made visible by a tool, before the lines are read.
 
-use memchr::{memchr, memmem, memrchr};
+use memchr::{memchr, memmem, memrchr, memrchr_iter};
 
-use super::line::line_starts;
+use super::{file_format::Lines, line::line_starts};
 
 /// If at least this many lines begin within one line, it consists of several.
 const HEADS_MIN: usize = 4;
@@ -14,7 +14,6 @@ const MAIL_WIDTH: usize = 77;
 const WAITING_BYTES: usize = 1 << 20;
 
 /// A change that a tool made to the text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reformatting {
     /// Lines follow each other with nothing, a space or `\n` between them.
     OneLine,
@@ -25,7 +24,6 @@ enum Reformatting {
 }
 
 /// Reads such a text in portions of any size.
-#[derive(Debug)]
 pub(super) struct Reformatted {
     by: Reformatting,
     /// True if the one line is a quoted string of a program, with `\n` for each line end.
@@ -35,7 +33,7 @@ pub(super) struct Reformatted {
 
 impl Reformatted {
     /// Recognises such a text by its beginning.
-    pub(super) fn detect(begin: &[u8]) -> Option<Self> {
+    pub fn detect(begin: &[u8]) -> Option<Self> {
         let heads = line_starts(begin).count();
         let lines: Vec<&[u8]> = begin
             .split_inclusive(|byte| *byte == b'\n')
@@ -60,24 +58,16 @@ impl Reformatted {
         })
     }
 
-    pub(super) fn feed(&mut self, text: &[u8], lines: &mut dyn FnMut(&[u8])) {
+    pub fn feed(&mut self, text: &[u8], lines: &mut Lines<'_>) {
         self.waiting.extend_from_slice(text);
+        // The end of the last complete line.
         let end = match self.by {
             Reformatting::OneLine => line_starts(&self.waiting).last().filter(|at| *at > 0),
-            Reformatting::Mail => (0..self.waiting.len()).rev().find(|at| {
-                self.waiting.get(*at) == Some(&b'\n')
-                    && !without_end(self.waiting.get(..=*at).unwrap_or_default()).ends_with(b"=")
-            }),
-            Reformatting::ShownEnds => memrchr(b'\n', &self.waiting),
+            Reformatting::Mail => memrchr_iter(b'\n', &self.waiting)
+                .map(|at| at + 1)
+                .find(|end| !without_end(self.waiting.split_at(*end).0).ends_with(b"=")),
+            Reformatting::ShownEnds => memrchr(b'\n', &self.waiting).map(|at| at + 1),
         };
-        // A line keeps its end.
-        let end = end.map(|at| {
-            if self.by == Reformatting::OneLine {
-                at
-            } else {
-                at + 1
-            }
-        });
         let end =
             end.or_else(|| (self.waiting.len() > WAITING_BYTES).then_some(self.waiting.len()));
         if let Some(end) = end {
@@ -88,22 +78,20 @@ impl Reformatted {
     }
 
     /// Ends the text.
-    pub(super) fn finish(&mut self, lines: &mut dyn FnMut(&[u8])) {
+    pub fn finish(&mut self, lines: &mut Lines<'_>) {
         let rest = std::mem::take(&mut self.waiting);
         self.restore_lines(&rest, lines);
     }
 
-    fn restore_lines(&self, text: &[u8], lines: &mut dyn FnMut(&[u8])) {
+    fn restore_lines(&self, text: &[u8], lines: &mut Lines<'_>) {
         match self.by {
             Reformatting::OneLine => {
                 let starts = std::iter::once(0)
                     .chain(line_starts(text))
                     .chain([text.len()])
                     .collect::<Vec<_>>();
-                for part in starts.windows(2) {
-                    let [from, to] = part else { continue };
-                    let part = text.get(*from..*to).unwrap_or_default();
-                    let part = part.trim_ascii();
+                for &[from, to] in starts.array_windows() {
+                    let part = text.get(from..to).unwrap_or_default().trim_ascii();
                     let made = self.is_text.then(|| {
                         let part = part
                             .strip_suffix(b"\"")

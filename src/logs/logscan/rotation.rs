@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use super::time::is_number;
+
 /// The age of a file of a rotated log. Files with a date come first, in order, then those with a number from the
 /// highest down, then the current one.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,11 +46,10 @@ pub fn is_log(name: &str) -> bool {
 pub fn rotated(name: &str) -> (String, Age) {
     let plain = packed(name).unwrap_or(name);
     // @400000006b27e34026c8a854.s, or .u if its writer crashed: seconds and nanoseconds in hex.
-    let time = plain
-        .strip_prefix('@')
-        .and_then(|rest| rest.split('.').next());
-    if let Some(time) =
-        time.filter(|time| time.len() == 24 && time.bytes().all(|byte| byte.is_ascii_hexdigit()))
+    if let Some(rest) = plain.strip_prefix('@')
+        && let Some(time) = rest.split('.').next()
+        && time.len() == 24
+        && time.bytes().all(|byte| byte.is_ascii_hexdigit())
     {
         return (CURRENT.to_owned(), Age::Dated(time.to_owned()));
     }
@@ -65,11 +66,8 @@ pub fn rotated(name: &str) -> (String, Age) {
         );
     }
     // aurora.log.2026-11-22, aurora.log-20261122-153534
-    if let Some((base, date)) = dated(plain) {
-        return (base.to_owned(), Age::Dated(date));
-    }
-    if let Some(base) = without_copy_mark(plain) {
-        return (base.to_owned(), Age::Kept);
+    if let Some((base, age)) = dated_or_kept(plain) {
+        return (base.to_owned(), age);
     }
     // Names that keep their ending: aurora.2026-11-22.0.log, aurora.1.log, aurora-old.log
     if let Some((base, age)) = plain.strip_suffix(LOG).and_then(age_before_ending) {
@@ -82,8 +80,7 @@ pub fn rotated(name: &str) -> (String, Age) {
     }
     if let Some((base, end)) = plain.rsplit_once(['.', '-'])
         && !base.is_empty()
-        && !end.is_empty()
-        && end.chars().all(|letter| letter.is_ascii_digit())
+        && is_number(end)
     {
         return match end.parse() {
             Ok(number) if end.len() < 8 => (base.to_owned(), Age::Numbered(Reverse(number))),
@@ -95,17 +92,19 @@ pub fn rotated(name: &str) -> (String, Age) {
 
 /// Returns the age at the end of a name without `.log`, and the text before it.
 fn age_before_ending(stem: &str) -> Option<(&str, Age)> {
-    if let Some((base, date)) = dated(stem) {
-        return Some((base, Age::Dated(date)));
-    }
-    if let Some(base) = without_copy_mark(stem) {
-        return Some((base, Age::Kept));
+    if let Some(found) = dated_or_kept(stem) {
+        return Some(found);
     }
     let (base, number) = stem.rsplit_once('.')?;
     // After a digit, it is a part of an address.
     let is_age = base.ends_with(|last: char| last.is_ascii_alphabetic()) && number.len() <= 3;
     let number = number.parse().ok().filter(|_| is_age)?;
     Some((base, Age::Numbered(Reverse(number))))
+}
+
+/// Splits a name that ends with a date or with the mark of a copy.
+fn dated_or_kept(name: &str) -> Option<(&str, Age)> {
+    dated(name).or_else(|| Some((without_copy_mark(name)?, Age::Kept)))
 }
 
 /// Returns the name of the copied file, if this is the name of a copy: `aurora.log.old`, `aurora.log~`.
@@ -119,19 +118,16 @@ fn without_copy_mark(name: &str) -> Option<&str> {
 }
 
 /// Returns the name before the date at its end, and that date.
-fn dated(name: &str) -> Option<(&str, String)> {
+fn dated(name: &str) -> Option<(&str, Age)> {
     let from = name
         .trim_end_matches(|letter: char| letter.is_ascii_digit() || "-_.T".contains(letter))
         .len();
     let end = name.get(from..)?;
     // The date begins after a separator. The text before it may be a number in the name.
-    let starts = end.match_indices(['.', '-', '_']).map(|(at, _)| at);
-    let (at, date) = starts
-        .into_iter()
-        .find_map(|at| Some((at, date(end.get(at + 1..)?)?)))?;
-    name.get(..from + at)
-        .filter(|base| !base.is_empty())
-        .map(|base| (base, date))
+    let (at, date) = end
+        .match_indices(['.', '-', '_'])
+        .find_map(|(at, _)| Some((from + at, date(end.get(at + 1..)?)?)))?;
+    (at > 0).then_some((name.get(..at)?, Age::Dated(date)))
 }
 
 /// Parses `20261122` or `2026-11-22`, with a time or a number after it, and returns a form that can be sorted.

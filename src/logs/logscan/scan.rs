@@ -10,12 +10,12 @@ use memchr::{memchr, memrchr};
 use super::{
     clock_differences::is_shared,
     file_format::FileReader,
-    leadership::{LeadershipTracker, tells},
+    leadership::{LeadershipTracker, affects_leadership},
     loopback::names_callers,
-    messages::OpenLine,
+    messages::{Known, OpenLine},
     patterns::{Pattern, Table},
-    summary::{KindCount, Scan, Zeros},
-    tally::{Tally, to_sample},
+    summary::{Scan, Zeros},
+    tally::Tally,
     thread_pools::ThreadPools,
     time::{Clock, MinuteCache},
     truncated_lines::WidestLines,
@@ -31,7 +31,6 @@ const ORDINARY_MIN: u64 = 20;
 const SINCE_MS: i64 = 1_262_304_000_000;
 
 /// A line that matches a pattern, as it was read.
-#[derive(Debug, Clone, Copy)]
 pub struct KnownLine<'a> {
     pub pattern: &'a Pattern,
     /// Milliseconds since the epoch.
@@ -43,52 +42,51 @@ pub struct KnownLine<'a> {
 }
 
 /// A sequence of zeros while it is read: the file, the first byte, and the length.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct ZeroRun {
+#[derive(Clone, Copy, Default)]
+struct ZeroRun {
     file: usize,
     offset: u64,
     bytes: u64,
 }
 
 /// The purposes of a pattern's lines.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub(super) struct Role {
     /// The index of the kind's tally.
-    pub(super) tally: usize,
+    pub tally: usize,
     /// They matter for the leadership.
-    pub(super) tells: bool,
+    pub affects_leadership: bool,
     /// Other hosts log the same lines.
-    pub(super) is_shared: bool,
+    pub is_shared: bool,
     /// They contain addresses of replicas.
-    pub(super) names_callers: bool,
+    pub names_callers: bool,
 }
 
 /// Reads the log of one host.
-#[derive(Debug)]
+#[derive(Default)]
 pub struct Scanner {
     pub(super) clock: Clock,
     /// The caller's current time. The clock has that of the current file.
-    pub(super) now_ms: i64,
+    now_ms: i64,
     pub(super) table: Arc<Table>,
     /// By pattern.
     pub(super) roles: Vec<Role>,
-    /// The counts by kind, and the first pattern of each kind.
+    /// By kind.
     pub(super) tallies: Vec<Tally>,
-    names: Vec<usize>,
     pub(super) files: Vec<String>,
     /// The number of lines of the current file so far.
     pub(super) at_line: u64,
     /// The number of bytes of the current file so far.
-    pub(super) at_byte: u64,
+    at_byte: u64,
     /// The newest sequence of zeros, and the longest.
-    pub(super) zeros: [ZeroRun; 2],
+    zeros: [ZeroRun; 2],
     pub(super) from_ms: Option<i64>,
     pub(super) to_ms: Option<i64>,
     pub(super) scan: Scan,
     pub(super) minute: MinuteCache,
     /// The beginning of an incomplete line.
-    pub(super) carry: Vec<u8>,
-    pub(super) carry_cut: bool,
+    carry: Vec<u8>,
+    carry_cut: bool,
     pub(super) leadership: LeadershipTracker,
     pub(super) time_ms: Option<i64>,
     /// The times of the current file's last lines with a level: of Java, and of the replicated log. Their clocks may
@@ -97,7 +95,7 @@ pub struct Scanner {
     /// The thread pools that wrote the replicated log's lines.
     pub(super) pools: ThreadPools,
     /// The format of the current file, and its text that is not read yet.
-    pub(super) reader: FileReader,
+    reader: FileReader,
     /// The line on which the user's notes were last counted, and these notes.
     pub(super) noted: ((usize, u64), Vec<usize>),
     /// True if the current line was joined from several.
@@ -128,54 +126,28 @@ impl Scanner {
 
     /// Creates a scanner with these patterns.
     pub fn with(clock: Clock, table: Arc<Table>) -> Self {
-        let (mut roles, mut names) = (Vec::new(), Vec::<usize>::new());
+        let (mut roles, mut tallies) = (Vec::new(), Vec::new());
         let mut known: BTreeMap<&str, usize> = BTreeMap::new();
         for (at, pattern) in table.patterns().iter().enumerate() {
             let tally = *known.entry(&pattern.kind).or_insert_with(|| {
-                names.push(at);
-                names.len() - 1
+                tallies.push(Tally::of(at));
+                tallies.len() - 1
             });
             roles.push(Role {
                 tally,
-                tells: tells(&pattern.kind),
+                affects_leadership: affects_leadership(&pattern.kind),
                 is_shared: is_shared(&pattern.kind),
                 names_callers: names_callers(&pattern.kind),
             });
         }
-        let tallies = names.iter().map(|_| Tally::default()).collect();
         Self {
             now_ms: clock.now_ms,
             clock,
             roles,
             tallies,
-            names,
             table,
             files: vec![String::new()],
-            at_line: 0,
-            at_byte: 0,
-            zeros: [ZeroRun::default(); 2],
-            from_ms: None,
-            to_ms: None,
-            scan: Scan::default(),
-            minute: MinuteCache::default(),
-            carry: Vec::new(),
-            carry_cut: false,
-            leadership: LeadershipTracker::default(),
-            time_ms: None,
-            last_ms_by_program: [None; 2],
-            pools: ThreadPools::default(),
-            reader: FileReader::default(),
-            noted: ((0, 0), Vec::new()),
-            joined: false,
-            open: None,
-            heading: None,
-            widest_lines: WidestLines::default(),
-            put_back: false,
-            grave_lines: 0,
-            ordinary_lines: 0,
-            bare_lines: 0,
-            own: None,
-            apart: None,
+            ..Self::default()
         }
     }
 
@@ -202,19 +174,17 @@ impl Scanner {
         self.end_of_file();
         let written_ms = written_ms.filter(|written| *written >= SINCE_MS);
         self.clock.now_ms = written_ms.map_or(self.now_ms, |written| written.min(self.now_ms));
-        (
-            self.minute,
-            self.heading,
-            self.last_ms_by_program,
-            self.put_back,
-        ) = (MinuteCache::default(), None, [None; 2], false);
+        self.minute = MinuteCache::default();
+        self.heading = None;
+        self.last_ms_by_program = [None; 2];
+        self.put_back = false;
         self.files.push(name.to_owned());
         (self.at_line, self.at_byte) = (0, 0);
     }
 
     /// Reads the next line, with or without its line end.
     pub fn line(&mut self, text: &str) {
-        self.flush();
+        self.flush(&mut |_| ());
         self.read_block(
             text.trim_end_matches(['\r', '\n']).as_bytes(),
             true,
@@ -233,12 +203,12 @@ impl Scanner {
             return;
         };
         self.feed(&[0]);
-        self.stretch(self.at_byte, others);
+        self.count_zeros(self.at_byte, others);
         self.at_byte += others;
     }
 
-    fn stretch(&mut self, offset: u64, bytes: u64) {
-        let file = self.files.len() - 1;
+    fn count_zeros(&mut self, offset: u64, bytes: u64) {
+        let (file, _) = self.place();
         let [newest, most] = &mut self.zeros;
         if newest.file == file && newest.offset + newest.bytes == offset {
             newest.bytes += bytes;
@@ -256,9 +226,9 @@ impl Scanner {
     }
 
     /// Reads the next bytes, and passes on each known line.
-    pub fn feed_to(&mut self, bytes: &[u8], known: &mut dyn FnMut(KnownLine<'_>)) {
+    pub fn feed_to(&mut self, bytes: &[u8], known: &mut Known<'_>) {
         let (mut reader, clock) = (std::mem::take(&mut self.reader), self.clock.clone());
-        reader.take(bytes, &clock, &mut |text| self.text(text, known));
+        reader.take(bytes, &clock, &mut |text| self.read_text(text, known));
         let entries = reader.take_if_too_many();
         self.reader = reader;
         self.read_entries(&entries);
@@ -267,72 +237,63 @@ impl Scanner {
     /// Ends the current file.
     fn end_of_file(&mut self) {
         let (mut reader, clock) = (std::mem::take(&mut self.reader), self.clock.clone());
-        let entries = reader.finish(&clock, &mut |text| self.text(text, &mut |_| ()));
-        reader
-            .archive()
-            .iter()
-            .for_each(|is| self.count_unread(is.as_bytes()));
-        self.reader = reader.for_next_file();
+        let entries = reader.finish(&clock, &mut |text| self.read_text(text, &mut |_| ()));
+        if let Some(archive) = reader.archive() {
+            self.count_unread(archive.as_bytes());
+        }
+        self.reader.as_it_comes = reader.as_it_comes;
         self.read_entries(&entries);
-        self.flush();
+        self.flush(&mut |_| ());
         self.count_truncated();
         self.open = None;
     }
 
-    fn text(&mut self, bytes: &[u8], known: &mut dyn FnMut(KnownLine<'_>)) {
+    fn read_text(&mut self, bytes: &[u8], known: &mut Known<'_>) {
         let mut rest = bytes;
         let end = self.at_byte + bytes.len() as u64;
         // A crash or a truncation leaves zeros. They end an incomplete line.
-        while let Some(zeros) = memchr(0, rest) {
-            self.lines(rest.get(..zeros).unwrap_or_default(), known);
+        while let Some(at) = memchr(0, rest) {
+            let (before, after) = rest.split_at(at);
+            self.read_lines(before, known);
             let torn = !self.carry.is_empty();
-            self.flush_to(known);
+            self.flush(known);
             self.at_line -= u64::from(torn);
-            let after = rest
-                .iter()
-                .skip(zeros)
-                .position(|byte| *byte != 0)
-                .unwrap_or(rest.len() - zeros);
-            self.stretch(end - (rest.len() - zeros) as u64, after as u64);
-            rest = rest.get(zeros + after..).unwrap_or_default();
+            let zeros = after.iter().take_while(|byte| **byte == 0).count();
+            self.count_zeros(end - after.len() as u64, zeros as u64);
+            rest = after.split_at(zeros).1;
         }
-        self.lines(rest, known);
+        self.read_lines(rest, known);
         self.at_byte = end;
     }
 
-    fn lines(&mut self, bytes: &[u8], known: &mut dyn FnMut(KnownLine<'_>)) {
+    fn read_lines(&mut self, bytes: &[u8], known: &mut Known<'_>) {
         let mut rest = bytes;
         if !self.carry.is_empty() || self.carry_cut {
             let end = memchr(b'\n', rest);
             let (begin, after) = rest.split_at(end.map_or(rest.len(), |end| end + 1));
-            self.carry_on(begin);
+            self.keep_incomplete(begin);
             if end.is_none() {
                 return;
             }
             rest = after;
-            self.flush_to(known);
+            self.flush(known);
         }
-        if let Some((lines, after)) =
-            memrchr(b'\n', rest).and_then(|end| rest.split_at_checked(end + 1))
-        {
+        if let Some(end) = memrchr(b'\n', rest) {
+            let (lines, after) = rest.split_at(end + 1);
             self.read_block(lines, false, known);
             rest = after;
         }
-        self.carry_on(rest);
+        self.keep_incomplete(rest);
     }
 
-    fn carry_on(&mut self, bytes: &[u8]) {
+    fn keep_incomplete(&mut self, bytes: &[u8]) {
         let room = CARRY_BYTES.saturating_sub(self.carry.len());
         self.carry
-            .extend_from_slice(bytes.get(..bytes.len().min(room)).unwrap_or_default());
+            .extend_from_slice(bytes.get(..room).unwrap_or(bytes));
         self.carry_cut |= bytes.len() > room;
     }
 
-    fn flush(&mut self) {
-        self.flush_to(&mut |_| ());
-    }
-
-    fn flush_to(&mut self, known: &mut dyn FnMut(KnownLine<'_>)) {
+    fn flush(&mut self, known: &mut Known<'_>) {
         if self.carry.is_empty() && !self.carry_cut {
             return;
         }
@@ -366,40 +327,11 @@ impl Scanner {
         self.end_of_file();
         let files = &self.files;
 
-        for (tally, at) in self.tallies.iter_mut().zip(&self.names) {
-            let Some(pattern) = self.table.patterns().get(*at).filter(|_| tally.count > 0) else {
-                continue;
-            };
-            tally.close_minute();
-            let count = KindCount {
-                count: tally.count,
-                health: pattern.health,
-                own: self.table.is_note(*at),
-                meaning: pattern.meaning.clone(),
-                releases: pattern.releases.clone(),
-                statuses: tally
-                    .statuses
-                    .iter()
-                    .map(|(status, count)| ((*status).to_owned(), *count))
-                    .collect(),
-                hosts: std::mem::take(&mut tally.hosts),
-                minutes: tally
-                    .minutes
-                    .iter()
-                    .map(|(minute, count)| (*minute, *count))
-                    .collect(),
-                minutes_dropped: tally.minutes_dropped,
-                first_ms: tally.first_ms,
-                last_ms: tally.last_ms,
-                samples: tally
-                    .first
-                    .iter()
-                    .chain(&tally.last)
-                    .map(|sample| to_sample(files, sample))
-                    .collect(),
-            };
-            self.scan.counts.insert(pattern.kind.clone(), count);
-        }
+        let counts = self
+            .tallies
+            .into_iter()
+            .filter_map(|tally| tally.finish(&self.table, files));
+        self.scan.counts.extend(counts);
         let [_, most] = self.zeros;
         self.scan.zeros_most = (most.bytes > 0).then(|| Zeros {
             file: files.get(most.file).cloned().unwrap_or_default(),

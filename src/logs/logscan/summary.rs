@@ -40,7 +40,7 @@ pub struct Sample {
 }
 
 /// The number of lines of one kind.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct KindCount {
     /// How many.
     pub count: u64,
@@ -118,7 +118,7 @@ pub enum End {
 }
 
 /// One scheduler's time as leader.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Election {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
@@ -150,7 +150,7 @@ const REPLAY_MS: i64 = 60_000;
 const WAITED_MS: i64 = 2 * 60_000;
 
 /// The cause that the end of a leader points to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) enum EndCause {
     /// No problem: someone stopped it.
     Nothing,
@@ -165,12 +165,13 @@ pub(super) enum EndCause {
 }
 
 impl Election {
+    /// Returns how long it led, in milliseconds, if it has ended and both times are known.
+    pub fn lasted_ms(&self) -> Option<i64> {
+        Some(self.ended_ms? - self.started_ms?)
+    }
+
     /// Returns the cause that its end points to; `None` while it leads. Without a logged reason, its progress decides.
     pub(super) fn cause(&self) -> Option<EndCause> {
-        let lasted_ms = self
-            .ended_ms
-            .zip(self.started_ms)
-            .map(|(end, start)| end - start);
         Some(match self.end? {
             End::Commit | End::Quit | End::Shutdown => EndCause::Nothing,
             End::RegistrationTimeout | End::MesosError => EndCause::Mesos,
@@ -179,7 +180,7 @@ impl Election {
             End::Exception | End::Died | End::Unexplained
                 if !self.registered && !self.empty_state =>
             {
-                match (&self.snapshot, lasted_ms) {
+                match (&self.snapshot, self.lasted_ms()) {
                     (Some(_), Some(..REPLAY_MS)) => EndCause::Content(false),
                     (None, Some(WAITED_MS..)) => EndCause::Quorum,
                     _ => EndCause::Other,
@@ -191,7 +192,7 @@ impl Election {
 }
 
 /// The positions that a replica logged at its last start.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct LastPositions {
     /// When.
     pub time_ms: Option<i64>,
@@ -200,7 +201,7 @@ pub struct LastPositions {
 }
 
 /// A conclusion from lines, with the kinds that support it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Diagnosis {
     /// The stable name of the diagnosis.
     pub code: String,
@@ -214,8 +215,44 @@ pub struct Diagnosis {
     pub evidence: Vec<Sample>,
 }
 
+impl Diagnosis {
+    /// Creates a diagnosis without evidence.
+    pub(super) fn new(code: &str, bad: bool, message: &str) -> Self {
+        Self {
+            code: code.to_owned(),
+            message: message.to_owned(),
+            bad,
+            ..Self::default()
+        }
+    }
+
+    /// Adds kinds of lines, and lines as evidence.
+    pub(super) fn with<'s>(
+        mut self,
+        kinds: &[&str],
+        lines: impl IntoIterator<Item = &'s Sample>,
+    ) -> Self {
+        self.kinds.extend(kinds.iter().map(ToString::to_string));
+        self.evidence.extend(lines.into_iter().cloned());
+        self
+    }
+
+    /// Adds those of these kinds that a log has, with their first and last lines.
+    pub(super) fn with_kinds_of(mut self, scan: &Scan, kinds: &[&str]) -> Self {
+        for kind in kinds {
+            if let Some(count) = scan.counts.get(*kind) {
+                self = self.with(&[kind], count.first_and_last());
+            }
+        }
+        self
+    }
+}
+
+/// The scan of each host, by its name.
+pub(super) type Scans = BTreeMap<String, Scan>;
+
 /// A sequence of zeros in a file.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Zeros {
     /// The file, if it is known.
     #[serde(skip_serializing_if = "String::is_empty", default)]
@@ -227,7 +264,7 @@ pub struct Zeros {
 }
 
 /// An abbreviation of a time zone with several meanings: `CST` is used in Chicago and in Shanghai.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ZoneWord {
     /// The abbreviation.
     pub word: String,
@@ -236,7 +273,7 @@ pub struct ZoneWord {
 }
 
 /// The result of a scan.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "each is a separate fact about one log"
@@ -369,7 +406,7 @@ impl Scan {
         let sample = found.samples.first().cloned();
         if ["process-start", "elected", "storage-prepared"]
             .iter()
-            .any(|kind| self.counts.contains_key(*kind))
+            .any(|kind| self.has(kind))
         {
             if kind == OTHERS[0] && self.mixed.is_none() {
                 self.mixed = sample;
@@ -393,8 +430,8 @@ impl Scan {
     /// without those lines each leader seems to have crashed.
     pub(super) fn check_one_thread(&mut self) {
         // Both lines are written by each leader.
-        let lacks_elected = self.count("awaiting-registration") > 0 && self.count("elected") == 0;
-        let has_lives = LIVES.iter().any(|kind| self.count(kind) > 0);
+        let lacks_elected = self.has("awaiting-registration") && !self.has("elected");
+        let has_lives = LIVES.iter().any(|kind| self.has(kind));
         if self.elections.len() > 1 && !has_lives || lacks_elected {
             self.elections.clear();
             (self.died, self.one_thread) = (None, true);
@@ -437,22 +474,14 @@ impl Scan {
         code: &str,
         bad: bool,
         kinds: &[&str],
-        message: String,
+        message: &str,
     ) -> Diagnosis {
-        let mut found = Diagnosis {
-            code: code.to_owned(),
-            message,
-            bad,
-            kinds: Vec::new(),
-            evidence: Vec::new(),
-        };
-        for kind in kinds {
-            if let Some(count) = self.counts.get(*kind) {
-                found.kinds.push((*kind).to_owned());
-                found.evidence.extend(count.first_and_last().cloned());
-            }
-        }
-        found
+        Diagnosis::new(code, bad, message).with_kinds_of(self, kinds)
+    }
+
+    /// Returns whether the log has a line of this kind.
+    pub(super) fn has(&self, kind: &str) -> bool {
+        self.counts.contains_key(kind)
     }
 
     /// The line in which the replica gave its last status.
@@ -490,16 +519,10 @@ impl Scan {
 
     /// Returns whether one of the replicas that answered last votes.
     pub(super) fn voter_answers(&self) -> bool {
-        let answers = self
-            .counts
-            .get("recover-response")
-            .map(|kind| kind.samples.as_slice())
-            .unwrap_or_default();
-        answers
-            .iter()
-            .rev()
-            .take(ANSWERS)
-            .any(|answer| answer.text.contains("VOTING"))
+        self.counts.get("recover-response").is_some_and(|answers| {
+            let mut last = answers.samples.iter().rev().take(ANSWERS);
+            last.any(|answer| answer.text.contains("VOTING"))
+        })
     }
 
     /// Returns whether the writer was refused until the end of the log, or of its leader. Once or twice is normal,
@@ -528,7 +551,7 @@ impl Scan {
             .and_then(|sample| sample.time_ms)
             .zip(self.last_ms);
         // A crash or a lost quorum is the better message.
-        let said_better = self.died.is_some() || self.count("quorum-ignored") > 0;
+        let said_better = self.died.is_some() || self.has("quorum-ignored");
         !said_better
             && self.status_if_not_voting().is_none()
             && self.count("recover-request") >= STUCK_REPEATS
@@ -539,31 +562,27 @@ impl Scan {
     fn unclear_owner(&self) -> Option<Diagnosis> {
         if let Some(at) = &self.mixed {
             let message = "this file contains the logs of several hosts, and does not say which line is whose. It is therefore unknown who led, why it ended, and which replica votes. Scan the log of each host separately";
-            let mut one = self.diagnosis("mixed", true, &[], message.to_owned());
-            one.evidence.push(at.clone());
-            return Some(one);
+            return Some(Diagnosis::new("mixed", true, message).with(&[], [at]));
         }
-        let other = OTHERS
+        let (kind, who) = OTHERS
             .into_iter()
             .zip(["master", "agent"])
-            .find(|(kind, _)| self.matched == 0 && self.count(kind) > 0);
-        other.map(|(kind, who)| {
-            let message = format!(
-                "this is the log of a Mesos {who}: it does not mention Aurora's replicated log"
-            );
-            self.diagnosis("not-a-scheduler", false, &[kind], message)
-        })
+            .find(|(kind, _)| self.matched == 0 && self.has(kind))?;
+        let message = format!(
+            "this is the log of a Mesos {who}: it does not mention Aurora's replicated log"
+        );
+        Some(self.diagnosis("not-a-scheduler", false, &[kind], &message))
     }
 
     /// Reports missing lines or times, and what is therefore unknown.
     fn report_missing_parts(&self, found: &mut Vec<Diagnosis>) {
         if self.warnings_only && self.matched > 0 {
             let message = "this log has only warnings and errors. The other lines show who leads, which replica votes, and what has been fixed since: scan the complete log";
-            found.push(self.diagnosis("warnings-only", true, &[], message.to_owned()));
+            found.push(Diagnosis::new("warnings-only", true, message));
         }
         if self.matched > 0 && self.first_ms.is_none() {
             let message = "the times of these lines cannot be read, so the order of events on several hosts is unknown";
-            found.push(self.diagnosis("no-times", false, &[], message.to_owned()));
+            found.push(Diagnosis::new("no-times", false, message));
         }
         if let Some(zone) = self.zone_word.as_ref().filter(|zone| !zone.settled) {
             let word = &zone.word;
@@ -572,7 +591,7 @@ impl Scan {
                 zone_word::several(word).unwrap_or_default(),
                 zone_word::places(word).next().unwrap_or_default()
             );
-            found.push(self.diagnosis("zone-unclear", false, &[], message));
+            found.push(Diagnosis::new("zone-unclear", false, &message));
         }
     }
 
@@ -599,11 +618,9 @@ impl Scan {
                 format!("this replica does not vote: its last status is {status}"),
             )
         };
-        let kinds: Vec<&str> = OWN_STATUS
-            .into_iter()
-            .chain(["recover-response", "recover-unfinished"])
-            .collect();
-        let mut one = self.diagnosis(code, true, &kinds, says + also);
+        let mut one = self
+            .diagnosis(code, true, &OWN_STATUS, &(says + also))
+            .with_kinds_of(self, &["recover-response", "recover-unfinished"]);
         let own = self.last_status_at().cloned();
         one.evidence.retain(|line| Some(line) != own.as_ref());
         one.evidence.splice(0..0, own);
@@ -616,8 +633,7 @@ impl Scan {
         found.extend(self.unclear_owner());
         self.report_missing_parts(&mut found);
         if let Some(died) = &self.died {
-            let message =
-                "the process crashed or was killed, and this log does not show that it started again".to_owned();
+            let message = "the process crashed or was killed, and this log does not show that it started again";
             let mut one = self.diagnosis(
                 "process-died",
                 true,
@@ -632,8 +648,7 @@ impl Scan {
         found.extend(self.not_voting());
         if self.others_ask_to_the_end() {
             let message =
-                "another replica does not vote: it still sends requests when this log ends"
-                    .to_owned();
+                "another replica does not vote: it still sends requests when this log ends";
             found.push(self.diagnosis("others-not-voting", true, &["recover-request"], message));
         }
         let committed = self
@@ -644,7 +659,7 @@ impl Scan {
         if committed.is_some_and(|election| election.committed_nothing) {
             let message = "a backup without any task was committed: all tasks that ran before are killed, or keep running without a scheduler";
             let kinds = ["recovery-commit", "snapshot-empty"];
-            found.push(self.diagnosis("nothing-committed", true, &kinds, message.to_owned()));
+            found.push(self.diagnosis("nothing-committed", true, &kinds, message));
         }
         found.extend(
             RULES
@@ -687,7 +702,7 @@ impl Scan {
             _ => (code != "frames-aborted", ""),
         };
         let message = format!("{message}{more} ({})", self.describe_count(lines, kinds));
-        Some(self.diagnosis(code, bad, kinds, message))
+        Some(self.diagnosis(code, bad, kinds, &message))
     }
 
     /// Whether the newest leader registered after the last line of these kinds.
@@ -702,8 +717,11 @@ impl Scan {
     /// they have stopped.
     fn describe_count(&self, lines: u64, kinds: &[&str]) -> String {
         let times = plural(lines, "line");
-        let last = self.last_time_of(kinds);
-        match self.last_ms.zip(last).map(|(end, last)| end - last) {
+        match self
+            .last_ms
+            .zip(self.last_time_of(kinds))
+            .map(|(end, last)| end - last)
+        {
             Some(ago @ OVER_MS..) => {
                 format!(
                     "{times}, the last {} before the log ends",
@@ -727,6 +745,6 @@ impl Scan {
                 )
             })
             .unzip();
-        (!kinds.is_empty()).then(|| self.diagnosis("bad-lines", true, &kinds, words.join("; ")))
+        (!kinds.is_empty()).then(|| self.diagnosis("bad-lines", true, &kinds, &words.join("; ")))
     }
 }

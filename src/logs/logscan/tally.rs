@@ -5,7 +5,10 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use super::summary::Sample;
+use super::{
+    patterns::Table,
+    summary::{KindCount, Sample},
+};
 
 /// The longest sample, in bytes.
 const SAMPLE_BYTES: usize = 400;
@@ -19,45 +22,80 @@ const HOSTS_MAX: usize = 1000;
 const MINUTE_MS: i64 = 60_000;
 
 /// The counts of one kind while reading.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Tally {
-    pub(super) count: u64,
-    pub(super) statuses: BTreeMap<&'static str, u64>,
-    pub(super) hosts: BTreeMap<String, u64>,
-    pub(super) minutes: BTreeMap<i64, u64>,
-    pub(super) minutes_dropped: u64,
+    /// The index of the kind's first pattern.
+    pattern: usize,
+    count: u64,
+    statuses: BTreeMap<&'static str, u64>,
+    hosts: BTreeMap<String, u64>,
+    minutes: BTreeMap<i64, u64>,
+    minutes_dropped: u64,
     /// The minute that is being counted.
-    pub(super) minute: Option<(i64, u64)>,
-    pub(super) first_ms: Option<i64>,
-    pub(super) last_ms: Option<i64>,
-    pub(super) first: Vec<RawSample>,
-    pub(super) last: VecDeque<RawSample>,
+    minute: Option<(i64, u64)>,
+    first_ms: Option<i64>,
+    last_ms: Option<i64>,
+    first: Vec<RawSample>,
+    last: VecDeque<RawSample>,
 }
 
 /// A sample before it is made readable. Later samples replace most of them.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct RawSample {
-    pub(super) file: usize,
-    pub(super) line: u64,
-    pub(super) time_ms: Option<i64>,
-    pub(super) bytes: Vec<u8>,
+    file: usize,
+    line: u64,
+    time_ms: Option<i64>,
+    bytes: Vec<u8>,
 }
 
 impl RawSample {
-    pub(super) fn set(&mut self, at: (usize, u64), time_ms: Option<i64>, bytes: &[u8]) {
+    pub fn set(&mut self, at: (usize, u64), time_ms: Option<i64>, bytes: &[u8]) {
         (self.file, self.line) = at;
         self.time_ms = time_ms;
         self.bytes.clear();
-        self.bytes.extend_from_slice(
-            bytes
-                .get(..bytes.len().min(SAMPLE_BYTES))
-                .unwrap_or_default(),
-        );
+        self.bytes
+            .extend_from_slice(bytes.get(..SAMPLE_BYTES).unwrap_or(bytes));
     }
 }
 
 impl Tally {
-    pub(super) fn add(
+    pub fn of(pattern: usize) -> Self {
+        Self {
+            pattern,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the kind and its counts; `None` if it has no lines.
+    pub fn finish(mut self, table: &Table, files: &[String]) -> Option<(String, KindCount)> {
+        let pattern = table
+            .patterns()
+            .get(self.pattern)
+            .filter(|_| self.count > 0)?;
+        self.close_minute();
+        let samples = self.first.iter().chain(&self.last);
+        let count = KindCount {
+            count: self.count,
+            health: pattern.health,
+            own: table.is_note(&pattern.kind),
+            meaning: pattern.meaning.clone(),
+            releases: pattern.releases.clone(),
+            statuses: self
+                .statuses
+                .into_iter()
+                .map(|(status, count)| (status.to_owned(), count))
+                .collect(),
+            hosts: self.hosts,
+            minutes: Vec::from_iter(self.minutes),
+            minutes_dropped: self.minutes_dropped,
+            first_ms: self.first_ms,
+            last_ms: self.last_ms,
+            samples: samples.map(|sample| to_sample(files, sample)).collect(),
+        };
+        Some((pattern.kind.clone(), count))
+    }
+
+    pub fn add(
         &mut self,
         time_ms: Option<i64>,
         status: Option<&'static str>,
@@ -82,7 +120,7 @@ impl Tally {
                 }
             }
         }
-        let mut kept = if self.first.len() < SAMPLES_FIRST || self.last.len() < SAMPLES_LAST {
+        let mut kept = if self.last.len() < SAMPLES_LAST {
             RawSample::default()
         } else {
             self.last.pop_front().unwrap_or_default()
@@ -95,7 +133,7 @@ impl Tally {
         }
     }
 
-    pub(super) fn close_minute(&mut self) {
+    fn close_minute(&mut self) {
         let Some((minute, count)) = self.minute.take() else {
             return;
         };
@@ -106,7 +144,7 @@ impl Tally {
         }
     }
 
-    pub(super) fn add_host(&mut self, host: &str) {
+    pub fn add_host(&mut self, host: &str) {
         if let Some(count) = self.hosts.get_mut(host) {
             *count += 1;
         } else if self.hosts.len() < HOSTS_MAX {

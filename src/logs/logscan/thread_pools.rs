@@ -19,7 +19,7 @@ const SILENT_MS: i64 = 10_000;
 const TURNS: u32 = 2;
 
 /// The pools that wrote, with the latest one at the end: the first thread of each, and the time of its last line.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct ThreadPools {
     wrote: Vec<(u32, i64)>,
     turns: u32,
@@ -27,8 +27,8 @@ pub(super) struct ThreadPools {
 
 impl ThreadPools {
     /// Reads a line. Returns false as soon as two pools have written in turns.
-    pub(super) fn is_one_process(&mut self, line: &[u8], time_ms: Option<i64>) -> bool {
-        if let (Some((thread, origin)), Some(now)) = (thread(line), time_ms) {
+    pub fn is_one_process(&mut self, line: &[u8], now: i64) -> bool {
+        if let Some((thread, origin)) = thread(line) {
             // Nearly every line comes from the process that wrote the last one.
             if let Some((_, at)) = self
                 .wrote
@@ -87,7 +87,7 @@ mod tests {
             )
         };
         threads.iter().fold(true, |_, (second, thread)| {
-            pools.is_one_process(line(*thread).as_bytes(), Some(second * 1_000))
+            pools.is_one_process(line(*thread).as_bytes(), second * 1_000)
         })
     }
 

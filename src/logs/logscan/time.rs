@@ -1,6 +1,10 @@
 //! Parses times, and completes those without a year or a zone.
 
-use jiff::tz::{Offset, TimeZone};
+use jiff::{
+    SignedDuration,
+    civil::{Date, DateTime},
+    tz::{Offset, TimeZone},
+};
 
 /// Months as logs write them.
 const MONTHS: [&str; 12] = [
@@ -22,7 +26,25 @@ pub struct Clock {
     pub zone: TimeZone,
 }
 
+impl Default for Clock {
+    fn default() -> Self {
+        Self::fixed(0, 0)
+    }
+}
+
+/// Returns the local time that is this many milliseconds after the start of a day.
+pub(super) fn on_day(date: Date, ms: i64) -> Option<DateTime> {
+    DateTime::from(date)
+        .checked_add(SignedDuration::from_millis(ms))
+        .ok()
+}
+
 impl Clock {
+    /// Converts a time in the host's zone to milliseconds since the epoch.
+    pub(super) fn ms_of(&self, wall: DateTime) -> Option<i64> {
+        Some(self.zone.to_timestamp(wall).ok()?.as_millisecond())
+    }
+
     /// Creates the clock of a host whose local time is always this many seconds ahead of UTC.
     pub fn fixed(now_ms: i64, offset_s: i32) -> Self {
         let zone = Offset::from_seconds(offset_s).map_or(TimeZone::UTC, TimeZone::fixed);
@@ -46,41 +68,28 @@ pub(super) fn syslog_time<'a>(text: &'a str, clock: &Clock) -> Option<(i64, &'a 
 pub(super) fn iso_time<'a>(text: &'a str, clock: &Clock) -> Option<(i64, &'a str)> {
     let (stamp, rest) = text.split_once(' ')?;
     let (date, time) = stamp.split_once('T')?;
-    let mut parts = date.split('-');
-    let (year, month, day) = (
-        number(parts.next()?)?,
-        number(parts.next()?)?,
-        number(parts.next()?)?,
-    );
-    let cut = time.find(['+', '-', 'Z']).unwrap_or(time.len());
-    let (time, zone) = time.split_at(cut);
+    let ([year, month, day], _) = three_numbers(date, '-')?;
+    let (time, zone) = time.split_at(time.find(['+', '-', 'Z']).unwrap_or(time.len()));
+    let time = time_of_day(time)?;
     let offset_s = match zone.as_bytes() {
-        [] => {
-            return Some((
-                complete(Some(year), month, day, time_of_day(time)?, clock)?,
-                rest,
-            ));
-        }
+        [] => return Some((local_time_ms(year, month, day, time, clock)?, rest)),
         [b'Z'] => 0,
-        [b'+' | b'-', rest @ ..]
-            if !rest
+        [sign @ (b'+' | b'-'), offset @ ..]
+            if offset
                 .iter()
                 .all(|byte| byte.is_ascii_digit() || *byte == b':') =>
         {
-            return None;
-        }
-        [b'Z', ..] => return None,
-        [sign, ..] => {
             let digits: String = zone.chars().filter(char::is_ascii_digit).collect();
             let seconds =
                 number(digits.get(..2)?)? * 3600 + digits.get(2..4).map_or(Some(0), number)? * 60;
             if *sign == b'-' { -seconds } else { seconds }
         }
+        _ => return None,
     };
-    let ms = days(year, month, day)?
-        .checked_mul(DAY_MS)?
-        .checked_add(time_of_day(time)?)?;
-    Some((ms - offset_s * 1000, rest))
+    Some((
+        days(year, month, day)? * DAY_MS + time - offset_s * 1000,
+        rest,
+    ))
 }
 
 /// Returns the number of a month from its short name.
@@ -96,21 +105,27 @@ pub(super) fn is_number(text: &str) -> bool {
 
 /// Parses a number of at most nine digits.
 pub(super) fn number(text: &str) -> Option<i64> {
-    (text.len() <= 9 && is_number(text))
-        .then(|| text.parse().ok())
-        .flatten()
+    if text.len() <= 9 && is_number(text) {
+        text.parse().ok()
+    } else {
+        None
+    }
+}
+
+/// Parses the first three parts of a date or a time. Also returns whether more parts follow.
+fn three_numbers(text: &str, separator: char) -> Option<([i64; 3], bool)> {
+    let mut parts = text.split(separator).map(number);
+    Some((
+        [parts.next()??, parts.next()??, parts.next()??],
+        parts.next().is_some(),
+    ))
 }
 
 /// `hh:mm:ss[.fraction]` in milliseconds.
 pub(super) fn time_of_day(text: &str) -> Option<i64> {
     let (clock, fraction) = text.split_once(['.', ',']).unwrap_or((text, "0"));
-    let mut parts = clock.split(':');
-    let (hour, minute, second) = (
-        number(parts.next()?)?,
-        number(parts.next()?)?,
-        number(parts.next()?)?,
-    );
-    if parts.next().is_some() || hour > 23 || minute > 59 || second > 60 {
+    let ([hour, minute, second], has_more) = three_numbers(clock, ':')?;
+    if has_more || hour > 23 || minute > 59 || second > 60 {
         return None;
     }
     let digits = fraction.bytes().chain(*b"000").take(3);
@@ -154,21 +169,16 @@ pub(super) fn complete(
 
 /// Converts a time in the host's zone to milliseconds since the epoch.
 fn local_time_ms(year: i64, month: i64, day: i64, time_of_day: i64, clock: &Clock) -> Option<i64> {
-    let date = jiff::civil::Date::new(
-        i16::try_from(year).ok()?,
-        i8::try_from(month).ok()?,
-        i8::try_from(day).ok()?,
+    let date = Date::new(
+        year.try_into().ok()?,
+        month.try_into().ok()?,
+        day.try_into().ok()?,
     );
-    let wall = date
-        .ok()?
-        .at(0, 0, 0, 0)
-        .checked_add(jiff::SignedDuration::from_millis(time_of_day))
-        .ok()?;
-    Some(clock.zone.to_timestamp(wall).ok()?.as_millisecond())
+    clock.ms_of(on_day(date.ok()?, time_of_day)?)
 }
 
 /// The minute that was read last. Lines of the same minute differ only in their seconds.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct MinuteCache {
     text: [u8; 10],
     start_ms: Option<i64>,
@@ -176,7 +186,7 @@ pub(super) struct MinuteCache {
 
 impl MinuteCache {
     /// Returns the time of a line with a level and without a year.
-    pub(super) fn time_ms(&mut self, line: &[u8], clock: &Clock) -> Option<i64> {
+    pub fn time_ms(&mut self, line: &[u8], clock: &Clock) -> Option<i64> {
         let text: &[u8; 10] = line.get(1..11)?.try_into().ok()?;
         let second = match line.get(11..14)? {
             [b':', tens @ b'0'..=b'5', ones @ b'0'..=b'9'] => {

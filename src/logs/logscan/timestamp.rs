@@ -4,7 +4,7 @@ use jiff::{civil::DateTime, tz::TimeZone};
 
 use super::{
     log_store::parse_spreadsheet_time,
-    time::{Clock, iso_time, month_number, time_of_day},
+    time::{Clock, iso_time, month_number, on_day, time_of_day},
 };
 use text::units::zone_word::{self, Said};
 
@@ -32,27 +32,22 @@ pub struct SharedZone<'a> {
 
 impl ZonedTime<'_> {
     /// Returns whether the moment is uncertain.
-    pub(super) fn is_unclear(&self) -> bool {
+    pub fn is_unclear(&self) -> bool {
         self.zone.is_some_and(|zone| !zone.settled)
     }
 }
 
 /// Combines a local time with the word after it, which may be a time zone.
 pub(super) fn zoned<'a>(wall: DateTime, word: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
-    let said = zone_word::read(word, &clock.zone);
-    let zone = match said {
-        Some(Said::One(offset) | Said::Own(offset)) => &TimeZone::fixed(offset),
-        Some(Said::Unclear) | None => &clock.zone,
+    let (zone, settled) = match zone_word::read(word, &clock.zone) {
+        Some(Said::One(offset)) => (&TimeZone::fixed(offset), None),
+        Some(Said::Own(offset)) => (&TimeZone::fixed(offset), Some(true)),
+        Some(Said::Unclear) => (&clock.zone, Some(false)),
+        None => (&clock.zone, None),
     };
-    let shared = match said {
-        Some(Said::Own(_)) => Some(true),
-        Some(Said::Unclear) => Some(false),
-        Some(Said::One(_)) | None => None,
-    };
-    let zone_word = shared.map(|settled| SharedZone { word, settled });
     Some(ZonedTime {
         ms: zone.to_timestamp(wall).ok()?.as_millisecond(),
-        zone: zone_word,
+        zone: settled.map(|settled| SharedZone { word, settled }),
     })
 }
 
@@ -61,13 +56,7 @@ pub(super) fn zoned<'a>(wall: DateTime, word: &'a str, clock: &Clock) -> Option<
 pub(super) fn stamp<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     let text = text.trim_start_matches(['[', '(', '"']);
     let text = match text.split_once(' ') {
-        Some((day, rest))
-            if WEEKDAYS
-                .iter()
-                .any(|known| day.trim_end_matches([',', '.']) == *known) =>
-        {
-            rest
-        }
+        Some((day, rest)) if WEEKDAYS.contains(&day.trim_end_matches([',', '.'])) => rest,
         _ => text,
     };
     parse_numbers(text, clock)
@@ -80,9 +69,10 @@ pub(super) fn full<'a>(text: &'a str, clock: &Clock) -> Option<(ZonedTime<'a>, &
     let mut words = text.splitn(5, ' ');
     let (day, date) = (words.next()?, words.next()?);
     let is_full = WEEKDAYS.contains(&day) && date.len() == 10 && date.split('-').count() == 3;
-    is_full
-        .then(|| Some((stamp(text, clock)?, words.nth(2)?)))
-        .flatten()
+    if !is_full {
+        return None;
+    }
+    Some((stamp(text, clock)?, words.nth(2)?))
 }
 
 /// 20.12.2026 14:30:38, 12/20/26 14:30:38
@@ -118,10 +108,7 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     };
     let (offset, rest) = rest.split_at_checked(offset)?;
     let (half, rest) = am_or_pm(rest);
-    let late = match half {
-        Some(half) => half_day_ms(half, time.get(..2)?.parse().ok()?),
-        None => 0,
-    };
+    let late = half_day_ms(half, time.get(..2))?;
     if !offset.is_empty() {
         let (ms, _) = iso_time(&format!("{date}T{time}{fraction}{offset} "), clock)?;
         return Some(ZonedTime {
@@ -129,7 +116,10 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
             zone: None,
         });
     }
-    let wall = date_time(date.parse().ok()?, &format!("{time}{fraction}"))?;
+    let wall = on_day(
+        date.parse().ok()?,
+        time_of_day(&format!("{time}{fraction}"))?,
+    )?;
     zoned(wall, first_word(rest).0, clock).map(|stamp| ZonedTime {
         ms: stamp.ms + late,
         ..stamp
@@ -178,16 +168,8 @@ fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
     } else {
         time.to_owned()
     };
-    let late = match half {
-        Some(half) => half_day_ms(half, time.split(':').next()?.parse().ok()?),
-        None => 0,
-    };
-    Some((
-        date_time(date, &time)?
-            .checked_add(jiff::SignedDuration::from_millis(late))
-            .ok()?,
-        zone,
-    ))
+    let late = half_day_ms(half, time.split(':').next())?;
+    Some((on_day(date, time_of_day(&time)? + late)?, zone))
 }
 
 /// Parses a year at the beginning of a text.
@@ -203,12 +185,6 @@ fn short_year(text: &str) -> Option<i16> {
     Some(2000 + text.parse::<i16>().ok().filter(|_| text.len() == 2)?)
 }
 
-fn date_time(date: jiff::civil::Date, time: &str) -> Option<DateTime> {
-    date.at(0, 0, 0, 0)
-        .checked_add(jiff::SignedDuration::from_millis(time_of_day(time)?))
-        .ok()
-}
-
 /// Returns the first word without a closing bracket, and the rest.
 fn first_word(text: &str) -> (&str, &str) {
     let text = text.trim_start();
@@ -219,10 +195,7 @@ fn first_word(text: &str) -> (&str, &str) {
 /// Returns AM or PM, if that comes next.
 fn am_or_pm(text: &str) -> (Option<&str>, &str) {
     let (first, rest) = first_word(text);
-    if ["a.m.", "p.m."]
-        .iter()
-        .any(|half| half.eq_ignore_ascii_case(first))
-    {
+    if first.eq_ignore_ascii_case("a.m.") || first.eq_ignore_ascii_case("p.m.") {
         return (Some(first), rest);
     }
     match text.trim_start().split_at_checked(2) {
@@ -240,13 +213,16 @@ fn am_or_pm(text: &str) -> (Option<&str>, &str) {
     }
 }
 
-/// Returns the hours that AM or PM adds.
-fn half_day_ms(half: &str, hour: i64) -> i64 {
-    match (half.starts_with(['p', 'P']), hour) {
-        (true, ..12) => HALF_DAY_MS,
-        (false, 12) => -HALF_DAY_MS,
-        _ => 0,
-    }
+/// Returns the milliseconds that AM or PM adds to an hour; `None` if they follow an invalid hour.
+fn half_day_ms(half: Option<&str>, hour: Option<&str>) -> Option<i64> {
+    let Some(half) = half else { return Some(0) };
+    Some(
+        match (half.starts_with(['p', 'P']), hour?.parse::<i64>().ok()?) {
+            (true, ..12) => HALF_DAY_MS,
+            (false, 12) => -HALF_DAY_MS,
+            _ => 0,
+        },
+    )
 }
 
 /// Splits a cell that ends with the name of a zone. Offsets, AM and PM are not zones.

@@ -12,7 +12,7 @@ const MARKED_MIN: u64 = 3;
 const CUT_SHARE: u64 = 20;
 
 /// The widest lines so far.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct WidestLines {
     width: usize,
     count: u64,
@@ -25,12 +25,12 @@ pub(super) struct WidestLines {
 
 impl WidestLines {
     /// Checks a complete line that no pattern matches.
-    pub(super) fn add(&mut self, line: &[u8], at: u64) {
+    pub fn add(&mut self, line: &[u8], at: u64) {
         self.add_with_signs(line, at, &CUT_SIGNS);
     }
 
     /// Checks a line from a table that no pattern matches. The same text may be in many rows.
-    pub(super) fn add_cell(&mut self, line: &[u8], at: u64) {
+    pub fn add_cell(&mut self, line: &[u8], at: u64) {
         if self.first.as_ref().is_none_or(|(_, first)| first != line) {
             self.add_with_signs(line, at, &CELL_SIGNS);
         }
@@ -40,18 +40,16 @@ impl WidestLines {
         self.note_width(line.len());
         if line.len() == self.width {
             self.count += 1;
-            let end = line
-                .last()
-                .filter(|end| end.is_ascii_alphabetic())
-                .map_or(0, |end| 1 << (end.to_ascii_lowercase() - b'a'));
-            self.ends |= end;
+            if let Some(end @ b'a'..=b'z') = line.last().map(u8::to_ascii_lowercase) {
+                self.ends |= 1 << (end - b'a');
+            }
             self.marked += u64::from(signs.iter().any(|sign| line.ends_with(sign)));
             self.first.get_or_insert_with(|| (at, line.to_vec()));
         }
     }
 
     /// Notes that a line of this width is not the widest.
-    pub(super) fn note_width(&mut self, width: usize) {
+    pub fn note_width(&mut self, width: usize) {
         if width > self.width {
             *self = Self {
                 width,

@@ -17,14 +17,13 @@ const RATIO_FLOOR: u64 = 64 << 20;
 const PIECE: usize = 4 * 1024;
 
 /// Reads the bytes of a file, and passes on those of the log.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Unpack {
     form: FileFormat,
     read: u64,
     given: u64,
 }
 
-#[derive(Debug)]
 enum FileFormat {
     /// There are too few bytes to recognise the format.
     Beginning(Vec<u8>),
@@ -109,21 +108,17 @@ impl Unpack {
 
     /// Returns the program that unpacks the file, if this code cannot do it. `len` is the size of the file.
     pub fn program(&self, len: u64) -> Option<Program> {
-        match self.form {
-            FileFormat::Other(name) => Some(Program {
-                name,
-                most: size_limit(len),
-            }),
-            FileFormat::Beginning(_)
-            | FileFormat::Plain
-            | FileFormat::Gzip(_)
-            | FileFormat::Over(_) => None,
-        }
+        let FileFormat::Other(name) = self.form else {
+            return None;
+        };
+        Some(Program {
+            name,
+            most: size_limit(len),
+        })
     }
 }
 
 /// A program of the host that unpacks a log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Program {
     name: &'static str,
     /// The largest output in bytes.
