@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use super::finding::{Finding, Severity, listed};
 use super::group_size;
-use super::inspect::Inspection;
+use super::inspect::{Inspection, MesosView};
 use super::older::{Older, older};
 use super::positions::{Span, count, positions, spans_of, subtract_from_all, union};
-use super::record::{ActionKind, Status};
-use super::restore::ActionAt;
+use super::record::{Action, ActionKind, Status};
+use super::restore::{ActionAt, spans_of_actions};
 
 /// Differences that are listed one by one.
 const DIFFERENCES_MAX: usize = 64;
@@ -30,7 +30,7 @@ pub struct ComparedReplica<'a> {
 }
 
 /// The settings of the group, which are not in its directories.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct ReplicaGroup {
     /// `-native_log_quorum_size`. Without it, a majority of the compared replicas.
     pub quorum: Option<u32>,
@@ -39,7 +39,7 @@ pub struct ReplicaGroup {
 }
 
 /// One replica in the comparison.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
     /// Its host, or its directory.
     pub name: String,
@@ -127,7 +127,6 @@ pub struct Comparison {
 }
 
 /// The contents of one replica.
-#[derive(Default)]
 struct ReplicaContent<'a> {
     actions: &'a [ActionAt],
     spans: Vec<Span>,
@@ -136,34 +135,30 @@ struct ReplicaContent<'a> {
 
 /// Compares replicas of one log.
 pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Comparison {
-    let majority = u32::try_from(replicas.len() / 2 + 1).unwrap_or(u32::MAX);
+    let majority = number(replicas.len() / 2 + 1);
     let mut all = Comparison {
         quorum: group.quorum.unwrap_or(majority).max(1),
         ..Comparison::default()
     };
     let ages = ages(replicas, all.quorum);
-    // An old replica has another log, so its values are not compared.
-    let held: Vec<ReplicaContent<'_>> = replicas
-        .iter()
-        .zip(&ages)
-        .map(|(replica, age)| {
-            if is_current(*age) {
-                ReplicaContent::of(replica)
-            } else {
-                ReplicaContent::default()
-            }
-        })
-        .collect();
     all.members = replicas.iter().map(member).collect();
+    let (mut held, mut current) = (Vec::new(), Vec::new());
+    for ((replica, member), age) in replicas.iter().zip(&all.members).zip(&ages) {
+        // An old replica has another log, so its values are not compared.
+        let inspection = replica
+            .inspection
+            .filter(|_| matches!(age, None | Some(Older::Unclear)));
+        current.extend(inspection.map(|_| member));
+        let actions = inspection.map(Inspection::actions).unwrap_or_default();
+        held.push(ReplicaContent {
+            actions,
+            spans: spans_of_actions(actions, |_| true),
+            learned: spans_of_actions(actions, Action::is_learned),
+        });
+    }
     all.voting = number(all.members.iter().filter(|member| votes(member)).count());
     all.unknown = number(all.members.iter().filter(|member| !member.known).count());
-    let current: Vec<&Member> = all
-        .members
-        .iter()
-        .zip(&ages)
-        .filter(|(_, age)| is_current(**age))
-        .map(|(member, _)| member)
-        .collect();
+
     // A replica with a new log has not truncated anything.
     let begin = current
         .iter()
@@ -177,12 +172,8 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Compari
         .filter_map(|member| member.end)
         .collect();
     all.ends_apart = ends.iter().max().unwrap_or(&0) - ends.iter().min().unwrap_or(&0);
-    let kept = Span {
-        first: begin,
-        last: u64::MAX,
-    };
-    only_here(&mut all, &held, kept);
-    below_quorum(&mut all, &held, kept);
+    only_here(&mut all, &held, begin);
+    below_quorum(&mut all, &held, begin);
     differences(&mut all, &held, begin);
     restarts(&mut all, group.auto_initialize);
     survivors(&mut all);
@@ -192,11 +183,6 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Compari
 
 fn number(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
-}
-
-/// Returns whether a replica has the same log as the others, as far as is known.
-fn is_current(age: Option<Older>) -> bool {
-    matches!(age, None | Some(Older::Unclear))
 }
 
 fn votes(member: &Member) -> bool {
@@ -224,75 +210,52 @@ fn ages(replicas: &[ComparedReplica<'_>], quorum: u32) -> Vec<Option<Older>> {
         .collect()
 }
 
-impl<'a> ReplicaContent<'a> {
-    fn of(replica: &ComparedReplica<'a>) -> Self {
-        let actions = replica
-            .inspection
-            .map(Inspection::actions)
-            .unwrap_or_default();
-        let learned = actions
-            .iter()
-            .filter(|at| at.action.learned == Some(true))
-            .map(|at| at.action.position);
-        Self {
-            actions,
-            spans: spans_of(actions.iter().map(|at| at.action.position)),
-            learned: spans_of(learned),
-        }
-    }
-}
-
 fn member(replica: &ComparedReplica<'_>) -> Member {
+    let unread = MesosView::default();
     let view = replica
         .inspection
-        .map(|inspection| &inspection.summary.mesos_view);
+        .map_or(&unread, |found| &found.mesos_view);
     Member {
         name: replica.name.to_owned(),
-        known: view.is_some_and(|view| view.certain),
-        opens: view.is_some_and(|view| view.opens),
-        status: view.and_then(|view| view.status),
-        begin: view.and_then(|view| view.begin),
-        end: view.and_then(|view| view.end),
-        actions: view.map_or(0, |view| view.actions),
-        begun_at: view.and_then(|view| view.begun_at),
-        only_here: Vec::new(),
-        only_here_count: 0,
-        restart: Restart::Unknown,
+        known: view.certain,
+        opens: view.opens,
+        status: view.status,
+        begin: view.begin,
+        end: view.end,
+        actions: view.actions,
+        begun_at: view.begun_at,
+        ..Member::default()
     }
 }
 
-/// The part of ascending spans that lies in `whole`.
-fn within(spans: &[Span], whole: Span) -> Vec<Span> {
+/// Returns the part of ascending spans from `begin` on.
+fn since(spans: &[Span], begin: u64) -> Vec<Span> {
     spans
         .iter()
-        .map(|span| Span {
-            first: span.first.max(whole.first),
-            last: span.last.min(whole.last),
-        })
-        .filter(|span| span.first <= span.last)
+        .filter(|span| span.last >= begin)
+        .map(|span| Span::new(span.first.max(begin), span.last))
         .collect()
 }
 
-fn only_here(all: &mut Comparison, held: &[ReplicaContent<'_>], kept: Span) {
-    for (n, member) in all.members.iter_mut().enumerate() {
-        let Some(own) = held.get(n) else { continue };
+fn only_here(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
+    for (n, (member, own)) in all.members.iter_mut().zip(held).enumerate() {
         let others = held
             .iter()
             .enumerate()
             .filter(|(other, _)| *other != n)
             .flat_map(|(_, other)| &other.spans);
-        let others = union(others.copied());
-        let only = subtract_from_all(&within(&own.learned, kept), &others);
+        let others = union(others.copied().collect());
+        let only = subtract_from_all(&since(&own.learned, begin), &others);
         member.only_here_count = count(&only);
         member.only_here = listed(only);
     }
 }
 
-fn below_quorum(all: &mut Comparison, held: &[ReplicaContent<'_>], kept: Span) {
-    let learned = union(held.iter().flat_map(|one| &one.learned).copied());
+fn below_quorum(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
+    let learned = union(held.iter().flat_map(|one| &one.learned).copied().collect());
     // The positions at which the number of replicas changes, in order.
     let mut edges: Vec<(u64, i64)> = Vec::new();
-    for span in held.iter().flat_map(|one| within(&one.spans, kept)) {
+    for span in held.iter().flat_map(|one| since(&one.spans, begin)) {
         edges.push((span.first, 1));
         if let Some(after) = span.last.checked_add(1) {
             edges.push((after, -1));
@@ -300,20 +263,14 @@ fn below_quorum(all: &mut Comparison, held: &[ReplicaContent<'_>], kept: Span) {
     }
     edges.sort_unstable();
     let (mut covered, mut enough) = (i64::from(all.unknown), Vec::new());
-    let mut edges = edges.into_iter().peekable();
-    while let Some((at, change)) = edges.next() {
+    for &[(at, change), (next, _)] in edges.array_windows() {
         covered += change;
-        if let Some((next, _)) = edges.peek().filter(|(next, _)| *next > at)
-            && covered >= i64::from(all.quorum)
-        {
-            enough.push(Span {
-                first: at,
-                last: next - 1,
-            });
+        if next > at && covered >= i64::from(all.quorum) {
+            enough.push(Span::new(at, next - 1));
         }
     }
-    let enough = union(enough.into_iter());
-    let thin = subtract_from_all(&within(&learned, kept), &enough);
+    let enough = union(enough);
+    let thin = subtract_from_all(&since(&learned, begin), &enough);
     all.below_quorum_count = count(&thin);
     all.below_quorum = listed(thin);
 }
@@ -323,7 +280,7 @@ fn differences(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
     let mut rest: Vec<&[ActionAt]> = held
         .iter()
         .map(|one| {
-            let kept = one.actions.partition_point(|at| at.action.position < begin);
+            let kept = one.actions.partition_point(|at| at.position() < begin);
             one.actions.get(kept..).unwrap_or_default()
         })
         .collect();
@@ -331,21 +288,16 @@ fn differences(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
     while let Some(position) = rest
         .iter()
         .filter_map(|one| one.first())
-        .map(|at| at.action.position)
+        .map(ActionAt::position)
         .min()
     {
         let mut values: Vec<Option<&ActionAt>> = Vec::with_capacity(rest.len());
         for one in &mut rest {
-            let here = one
-                .split_first()
-                .filter(|(at, _)| at.action.position == position);
-            if let Some((_, after)) = here {
-                *one = after;
+            let here = one.first().filter(|at| at.position() == position);
+            if here.is_some() {
+                one.split_off_first();
             }
-            values.push(
-                here.map(|(at, _)| at)
-                    .filter(|at| at.action.learned == Some(true)),
-            );
+            values.push(here.filter(|at| at.action.is_learned()));
         }
         let mut known = values.iter().flatten();
         let Some(first) = known.next() else { continue };
@@ -424,7 +376,7 @@ fn add_findings(all: &mut Comparison, ages: &[Option<Older>]) {
             "{} with different learned values on different replicas: the log has split, or a value was damaged and given a new checksum",
             positions(all.different_count, &all.different)
         );
-        findings.push(Finding::new("values-differ", Severity::Damage, text).over(&all.different));
+        findings.push(Finding::damage("values-differ", text).over(&all.different));
     }
     if all.below_quorum_count > 0 && all.members.len() > 1 {
         let text = format!(
@@ -432,7 +384,7 @@ fn add_findings(all: &mut Comparison, ages: &[Option<Older>]) {
             positions(all.below_quorum_count, &all.below_quorum),
             all.quorum
         );
-        findings.push(Finding::new("below-quorum", Severity::Damage, text).over(&all.below_quorum));
+        findings.push(Finding::damage("below-quorum", text).over(&all.below_quorum));
     }
     findings.extend(blank_quorum(all));
     if all
@@ -446,14 +398,14 @@ fn add_findings(all: &mut Comparison, ages: &[Option<Older>]) {
             all.members.len(),
             all.quorum
         );
-        findings.push(Finding::new("restart-stuck", Severity::Damage, text));
+        findings.push(Finding::damage("restart-stuck", text));
     }
     if all.ends_apart > 0 {
         let text = format!(
             "the ends are {} positions apart: normal if a replica was down for a while, otherwise entries are lost",
             all.ends_apart
         );
-        findings.push(Finding::new("ends-apart", Severity::Info, text));
+        findings.push(Finding::info("ends-apart", text));
     }
     let group = group_size(all.quorum as usize);
     if all.members.len() != group {
@@ -462,9 +414,9 @@ fn add_findings(all: &mut Comparison, ages: &[Option<Older>]) {
             all.members.len(),
             all.quorum,
         );
-        findings.push(Finding::new("group-size", Severity::Warning, text));
+        findings.push(Finding::warning("group-size", text));
     }
-    findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+    Finding::sort(&mut findings);
     all.findings = findings;
 }
 
@@ -480,22 +432,21 @@ fn blank_quorum(all: &Comparison) -> Option<Finding> {
     let (names, count) = (names.join(", "), blank.len());
     let begun = blank.iter().map(|member| member.begun_at);
     // `None` if one of them does not begin after an older log.
-    let first = begun.clone().min().flatten();
-    if let Some(at) = first.filter(|at| {
-        filled
+    if let Some(at) = begun.clone().min().flatten()
+        && filled
             .iter()
-            .all(|member| member.end.is_some_and(|end| end < *at))
-    }) {
+            .all(|member| member.end.is_some_and(|end| end < at))
+    {
         let text = format!(
             "{count} replicas begin at position {at}, beyond the end of {names}: a restore has begun, but no backup is committed yet. The old entries cannot return through an election. Do not copy them to the others"
         );
-        return Some(Finding::new("begun-anew", Severity::Warning, text));
+        return Some(Finding::warning("begun-anew", text));
     }
     let text = format!(
         "{count} initialized replicas without entries are a quorum: they can elect a leader that starts at position {}, and the entries of {names} are then lost without a warning",
         begun.max().flatten().unwrap_or(0)
     );
-    Some(Finding::new("quorum-of-blanks", Severity::Damage, text))
+    Some(Finding::damage("quorum-of-blanks", text))
 }
 
 /// Reports a replica that is older than the restore.

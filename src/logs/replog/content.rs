@@ -12,7 +12,7 @@ use md5::{Digest as _, Md5};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Chunks, Decoded, Refusal, Snapshot, decode};
+use super::entry::{Chunks, Decoded, ReadEntry, Refusal, Snapshot, decode};
 use super::finding::{Finding, Findings, MAX_SPANS, Severity};
 use super::held_tasks::HeldTasks;
 use super::positions::Span;
@@ -58,6 +58,13 @@ pub enum Replay {
     EmptyByLoss,
     /// An entry crashes every new leader.
     Fatal,
+}
+
+impl Replay {
+    /// Returns whether a scheduler gets a state from the replay.
+    pub(crate) fn has_state(self) -> bool {
+        matches!(self, Self::FromSnapshot | Self::TransactionsOnly)
+    }
 }
 
 /// The log's content as Aurora sees it.
@@ -107,7 +114,7 @@ impl Content {
 }
 
 /// One position of the log, described.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     /// The position.
     pub position: u64,
@@ -131,8 +138,7 @@ pub struct Line {
 
 /// A frame that is being joined.
 struct OpenFrame {
-    required: i32,
-    found: i32,
+    required: usize,
     checksum: Vec<u8>,
     digest: Md5,
     chunks: Vec<ActionAt>,
@@ -149,7 +155,7 @@ pub(crate) struct Reader<'s> {
     lost: bool,
     /// Entries that are not from Aurora.
     unknown: Vec<Span>,
-    first_unknown: Option<u64>,
+
     findings: Findings,
     /// Description of the current payload, if `noting`.
     class: Option<&'static str>,
@@ -177,7 +183,7 @@ pub(crate) fn read<'a>(
 
 impl<'s> Reader<'s> {
     /// Starts without actions. Payloads that are needed again are read from `source`.
-    pub(crate) fn new(source: &'s dyn Source) -> Self {
+    pub fn new(source: &'s dyn Source) -> Self {
         Self {
             content: Content::default(),
             state: State::default(),
@@ -185,7 +191,7 @@ impl<'s> Reader<'s> {
             open: None,
             lost: false,
             unknown: Vec::new(),
-            first_unknown: None,
+
             findings: Findings::default(),
             class: None,
             timestamp_ms: None,
@@ -197,20 +203,17 @@ impl<'s> Reader<'s> {
     /// Describes the action that was read last.
     fn line(&mut self, at: &ActionAt) -> Line {
         let action = &at.action;
-        let bytes = match action.kind {
-            Some(ActionKind::Append { len }) => Some(len),
-            Some(ActionKind::Nop { .. } | ActionKind::Truncate { .. }) | None => None,
+        let (kind, bytes) = match action.kind {
+            Some(ActionKind::Nop { .. }) => (Some("NOP"), None),
+            Some(ActionKind::Append { len }) => (Some("APPEND"), Some(len)),
+            Some(ActionKind::Truncate { .. }) => (Some("TRUNCATE"), None),
+            None => (None, None),
         };
-        let kind = action.kind.map(|kind| match kind {
-            ActionKind::Nop { .. } => "NOP",
-            ActionKind::Append { .. } => "APPEND",
-            ActionKind::Truncate { .. } => "TRUNCATE",
-        });
         Line {
             position: action.position,
             promised: action.promised,
             performed: action.performed,
-            learned: action.learned == Some(true),
+            learned: action.is_learned(),
             kind: kind.map(str::to_owned),
             class: self.class.map(str::to_owned),
             bytes,
@@ -220,7 +223,7 @@ impl<'s> Reader<'s> {
     }
 
     /// Reads the next action. `value` is its value, if the caller has it.
-    pub(crate) fn take(&mut self, at: &ActionAt, value: Option<&[u8]>) {
+    pub fn take(&mut self, at: &ActionAt, value: Option<&[u8]>) {
         (self.class, self.timestamp_ms, self.note) = (None, None, String::new());
         match at.action.kind {
             Some(ActionKind::Append { .. }) => match value.and_then(|value| at.bytes_in(value)) {
@@ -236,13 +239,9 @@ impl<'s> Reader<'s> {
             }
             Some(ActionKind::Nop { tombstone }) => {
                 self.content.native_skipped += 1;
-                self.note(|| {
-                    if tombstone {
-                        "tombstone".to_owned()
-                    } else {
-                        String::new()
-                    }
-                });
+                if tombstone {
+                    self.note(|| "tombstone".to_owned());
+                }
             }
             None => {}
         }
@@ -265,7 +264,7 @@ impl<'s> Reader<'s> {
     }
 
     fn append(&mut self, at: &ActionAt, bytes: &[u8]) {
-        let here = Span::at(at.action.position);
+        let here = Span::at(at.position());
         self.content.entries += 1;
         self.content.bytes += bytes.len() as u64;
         match classify(bytes) {
@@ -289,7 +288,7 @@ impl<'s> Reader<'s> {
                 if class == EntryClass::Unknown && whole.entry.is_err() {
                     self.foreign(here);
                 } else {
-                    self.whole(here, whole.deflated, whole.entry);
+                    self.whole(here, whole);
                 }
             }
         }
@@ -304,13 +303,11 @@ impl<'s> Reader<'s> {
             self.refused(here, &LogEntryError::WrongType("chunk count").into());
             return;
         }
-        let chunks = Vec::new();
         self.open = Some(OpenFrame {
-            required,
-            found: 0,
+            required: required as usize,
             checksum,
             digest: Md5::new(),
-            chunks,
+            chunks: Vec::new(),
             positions: here,
         });
     }
@@ -318,20 +315,19 @@ impl<'s> Reader<'s> {
     fn chunk(&mut self, at: &ActionAt, data: &[u8]) {
         self.class = Some("frame chunk");
         self.note(|| format!("{} bytes", data.len()));
-        let position = at.action.position;
+        let position = at.position();
         let Some(mut open) = self.open.take() else {
             self.content.chunks_orphaned += 1;
             self.lost = true;
             let text = "a chunk without a header; a scheduler ignores it";
-            let finding = Finding::new("chunk-orphaned", Severity::Warning, text);
+            let finding = Finding::warning("chunk-orphaned", text);
             self.findings.push(finding.over(&[Span::at(position)]));
             return;
         };
         open.digest.update(data);
         open.chunks.push(at.clone());
         open.positions.last = position;
-        open.found += 1;
-        if open.found < open.required {
+        if open.chunks.len() < open.required {
             self.open = Some(open);
             return;
         }
@@ -343,11 +339,11 @@ impl<'s> Reader<'s> {
         self.note(|| "frame complete, MD5 correct".to_owned());
         let mut joined = Chunks::new(&mut self.payloads, &open.chunks);
         let whole = decode(&mut joined);
-        if joined.unread() {
+        if joined.unread {
             self.content.unread += 1;
             return;
         }
-        self.whole(open.positions, whole.deflated, whole.entry);
+        self.whole(open.positions, whole);
     }
 
     /// Drops a frame that is still incomplete.
@@ -355,16 +351,16 @@ impl<'s> Reader<'s> {
         let Some(open) = self.open.take() else { return };
         self.content.frames_aborted += 1;
         self.lost = true;
-        let (found, required) = (open.found, open.required);
+        let (found, required) = (open.chunks.len(), open.required);
         self.note(|| format!("the previous frame is incomplete: {found} of {required} chunks"));
         let text = format!(
             "a frame has only {found} of {required} chunks; a scheduler ignores it and continues"
         );
         self.findings
-            .push(Finding::new("frame-aborted", Severity::Warning, text).over(&[open.positions]));
+            .push(Finding::warning("frame-aborted", text).over(&[open.positions]));
     }
 
-    fn whole(&mut self, positions: Span, deflated: bool, entry: Result<Decoded, Refusal>) {
+    fn whole(&mut self, positions: Span, ReadEntry { entry, deflated }: ReadEntry) {
         self.content.deflated += u64::from(deflated);
         let framed = positions.first != positions.last;
         if deflated && !framed {
@@ -406,51 +402,43 @@ impl<'s> Reader<'s> {
     fn transaction(&mut self, positions: Span, applied: Result<(), BadOp>) {
         self.content.transactions += 1;
         self.content.transactions_since_snapshot += 1;
-        let Err(bad) = applied else { return };
-        let text = match bad {
-            BadOp::Unreadable => "an operation of a transaction cannot be read".to_owned(),
-            BadOp::Unknown(id) => {
+        let (code, text) = match applied {
+            Ok(()) => return,
+            Err(BadOp::Unreadable) => (
+                "operation-unreadable",
+                "an operation of a transaction cannot be read".to_owned(),
+            ),
+            Err(BadOp::Unknown(id)) => (
+                "operation-unknown",
                 format!(
                     "a transaction has operation {id}, which no release up to 0.23 knows: it crashes every scheduler"
-                )
-            }
-        };
-        let code = if bad == BadOp::Unreadable {
-            "operation-unreadable"
-        } else {
-            "operation-unknown"
+                ),
+            ),
         };
         self.state.partial = true;
         self.content.fatal_at.get_or_insert(positions.first);
         self.findings
-            .push(Finding::new(code, Severity::Damage, text).over(&[positions]));
+            .push(Finding::damage(code, text).over(&[positions]));
     }
 
     fn snapshot(&mut self, positions: Span, snapshot: Snapshot) {
         let walked = &snapshot.entry.walked;
-        let shared = snapshot.entry.member == 6;
-        self.class.get_or_insert(if shared {
+        let form = if snapshot.entry.member == 6 {
             "deduplicated snapshot"
         } else {
             "snapshot"
-        });
+        };
+        self.class.get_or_insert(form);
         let metadata = walked.metadata.as_ref();
         let found = SnapshotAt {
             positions,
             timestamp_ms: walked.timestamp_ms,
-            tasks: snapshot.tasks,
+            tasks: snapshot.state.tasks_read,
             bytes: walked.size,
             restored: metadata.is_some_and(aurora::types::SchedulerMetadata::is_restored),
         };
         self.timestamp_ms = found.timestamp_ms;
-        self.note(|| {
-            let form = if shared {
-                "deduplicated snapshot"
-            } else {
-                "snapshot"
-            };
-            format!("{form} of {} bytes, {} tasks", found.bytes, found.tasks)
-        });
+        self.note(|| format!("{form} of {} bytes, {} tasks", found.bytes, found.tasks));
         self.state = snapshot.state;
         self.content.transactions_since_snapshot = 0;
         if self.content.snapshots.len() >= SNAPSHOTS_MAX {
@@ -468,7 +456,7 @@ impl<'s> Reader<'s> {
                 let text =
                     format!("{what}; the rest of it was not read, and its content is unknown");
                 self.findings
-                    .push(Finding::new("limit-entry", Severity::Warning, text).over(&[positions]));
+                    .push(Finding::warning("limit-entry", text).over(&[positions]));
                 return;
             }
             Refusal::Entry(LogEntryError::Checksum) => {
@@ -491,14 +479,14 @@ impl<'s> Reader<'s> {
         self.note(|| message.clone());
         self.content.fatal_at.get_or_insert(positions.first);
         self.findings
-            .push(Finding::new(code, Severity::Damage, message).over(&[positions]));
+            .push(Finding::damage(code, message).over(&[positions]));
     }
 
     /// Records bytes that are not an Aurora entry.
     fn foreign(&mut self, here: Span) {
         self.class = Some("unknown");
         self.content.undecodable += 1;
-        self.first_unknown.get_or_insert(here.first);
+
         if let Some(span) = self.unknown.last_mut()
             && span.last.checked_add(1) == Some(here.first)
         {
@@ -509,11 +497,11 @@ impl<'s> Reader<'s> {
     }
 
     /// Returns the totals, the tasks of the resulting state, and the findings.
-    pub(crate) fn finish(mut self) -> (Content, HeldTasks, Findings) {
+    pub fn finish(mut self) -> (Content, HeldTasks, Findings) {
         self.abort();
         self.content.held = self.state.held();
         let content = &mut self.content;
-        if let Some(first) = self.first_unknown {
+        if let Some(&Span { first, .. }) = self.unknown.first() {
             // Between Aurora's entries, foreign bytes are damage. If there is nothing else, the log belongs to
             // another program.
             let aurora =
@@ -532,24 +520,23 @@ impl<'s> Reader<'s> {
             self.findings
                 .push(Finding::new("entry-unknown", severity, text).over(&self.unknown));
         }
-        content.replay = match content {
-            Content {
-                fatal_at: Some(_), ..
-            } => Replay::Fatal,
-            Content { snapshots, .. } if !snapshots.is_empty() => Replay::FromSnapshot,
-            _ if self.lost => Replay::EmptyByLoss,
-            Content {
-                transactions: 1.., ..
-            } => Replay::TransactionsOnly,
-            Content { noops: 1.., .. } => Replay::NoopsOnly,
-            _ => Replay::Blank,
+        content.replay = if content.fatal_at.is_some() {
+            Replay::Fatal
+        } else if !content.snapshots.is_empty() {
+            Replay::FromSnapshot
+        } else if self.lost {
+            Replay::EmptyByLoss
+        } else if content.transactions > 0 {
+            Replay::TransactionsOnly
+        } else if content.noops > 0 {
+            Replay::NoopsOnly
+        } else {
+            Replay::Blank
         };
         if content.replay == Replay::EmptyByLoss {
-            self.findings.push(Finding::new(
-                "snapshot-incomplete",
-                Severity::Damage,
-                "the only snapshot is incomplete: a scheduler starts as an empty cluster, and reports no error",
-            ));
+            let text = "the only snapshot is incomplete: a scheduler starts as an empty cluster, and reports no error";
+            self.findings
+                .push(Finding::damage("snapshot-incomplete", text));
         }
         (self.content, self.state.held_tasks(), self.findings)
     }
@@ -559,12 +546,12 @@ impl<'s> Reader<'s> {
 fn operations(transaction: &Transaction) -> String {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for op in transaction.operations() {
-        let name = op.map_or_else(
-            || "unreadable".to_owned(),
-            |op| {
+        let name = match op {
+            Some(op) => {
                 Op::name_of(op.id()).map_or_else(|| format!("operation {}", op.id()), str::to_owned)
-            },
-        );
+            }
+            None => "unreadable".to_owned(),
+        };
         *counts.entry(name).or_default() += 1;
     }
     let named: Vec<String> = counts

@@ -3,7 +3,7 @@
 //! Entries are uncompressed while they are read, so neither a large cluster nor malicious data needs much
 //! memory. The result distinguishes entries that a scheduler rejects from entries that exceed our limits.
 
-use std::io::{self, Read};
+use std::io::{self, BufRead as _, Read};
 
 use flate2::read::ZlibDecoder;
 
@@ -25,9 +25,9 @@ pub(super) enum Decoded {
 
 /// A state in the log.
 pub(super) struct Snapshot {
-    pub(super) entry: WalkedEntry,
-    pub(super) tasks: u64,
-    pub(super) state: State,
+    pub entry: WalkedEntry,
+
+    pub state: State,
 }
 
 /// Why an entry is not used.
@@ -46,8 +46,8 @@ impl From<LogEntryError> for Refusal {
 
 /// An entry, and whether it was deflated.
 pub(super) struct ReadEntry {
-    pub(super) entry: Result<Decoded, Refusal>,
-    pub(super) deflated: bool,
+    pub entry: Result<Decoded, Refusal>,
+    pub deflated: bool,
 }
 
 /// Head of a deflated entry, before its length.
@@ -91,10 +91,7 @@ fn deflated(read: &mut dyn Read) -> Result<Decoded, Refusal> {
     }
     let len = u64::try_from(i32::from_be_bytes(len))
         .map_err(|_| LogEntryError::WrongType("compressed data"))?;
-    let mut data = Counted {
-        read: read.take(len),
-        left: len,
-    };
+    let mut data = (&mut *read).take(len);
     let mut inflating = Limited {
         read: ZlibDecoder::new(&mut data),
         left: INFLATED_BYTES_MAX,
@@ -110,7 +107,7 @@ fn deflated(read: &mut dyn Read) -> Result<Decoded, Refusal> {
     // All of the data and the closing byte must be there, because a scheduler decodes the outer entry first.
     io::copy(&mut data, &mut io::sink()).map_err(|_| incomplete())?;
     let mut end = [0xff];
-    if data.left > 0 || fill(read, &mut end) == 0 || end != [0] {
+    if data.limit() > 0 || fill(read, &mut end) == 0 || end != [0] {
         return Err(incomplete());
     }
     Ok(found)
@@ -127,7 +124,7 @@ fn plain(head: &[u8], read: &mut dyn Read, inflated: bool) -> Result<Decoded, Re
     }
     let mut bytes = Vec::new();
 
-    (&mut whole)
+    whole
         .take(WHOLE_BYTES_MAX + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| LogEntryError::Inflate(error.to_string()))?;
@@ -140,23 +137,15 @@ fn plain(head: &[u8], read: &mut dyn Read, inflated: bool) -> Result<Decoded, Re
         LogEntry::Noop => Ok(Decoded::Noop),
         LogEntry::Transaction(transaction) => Ok(Decoded::Transaction(transaction)),
         LogEntry::Deflated(_) if inflated => Err(LogEntryError::NestedDeflate.into()),
-        LogEntry::Frame(Frame::Header { .. } | Frame::Chunk(_)) => {
-            Err(LogEntryError::WrongType("frame").into())
-        }
-        // Both begin with bytes that were checked above.
-        LogEntry::Deflated(_) | LogEntry::Snapshot(_) | LogEntry::Deduplicated(_) => {
-            Err(LogEntryError::WrongType("member").into())
-        }
+        LogEntry::Frame(_) => Err(LogEntryError::WrongType("frame").into()),
+        // The others begin with bytes that were checked above.
+        _ => Err(LogEntryError::WrongType("member").into()),
     }
 }
 
 fn state(read: &mut dyn Read) -> Result<Decoded, Refusal> {
-    let mut sink = Counting {
-        state: State::default(),
-        tasks: 0,
-    };
-    let entry = walk_entry_from(read, &mut sink);
-    let Counting { mut state, tasks } = sink;
+    let mut state = State::default();
+    let entry = walk_entry_from(read, &mut state);
     match &entry.walked.error {
         None => {}
         Some(WalkError::Bytes(error)) => return Err(LogEntryError::Encoding(error.clone()).into()),
@@ -175,53 +164,7 @@ fn state(read: &mut dyn Read) -> Result<Decoded, Refusal> {
         .metadata
         .as_ref()
         .and_then(|metadata| metadata.framework_id.clone());
-    Ok(Decoded::Snapshot(Box::new(Snapshot {
-        entry,
-        tasks,
-        state,
-    })))
-}
-
-/// Counts all tasks; the state has only one task per id.
-struct Counting {
-    state: State,
-    tasks: u64,
-}
-
-impl aurora::snapshot::BriefSink for Counting {
-    fn task(&mut self, task: &aurora::brief::TaskBrief<'_>) {
-        self.tasks += 1;
-        self.state.task(task);
-    }
-    fn cron_job(&mut self, job: aurora::types::StoredCronJob) {
-        self.state.cron_job(job);
-    }
-    fn quota(&mut self, quota: aurora::types::QuotaConfiguration) {
-        self.state.quota(quota);
-    }
-    fn host(&mut self, host: aurora::types::HostAttributes) {
-        self.state.host(host);
-    }
-    fn job_update(&mut self, update: aurora::types::StoredJobUpdateDetails) {
-        self.state.job_update(update);
-    }
-    fn maintenance_request(&mut self, request: aurora::types::HostMaintenanceRequest) {
-        self.state.maintenance_request(request);
-    }
-}
-
-/// Counts how many of the announced bytes are still missing.
-struct Counted<R> {
-    read: R,
-    left: u64,
-}
-
-impl<R: Read> Read for Counted<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.read.read(buffer)?;
-        self.left = self.left.saturating_sub(count as u64);
-        Ok(count)
-    }
+    Ok(Decoded::Snapshot(Box::new(Snapshot { entry, state })))
 }
 
 /// Stops after a number of bytes, and remembers that it did.
@@ -250,49 +193,36 @@ impl<R: Read> Read for Limited<R> {
 pub(super) struct Chunks<'a, 'p, 's> {
     payloads: &'p mut Payloads<'s>,
     rest: std::slice::Iter<'a, ActionAt>,
-    data: Vec<u8>,
-    used: usize,
-    unread: bool,
+    data: io::Cursor<Vec<u8>>,
+    /// A chunk could not be read again.
+    pub unread: bool,
 }
 
 impl<'a, 'p, 's> Chunks<'a, 'p, 's> {
-    pub(super) fn new(payloads: &'p mut Payloads<'s>, chunks: &'a [ActionAt]) -> Self {
+    pub fn new(payloads: &'p mut Payloads<'s>, chunks: &'a [ActionAt]) -> Self {
         Self {
             payloads,
             rest: chunks.iter(),
-            data: Vec::new(),
-            used: 0,
+            data: io::Cursor::default(),
             unread: false,
         }
-    }
-
-    /// Whether a chunk could not be read again.
-    pub(super) fn unread(&self) -> bool {
-        self.unread
     }
 }
 
 impl Read for Chunks<'_, '_, '_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.used >= self.data.len() {
+        while self.data.fill_buf()?.is_empty() {
             let Some(at) = self.rest.next() else {
                 return Ok(0);
             };
-            self.data = match self.payloads.get(at).as_deref().map(LogEntry::decode) {
-                Some(Ok(LogEntry::Frame(Frame::Chunk(data)))) => data,
-                _ => {
-                    self.unread = true;
-                    return Ok(0);
-                }
+            let Some(Ok(LogEntry::Frame(Frame::Chunk(data)))) =
+                self.payloads.get(at).as_deref().map(LogEntry::decode)
+            else {
+                self.unread = true;
+                return Ok(0);
             };
-            self.used = 0;
+            self.data = io::Cursor::new(data);
         }
-        let rest = self.data.get(self.used..).unwrap_or_default();
-        let count = rest.len().min(buffer.len());
-        for (to, from) in buffer.iter_mut().zip(rest) {
-            *to = *from;
-        }
-        self.used += count;
-        Ok(count)
+        self.data.read(buffer)
     }
 }

@@ -61,6 +61,27 @@ impl Finding {
         }
     }
 
+    pub(crate) fn damage(code: &str, message: impl Into<String>) -> Self {
+        Self::new(code, Severity::Damage, message)
+    }
+
+    pub(crate) fn warning(code: &str, message: impl Into<String>) -> Self {
+        Self::new(code, Severity::Warning, message)
+    }
+
+    pub(crate) fn info(code: &str, message: impl Into<String>) -> Self {
+        Self::new(code, Severity::Info, message)
+    }
+
+    pub fn is_damage(&self) -> bool {
+        self.severity == Severity::Damage
+    }
+
+    /// Sorts findings, the most serious first.
+    pub fn sort(findings: &mut [Self]) {
+        findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+    }
+
     /// Adds the file.
     #[must_use]
     pub fn in_file(mut self, file: &str) -> Self {
@@ -95,13 +116,10 @@ impl Finding {
     /// Returns whether the sentence contains these spans as separate words.
     fn names(&self, spans: &str) -> bool {
         self.message.match_indices(spans).any(|(at, found)| {
-            let before = self
-                .message
-                .get(..at)
-                .and_then(|text| text.chars().next_back());
-            let after = self.message.get(at + found.len()..).unwrap_or_default();
+            let (before, _) = self.message.split_at(at);
+            let (_, after) = self.message.split_at(at + found.len());
             // A full stop ends the sentence, unless another one follows: then it is part of a span.
-            !before.is_some_and(|char| char.is_ascii_alphanumeric() || char == '.')
+            !before.ends_with(|char: char| char.is_ascii_alphanumeric() || char == '.')
                 && !after.starts_with("..")
                 && !after.starts_with(|c: char| c.is_alphanumeric())
         })
@@ -116,22 +134,19 @@ impl Finding {
 }
 
 /// A list of at most [`MAX_FINDINGS`] findings.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Findings {
     list: Vec<Finding>,
     dropped: u64,
 }
 
 impl Findings {
-    pub(crate) fn push(&mut self, finding: Finding) {
+    pub fn push(&mut self, finding: Finding) {
         if self.list.len() >= MAX_FINDINGS {
             self.dropped += 1;
             // Damage replaces a less serious finding if the list is full.
-            let lesser = self
-                .list
-                .iter()
-                .rposition(|known| known.severity != Severity::Damage);
-            let Some(at) = lesser.filter(|_| finding.severity == Severity::Damage) else {
+            let lesser = self.list.iter().rposition(|known| !known.is_damage());
+            let Some(at) = lesser.filter(|_| finding.is_damage()) else {
                 return;
             };
             self.list.remove(at);
@@ -141,17 +156,19 @@ impl Findings {
 
     /// Adds the hidden positions to findings about files that list the other files: damage there can hide
     /// anything.
-    pub(crate) fn directory_costs(&mut self, hidden: &[Span]) {
+    pub fn directory_costs(&mut self, hidden: &[Span]) {
         for finding in &mut self.list {
-            let is_damage = finding.severity == Severity::Damage && finding.positions.is_empty();
             let file = finding.file.as_deref().unwrap_or_default();
-            if is_damage && (file == "CURRENT" || file.starts_with("MANIFEST-")) {
+            if finding.is_damage()
+                && finding.positions.is_empty()
+                && (file == "CURRENT" || file.starts_with("MANIFEST-"))
+            {
                 finding.positions = hidden.iter().copied().take(MAX_SPANS).collect();
             }
         }
     }
 
-    pub(crate) fn append(&mut self, other: Self) {
+    pub fn append(&mut self, other: Self) {
         self.dropped += other.dropped;
         other
             .list
@@ -160,16 +177,14 @@ impl Findings {
     }
 
     /// Returns all findings, the most serious first.
-    pub(crate) fn finish(mut self) -> Vec<Finding> {
+    pub fn finish(mut self) -> Vec<Finding> {
         if self.dropped > 0 {
-            self.list.push(Finding::new(
+            self.list.push(Finding::warning(
                 "limit-findings",
-                Severity::Warning,
                 format!("{} more findings are not listed", self.dropped),
             ));
         }
-        self.list
-            .sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+        Finding::sort(&mut self.list);
         self.list
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::content::{self, Content, Replay, SnapshotAt};
 use super::finding::{Finding, Findings, Severity};
 use super::held_tasks::HeldTasks;
-use super::leveldb::{self, Db, Profile, open};
+use super::leveldb::{self, Db, FileKind, Profile, is_kind, open};
 use super::positions::{Span, positions};
 use super::rebuild;
 use super::record::Status;
@@ -88,15 +88,12 @@ impl Salvage {
     /// Returns whether a new log built from these files has a state, although a replica would not see all of
     /// it.
     pub fn holds_state(&self) -> bool {
-        matches!(
-            self.replay,
-            Some(Replay::FromSnapshot | Replay::TransactionsOnly)
-        )
+        self.replay.is_some_and(Replay::has_state)
     }
 }
 
 /// The serializable result, for journals, reports and other machines.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Summary {
     /// The directory.
     pub path: String,
@@ -124,11 +121,7 @@ impl Summary {
 
     /// Returns whether a scheduler can start with this state.
     pub fn is_fit(&self) -> bool {
-        let holds = matches!(
-            self.content.replay,
-            Replay::FromSnapshot | Replay::TransactionsOnly
-        );
-        holds && self.mesos_view.opens && !self.has("snapshot-missing")
+        self.content.replay.has_state() && self.mesos_view.opens && !self.has("snapshot-missing")
     }
 
     /// Returns whether a replica that starts here would delete, ignore or fail to read data that can still be
@@ -137,9 +130,19 @@ impl Summary {
         self.salvage.hidden > 0
     }
 
+    /// Returns the first finding with this code.
+    pub fn finding(&self, code: &str) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.code == code)
+    }
+
     /// Returns whether there is a finding with this code.
     pub fn has(&self, code: &str) -> bool {
-        self.findings.iter().any(|finding| finding.code == code)
+        self.finding(code).is_some()
+    }
+
+    /// Returns the first finding that is damage.
+    pub fn damage(&self) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.is_damage())
     }
 
     /// Returns whether the replica has this snapshot, or a gap in its place.
@@ -151,7 +154,7 @@ impl Summary {
 }
 
 /// The result for one directory.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Inspection {
     /// The serialisable part.
     pub summary: Summary,
@@ -169,29 +172,6 @@ impl std::ops::Deref for Inspection {
 }
 
 impl Inspection {
-    /// Returns an empty result.
-    fn absent(source: &dyn Source) -> Self {
-        let summary = Summary {
-            path: source.path().to_owned(),
-            exists: true,
-            files: 0,
-            bytes: 0,
-            mesos_view: MesosView {
-                certain: true,
-                ..MesosView::default()
-            },
-            salvage: Salvage::default(),
-            content: Content::default(),
-            findings: Vec::new(),
-        };
-        Self {
-            summary,
-            tasks: HeldTasks::default(),
-            actions: Vec::new(),
-            hidden: Vec::new(),
-        }
-    }
-
     /// The tasks of a scheduler that replayed this log.
     pub fn tasks(&self) -> &HeldTasks {
         &self.tasks
@@ -238,7 +218,7 @@ impl Inspection {
 fn inside(actions: &[ActionAt], whole: Span) -> impl Iterator<Item = &ActionAt> {
     actions
         .iter()
-        .filter(move |at| whole.contains(at.action.position))
+        .filter(move |at| whole.contains(at.position()))
 }
 
 /// Inspects a directory as the LevelDB of Mesos 1.3 and later would open it.
@@ -254,25 +234,28 @@ const READINGS_MAX: u32 = 6;
 /// everything again.
 pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
     let mut changed: Vec<String> = Vec::new();
-    for reading in 1.. {
+    let mut readings = 0;
+    loop {
+        readings += 1;
         let (mut inspection, names) = read_once(source, profile);
+        let summary = &mut inspection.summary;
         let now = source.list().unwrap_or_default();
-        let moved = if inspection.summary.exists {
+        let moved = if summary.exists {
             changed_files(&names, &now)
         } else {
             Vec::new()
         };
-        if !moved.is_empty() && reading < READINGS_MAX {
+        if !moved.is_empty() && readings < READINGS_MAX {
             changed = moved;
             continue;
         }
-        let findings = &mut inspection.summary.findings;
+        let findings = &mut summary.findings;
         if !moved.is_empty() {
             // Files from different moments do not match. Only findings about unchanged tables stay valid.
             findings.retain(|finding| {
                 names.iter().any(|file| {
                     finding.file.as_deref() == Some(&file.name)
-                        && is_kind(&file.name, leveldb::FileKind::Table)
+                        && is_kind(&file.name, FileKind::Table)
                         && now.contains(file)
                 })
             });
@@ -280,21 +263,19 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
                 "files kept changing while they were read ({READINGS_MAX} attempts): {}",
                 moved.join(", ")
             );
-            findings.push(Finding::new("directory-changing", Severity::Warning, text));
-            (
-                inspection.summary.mesos_view.error,
-                inspection.summary.mesos_view.opens,
-            ) = (None, true);
-            mark_uncertain(&mut inspection.summary);
+            findings.push(Finding::warning("directory-changing", text));
+            summary.mesos_view.error = None;
+            summary.mesos_view.opens = true;
+            mark_uncertain(summary);
         } else if !changed.is_empty() {
             let text = format!(
                 "files changed while they were read ({}), so everything was read again",
                 changed.join(", ")
             );
-            findings.push(Finding::new("read-again", Severity::Info, text));
+            findings.push(Finding::info("read-again", text));
         }
         if let Some(log) = growing_log(&names, &now).filter(|_| moved.is_empty()) {
-            let findings = &mut inspection.summary.findings;
+            let findings = &mut summary.findings;
             // The replica was writing at its end.
             findings.retain(|finding| {
                 finding.code != "wal-torn" || finding.file.as_deref() != Some(&log)
@@ -302,15 +283,11 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
             let text = format!(
                 "{log} grew while it was read: a replica is writing, and newer entries are not shown"
             );
-            findings.push(Finding::new("log-grew", Severity::Info, text).in_file(&log));
+            findings.push(Finding::info("log-grew", text).in_file(&log));
         }
-        inspection
-            .summary
-            .findings
-            .sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+        Finding::sort(&mut summary.findings);
         return inspection;
     }
-    Inspection::absent(source)
 }
 
 /// Findings that something is missing: they are only valid if the whole directory was read.
@@ -349,27 +326,19 @@ fn mark_uncertain(summary: &mut Summary) {
 /// Returns the names of log files that changed since they were listed. A write-ahead log may grow, but a
 /// manifest that grew lists other tables.
 fn changed_files(before: &[FileEntry], now: &[FileEntry]) -> Vec<String> {
-    let mut moved: Vec<String> = Vec::new();
-    for file in before.iter().filter(|file| is_part_of_log(&file.name)) {
-        let same = now
-            .iter()
-            .find(|other| other.name == file.name)
-            .is_some_and(|other| other == file || has_grown(file, other));
-        if !same {
-            moved.push(file.name.clone());
-        }
-    }
-    let fresh = now
+    let changed = before.iter().filter(|file| {
+        !now.iter()
+            .any(|other| other == *file || has_grown(file, other))
+    });
+    let new = now
         .iter()
-        .filter(|file| is_part_of_log(&file.name))
         .filter(|file| !before.iter().any(|other| other.name == file.name));
-    moved.extend(fresh.map(|file| file.name.clone()));
-    moved.truncate(8);
-    moved
-}
-
-fn is_kind(name: &str, kind: leveldb::FileKind) -> bool {
-    leveldb::parse_name(name).is_some_and(|(_, found)| found == kind)
+    let names = changed.chain(new).map(|file| &file.name);
+    names
+        .filter(|name| is_part_of_log(name))
+        .take(8)
+        .cloned()
+        .collect()
 }
 
 /// Returns whether a replica needs this file. It does not read its text log, and only locks `LOCK`.
@@ -379,7 +348,7 @@ fn is_part_of_log(name: &str) -> bool {
 
 /// Returns whether this write-ahead log has become longer.
 fn has_grown(before: &FileEntry, now: &FileEntry) -> bool {
-    now.name == before.name && now.len > before.len && is_kind(&now.name, leveldb::FileKind::Wal)
+    now.name == before.name && now.len > before.len && is_kind(&now.name, FileKind::Wal)
 }
 
 /// Returns the name of a write-ahead log that has become longer.
@@ -398,8 +367,11 @@ pub const LOST: &str = "lost+found";
 /// Reads the directory once. Also returns the list of files that was used.
 fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntry>) {
     let mut findings = Findings::default();
-    let mut inspection = Inspection::absent(source);
+    let mut inspection = Inspection::default();
     let summary = &mut inspection.summary;
+    summary.path = source.path().to_owned();
+    summary.exists = true;
+    summary.mesos_view.certain = true;
     let names = match source.list() {
         Ok(names) => names,
         Err(error) => {
@@ -417,9 +389,8 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
             .iter()
             .all(|file| leveldb::parse_name(&file.name).is_none() && file.name != LOST)
     {
-        findings.push(Finding::new(
+        findings.push(Finding::warning(
             NOT_A_LOG,
-            Severity::Warning,
             "no log files here: is the path right? A replica that starts here creates an empty log",
         ));
     }
@@ -431,25 +402,24 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
         &names,
         profile,
         &mut findings,
-        &mut |stored, seen, value| {
-            if let Some(at) = restored.visit(stored, seen) {
+        &mut |stored, is_visible, value| {
+            if let Some(at) = restored.visit(stored, is_visible) {
                 passing.take(at, value);
             }
         },
     );
-    let stands = restored.is_final();
-    summary.mesos_view.certain = true;
+    let is_final = restored.is_final();
     let (actions, hidden, salvage) =
         restored.finish(db.error.as_deref(), &mut summary.mesos_view, &mut findings);
     summary.salvage = salvage;
     findings.directory_costs(&summary.salvage.hidden_spans);
     add_findings(&db, summary, &mut findings);
     let begin = summary.mesos_view.begin.unwrap_or(0);
-    let (content, tasks, noticed) = if stands {
+    let (content, tasks, noticed) = if is_final {
         passing.finish()
     } else {
         content::read(
-            actions.iter().filter(|at| at.action.position >= begin),
+            actions.iter().filter(|at| at.position() >= begin),
             source,
             None,
         )
@@ -465,9 +435,7 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
     if is_cut && !has_snapshot && content.undecodable == 0 && content.unread == 0 {
         let text = "everything before this position was truncated, and the snapshot that belongs here is missing: a \
                     scheduler starts without that state, and reports no error";
-        findings.push(
-            Finding::new("snapshot-missing", Severity::Damage, text).over(&[Span::at(begin)]),
-        );
+        findings.push(Finding::damage("snapshot-missing", text).over(&[Span::at(begin)]));
     }
     summary.content = content;
     if !hidden.is_empty() {
@@ -514,7 +482,7 @@ fn read_unlisted(summary: &mut Summary, error: &SourceError, findings: &mut Find
         } else {
             "this directory does not exist: a scheduler that starts here creates an EMPTY replica, without an error"
         };
-        findings.push(Finding::new("directory-missing", Severity::Damage, text));
+        findings.push(Finding::damage("directory-missing", text));
         return;
     }
     view.error = Some(format!(
@@ -523,9 +491,8 @@ fn read_unlisted(summary: &mut Summary, error: &SourceError, findings: &mut Find
         error.reason()
     ));
     view.certain = *error == SourceError::NotADirectory;
-    findings.push(Finding::new(
+    findings.push(Finding::warning(
         "directory-unreadable",
-        Severity::Warning,
         format!("the directory cannot be listed: {error}"),
     ));
 }
@@ -546,9 +513,8 @@ fn add_findings(db: &Db, summary: &Summary, findings: &mut Findings) {
             )
         };
         findings.push(
-            Finding::new(
+            Finding::damage(
                 code,
-                Severity::Damage,
                 format!(
                     "{} in the files: {what}",
                     positions(salvage.hidden, &salvage.hidden_spans)
@@ -561,23 +527,22 @@ fn add_findings(db: &Db, summary: &Summary, findings: &mut Findings) {
         return;
     }
     match (view.status, salvage.status) {
-        (Some(Status::Empty), Some(status)) if status != Status::Empty => findings.push(Finding::new(
-            "status-lost",
-            Severity::Damage,
-            format!("the files say {status}, but a replica that opens this directory becomes EMPTY"),
-        )),
-        (Some(Status::Empty), _) if view.actions > 0 => findings.push(Finding::new(
-            "metadata-lost",
-            Severity::Damage,
-            "there are entries, but no metadata: the replica becomes EMPTY and does not vote, and `mesos-log \
-             initialize` would accept it",
-        )),
+        (Some(Status::Empty), Some(status)) if status != Status::Empty => {
+            let text = format!(
+                "the files say {status}, but a replica that opens this directory becomes EMPTY"
+            );
+            findings.push(Finding::damage("status-lost", text));
+        }
+        (Some(Status::Empty), _) if view.actions > 0 => {
+            let text = "there are entries, but no metadata: the replica becomes EMPTY and does not vote, and \
+                        `mesos-log initialize` would accept it";
+            findings.push(Finding::damage("metadata-lost", text));
+        }
         _ => {}
     }
     if db.created && summary.files == 0 {
-        findings.push(Finding::new(
+        findings.push(Finding::damage(
             "directory-empty",
-            Severity::Damage,
             "the directory is empty: a replica here starts as EMPTY",
         ));
     }
@@ -587,27 +552,19 @@ fn add_findings(db: &Db, summary: &Summary, findings: &mut Findings) {
 
 fn status_findings(view: &MesosView, salvage: &Salvage, findings: &mut Findings) {
     let finding = match view.status {
-        Some(Status::Empty) if view.actions == 0 && salvage.hidden == 0 => Finding::new(
+        Some(Status::Empty) if view.actions == 0 && salvage.hidden == 0 => Finding::warning(
             "not-initialized",
-            Severity::Warning,
             "EMPTY and without entries: never initialized, or wiped",
         ),
-        Some(Status::Starting) => Finding::new(
-            "status-starting",
-            Severity::Warning,
-            "STARTING: it does not vote",
-        ),
-        Some(Status::Recovering) => Finding::new(
+        Some(Status::Starting) => Finding::warning("status-starting", "STARTING: it does not vote"),
+        Some(Status::Recovering) => Finding::warning(
             "status-recovering",
-            Severity::Warning,
             "RECOVERING: it was copying from the others when it stopped. Start its scheduler next to a voting \
              quorum, and it continues",
         ),
-        Some(Status::Voting) if view.written() == 0 => Finding::new(
-            "blank",
-            Severity::Info,
-            "initialized and VOTING, but without entries",
-        ),
+        Some(Status::Voting) if view.written() == 0 => {
+            Finding::info("blank", "initialized and VOTING, but without entries")
+        }
         _ => return,
     };
     findings.push(finding);
@@ -619,13 +576,12 @@ fn position_findings(view: &MesosView, findings: &mut Findings) {
             "a new log was started at position {at}: an older replica that ends before it cannot bring its old state \
              back"
         );
-        findings.push(Finding::new("begun-anew", Severity::Info, text).over(&[Span::at(at)]));
+        findings.push(Finding::info("begun-anew", text).over(&[Span::at(at)]));
     }
     if let Some(unlearned) = view.unlearned.filter(|n| *n > 0) {
         findings.push(
-            Finding::new(
+            Finding::info(
                 "unlearned",
-                Severity::Info,
                 format!(
                     "{} written but not learned; the next leader completes them",
                     positions(unlearned, &view.unlearned_spans)
@@ -636,9 +592,8 @@ fn position_findings(view: &MesosView, findings: &mut Findings) {
     }
     if let Some(holes) = view.holes.filter(|n| *n > 0 && view.actions > 0) {
         findings.push(
-            Finding::new(
+            Finding::warning(
                 "holes",
-                Severity::Warning,
                 format!(
                     "{} missing: normal on a replica that was down, otherwise damage",
                     positions(holes, &view.hole_spans)

@@ -26,26 +26,18 @@ pub mod verdict;
 mod writer;
 
 pub use begin::{Begin, BeginError, OldEnds};
-pub use compare::{
-    ComparedReplica, Comparison, Difference, Member, ReplicaGroup, Restart, compare,
-};
-pub use finding::{Finding, MAX_FINDINGS, MAX_SPANS, Severity};
+pub use compare::{ComparedReplica, Comparison, ReplicaGroup, Restart, compare};
+pub use finding::{Finding, Severity};
 pub use held_tasks::HeldTasks;
-pub use inspect::{Inspection, MesosView, Salvage, Summary, inspect, inspect_as};
-pub use inspect::{LOST, NOT_A_LOG};
+pub use inspect::{Inspection, LOST, MesosView, NOT_A_LOG, Summary, inspect, inspect_as};
 pub use leveldb::{Profile, crc_masked};
-pub use positions::{Span, count, describe, positions, spans_of, subtract, union};
-pub use rebuild::{
-    Contribution, Part, RebuildError, RebuildReport, Rebuilt, readable_files, rebuild, recover,
-};
+pub use positions::{Span, count, describe, positions, spans_of, subtract};
+pub use rebuild::{Part, RebuildError, RebuildReport, Rebuilt, readable_files, rebuild, recover};
 pub use record::{
-    Action, ActionKind, BadRecord, Key, METADATA_KEY, Record, Status, decode, encode_action,
-    encode_metadata, key, key_of,
+    Action, ActionKind, Key, METADATA_KEY, Record, Status, decode, encode_action, encode_metadata,
+    key, key_of,
 };
-pub use restore::ActionAt;
-pub use scheduler_state::{Held, HeldQuota, HeldUpdate};
-pub use surroundings::Account;
-pub use surroundings::{FileFacts, FileSort, Lock, Surroundings};
+pub use surroundings::{Account, FileFacts, FileSort, Lock, Surroundings};
 pub use text::directory::{FileEntry, Files, Source, SourceError};
 pub use writer::{Changes, Values, Writer, begun_files, files_around, initialized_files};
 

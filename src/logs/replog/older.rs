@@ -11,7 +11,7 @@ use super::inspect::Summary;
 const FAR: u64 = 500;
 
 /// The danger of a replica that is, or may be, older than the restore.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Older {
     /// It ends before the others begin. The elected replica has newer data.
     Harmless,

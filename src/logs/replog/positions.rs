@@ -19,17 +19,15 @@ pub struct Span {
 
 impl Span {
     /// Every position.
-    pub const ALL: Self = Self {
-        first: 0,
-        last: u64::MAX,
-    };
+    pub const ALL: Self = Self::new(0, u64::MAX);
+
+    pub const fn new(first: u64, last: u64) -> Self {
+        Self { first, last }
+    }
 
     /// Creates the range of a single position.
     pub const fn at(position: u64) -> Self {
-        Self {
-            first: position,
-            last: position,
-        }
+        Self::new(position, position)
     }
 
     /// Returns whether a position is in the range.
@@ -70,7 +68,7 @@ pub fn spans_of(ascending: impl IntoIterator<Item = u64>) -> Vec<Span> {
 }
 
 /// Positions in almost ascending order, stored as ranges.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Positions {
     spans: Vec<Span>,
 }
@@ -79,13 +77,13 @@ pub(crate) struct Positions {
 const UNJOINED_MAX: usize = 4_000_000;
 
 impl Positions {
-    pub(crate) fn add(&mut self, position: u64) {
+    pub fn add(&mut self, position: u64) {
         match self.spans.last_mut() {
             Some(span) if span.contains(position) => {}
             Some(span) if span.last.checked_add(1) == Some(position) => span.last = position,
             _ => {
                 if self.spans.len() >= UNJOINED_MAX {
-                    self.spans = union(std::mem::take(&mut self.spans).into_iter());
+                    self.spans = union(std::mem::take(&mut self.spans));
                 }
                 self.spans.push(Span::at(position));
             }
@@ -93,8 +91,8 @@ impl Positions {
     }
 
     /// Returns the ranges, sorted and joined.
-    pub(crate) fn finish(self) -> Vec<Span> {
-        union(self.spans.into_iter())
+    pub fn finish(self) -> Vec<Span> {
+        union(self.spans)
     }
 }
 
@@ -110,10 +108,7 @@ pub fn subtract(whole: Span, taken: &[Span]) -> Vec<Span> {
         .filter(|span| span.last >= whole.first && span.first <= whole.last)
     {
         if span.first > next {
-            left.push(Span {
-                first: next,
-                last: span.first - 1,
-            });
+            left.push(Span::new(next, span.first - 1));
         }
         match span.last.checked_add(1) {
             Some(after) => next = next.max(after),
@@ -121,10 +116,7 @@ pub fn subtract(whole: Span, taken: &[Span]) -> Vec<Span> {
         }
     }
     if next <= whole.last {
-        left.push(Span {
-            first: next,
-            last: whole.last,
-        });
+        left.push(Span::new(next, whole.last));
     }
     left
 }
@@ -138,8 +130,8 @@ pub(crate) fn subtract_from_all(spans: &[Span], taken: &[Span]) -> Vec<Span> {
 }
 
 /// Sorts and joins ranges.
-pub fn union(spans: impl Iterator<Item = Span>) -> Vec<Span> {
-    let mut sorted: Vec<Span> = spans.filter(|span| span.first <= span.last).collect();
+pub(crate) fn union(mut sorted: Vec<Span>) -> Vec<Span> {
+    sorted.retain(|span| span.first <= span.last);
     sorted.sort_unstable();
     let mut joined: Vec<Span> = Vec::new();
     for span in sorted {
@@ -165,6 +157,11 @@ pub fn count(spans: &[Span]) -> u64 {
 pub fn positions(number: u64, spans: &[Span]) -> String {
     let word = if number == 1 { "position" } else { "positions" };
     format!("{number} {word} ({})", describe(spans))
+}
+
+/// Describes a complete list of ranges in the same way.
+pub(crate) fn counted(spans: &[Span]) -> String {
+    positions(count(spans), spans)
 }
 
 /// Describes the first ranges, and how many more there are.

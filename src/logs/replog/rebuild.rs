@@ -18,10 +18,10 @@ use super::{
     finding::listed,
     inspect::{Inspection, inspect},
     positions::{Span, count, describe, spans_of, subtract},
-    record::{Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of},
+    record::{Action, ActionKind},
     restore::{ActionAt, Payloads},
     verdict::one_line,
-    writer::LogFiles,
+    writer::{LogFiles, NewFile},
 };
 
 /// A replica's directory, with its name for messages.
@@ -36,7 +36,7 @@ pub struct Part<'s> {
 #[derive(Debug)]
 pub struct Rebuilt {
     /// Name and bytes of each file, in the order in which they are written.
-    pub files: Vec<(&'static str, Vec<u8>)>,
+    pub files: Vec<NewFile>,
     /// The origin of the entries.
     pub report: RebuildReport,
 }
@@ -150,21 +150,10 @@ pub fn rebuild(
     let entries = merged
         .held
         .values()
-        .filter(|held| is_append(&held.at.action))
+        .filter(|held| held.at.action.is_append())
         .count() as u64;
-    let Some(end) = merged
-        .held
-        .keys()
-        .next_back()
-        .copied()
-        .filter(|_| entries > 0)
-    else {
-        return Err(RebuildError::Nothing);
-    };
-    let whole = Span {
-        first: merged.begin,
-        last: end,
-    };
+    let last = merged.held.keys().next_back().filter(|_| entries > 0);
+    let whole = Span::new(merged.begin, *last.ok_or(RebuildError::Nothing)?);
     let missing = subtract(whole, &spans_of(merged.held.keys().copied()));
     if count(&missing) > MISSING_MAX {
         return Err(RebuildError::TooMuchMissing(count(&missing)));
@@ -186,13 +175,10 @@ pub fn rebuild(
         .map(|(_, readable)| readable.promised)
         .max()
         .unwrap_or(0);
-    let mut payloads: Vec<_> = read
-        .iter()
-        .map(|(part, _)| (part.name.as_str(), Payloads::new(part.source)))
-        .collect();
+    let mut sources = Sources::of(read.iter().map(|(part, _)| *part));
     let files = match begin {
-        Some(begin) => merged.written_beyond(begin, &mut payloads)?,
-        None => merged.written_in_place(promised, &mut payloads)?,
+        Some(begin) => merged.written_beyond(begin, &mut sources)?,
+        None => merged.written_in_place(promised, &mut sources)?,
     };
     Ok(Rebuilt { files, report })
 }
@@ -238,9 +224,9 @@ impl Rebuilt {
     }
 }
 
-/// Returns the files of a log with everything that can be read from this replica, unchanged. `None` if there is
-/// no entry.
-pub fn readable_files(part: &Part<'_>) -> Result<Option<Vec<File>>, RebuildError> {
+/// Returns the files of a log with everything that can be read from this replica, unchanged: with gaps and
+/// unlearned entries, to combine it with other replicas later. `None` if there is no entry.
+pub fn readable_files(part: &Part<'_>) -> Result<Option<Vec<NewFile>>, RebuildError> {
     let readable = Readable::of(part)?;
     let mut merged = Merged::default();
     merged.take(0, &readable);
@@ -248,23 +234,37 @@ pub fn readable_files(part: &Part<'_>) -> Result<Option<Vec<File>>, RebuildError
     if merged.held.is_empty() {
         return Ok(None);
     }
-    let mut payloads = [(part.name.as_str(), Payloads::new(part.source))];
-    merged
-        .written_as_found(readable.promised, &mut payloads)
-        .map(Some)
+    let mut sources = Sources::of([part]);
+    let mut files = LogFiles::voting(readable.promised);
+    for held in merged.held.values() {
+        files.add(&held.at.action, &sources.bytes(held)?);
+    }
+    Ok(Some(files.finish()))
 }
 
-/// Reads the bytes of an entry again. `payloads` has the name and the values of each replica.
-fn bytes_of(held: &Held, payloads: &mut [(&str, Payloads<'_>)]) -> Result<Vec<u8>, RebuildError> {
-    if !is_append(&held.at.action) {
-        return Ok(Vec::new());
+/// The name and the values of each replica.
+struct Sources<'s>(Vec<(&'s str, Payloads<'s>)>);
+
+impl<'s> Sources<'s> {
+    fn of(parts: impl IntoIterator<Item = &'s Part<'s>>) -> Self {
+        Self(
+            parts
+                .into_iter()
+                .map(|part| (part.name.as_str(), Payloads::new(part.source)))
+                .collect(),
+        )
     }
-    let Some((name, payloads)) = payloads.get_mut(held.part) else {
-        return Err(RebuildError::Nothing);
-    };
-    payloads
-        .get(&held.at)
-        .ok_or_else(|| RebuildError::Changed((*name).to_owned()))
+
+    /// Reads the bytes of an entry again.
+    fn bytes(&mut self, held: &Held) -> Result<Vec<u8>, RebuildError> {
+        if !held.at.action.is_append() {
+            return Ok(Vec::new());
+        }
+        let (name, payloads) = self.0.get_mut(held.part).ok_or(RebuildError::Nothing)?;
+        payloads
+            .get(&held.at)
+            .ok_or_else(|| RebuildError::Changed((*name).to_owned()))
+    }
 }
 
 /// Checks that the new log begins after every replica, including those that are not used.
@@ -286,22 +286,13 @@ fn check_begin(begin: Begin, read: &[(&Part<'_>, Readable)]) -> Result<(), Rebui
     else {
         return Ok(());
     };
-    let (name, end) = (part.name.clone(), old.highest.unwrap_or(0));
     Err(RebuildError::TooLow {
         at: begin.position(),
-        name,
-        end,
+        name: part.name.clone(),
+        end: old.highest.unwrap_or(0),
         promised: old.promised,
         safe: old.beyond(),
     })
-}
-
-fn is_append(action: &Action) -> bool {
-    matches!(action.kind, Some(ActionKind::Append { .. }))
-}
-
-fn is_learned(at: &ActionAt) -> bool {
-    at.action.learned == Some(true)
 }
 
 /// Everything that can be read from one replica, even if a real replica would ignore it.
@@ -367,7 +358,7 @@ impl Readable {
         let state = match self.replay {
             Replay::FromSnapshot => 2,
             Replay::TransactionsOnly => 1,
-            Replay::Blank | Replay::NoopsOnly | Replay::EmptyByLoss | Replay::Fatal => 0,
+            _ => 0,
         };
         (state, self.actions.keys().next_back().copied())
     }
@@ -379,7 +370,7 @@ pub(super) fn written<'a>(
 ) -> BTreeMap<u64, &'a ActionAt> {
     let mut held: BTreeMap<u64, &ActionAt> = BTreeMap::new();
     for at in actions.filter(|at| at.action.performed.is_some() && at.action.kind.is_some()) {
-        let known = held.entry(at.action.position).or_insert(at);
+        let known = held.entry(at.position()).or_insert(at);
         if is_preferred(&at.action, &known.action) {
             *known = at;
         }
@@ -389,10 +380,10 @@ pub(super) fn written<'a>(
 
 /// Returns the position before which everything was truncated, according to the learned actions.
 pub(super) fn begin_of<'a>(actions: impl Iterator<Item = &'a ActionAt>) -> u64 {
-    let learned = actions.filter(|at| is_learned(at));
+    let learned = actions.filter(|at| at.action.is_learned());
     let begins = learned.map(|at| match at.action.kind {
         Some(ActionKind::Truncate { to }) => to,
-        Some(ActionKind::Nop { tombstone: true }) => at.action.position.saturating_add(1),
+        Some(ActionKind::Nop { tombstone: true }) => at.position().saturating_add(1),
         _ => 0,
     });
     begins.max().unwrap_or(0)
@@ -451,12 +442,10 @@ impl Merged {
         let begin = self.begin.max(readable.begin);
 
         let differing = readable.actions.range(begin..).filter(|(position, at)| {
-            let known = self
-                .held
-                .get(position)
-                .filter(|held| is_learned(&held.at) && is_learned(at));
-            known.is_some_and(|held| {
-                (held.at.digest, held.at.action.kind) != (at.digest, at.action.kind)
+            self.held.get(position).is_some_and(|held| {
+                held.at.action.is_learned()
+                    && at.action.is_learned()
+                    && (held.at.digest, held.at.action.kind) != (at.digest, at.action.kind)
             })
         });
         let differs = spans_of(differing.map(|(position, _)| *position));
@@ -489,7 +478,7 @@ impl Merged {
         self.held.retain(|position, held| {
             *position >= begin
                 || *position + 1 == begin
-                    && is_learned(&held.at)
+                    && held.at.action.is_learned()
                     && held.at.action.kind == Some(ActionKind::Nop { tombstone: true })
         });
     }
@@ -528,44 +517,20 @@ impl Merged {
     fn written_in_place(
         &self,
         promised: u64,
-        payloads: &mut [(&str, Payloads<'_>)],
-    ) -> Result<Vec<File>, RebuildError> {
-        let mut files = LogFiles::new();
-        files.put(METADATA_KEY, &encode_metadata(Status::Voting, promised));
+        sources: &mut Sources<'_>,
+    ) -> Result<Vec<NewFile>, RebuildError> {
+        let mut files = LogFiles::voting(promised);
         let mut next = self.begin;
         for (position, held) in &self.held {
             for missing in next..*position {
-                files.put(
-                    &key_of(missing),
-                    &encode_action(&learned(missing, promised, BLANK), &[]),
-                );
+                files.add(&Action::learned(missing, promised, BLANK), &[]);
             }
             let action = Action {
                 learned: Some(true),
-                ..held.at.action.clone()
+                ..held.at.action
             };
-            files.put(
-                &key_of(*position),
-                &encode_action(&action, &bytes_of(held, payloads)?),
-            );
+            files.add(&action, &sources.bytes(held)?);
             next = position.saturating_add(1).max(self.begin);
-        }
-        Ok(files.finish())
-    }
-
-    /// Writes everything unchanged, with gaps and unlearned entries, to combine it with other replicas later.
-    fn written_as_found(
-        &self,
-        promised: u64,
-        payloads: &mut [(&str, Payloads<'_>)],
-    ) -> Result<Vec<File>, RebuildError> {
-        let mut files = LogFiles::new();
-        files.put(METADATA_KEY, &encode_metadata(Status::Voting, promised));
-        for (position, held) in &self.held {
-            files.put(
-                &key_of(*position),
-                &encode_action(&held.at.action, &bytes_of(held, payloads)?),
-            );
         }
         Ok(files.finish())
     }
@@ -575,29 +540,16 @@ impl Merged {
     fn written_beyond(
         &self,
         begin: Begin,
-        payloads: &mut [(&str, Payloads<'_>)],
-    ) -> Result<Vec<File>, RebuildError> {
-        let promised = begin.promised();
-        let mut position = begin.position();
-        let mut files = LogFiles::new();
-        files.put(METADATA_KEY, &encode_metadata(Status::Voting, promised));
-        files.put(
-            &key_of(position),
-            &encode_action(
-                &learned(position, promised, ActionKind::Truncate { to: position }),
-                &[],
-            ),
-        );
-        for held in self.held.values().filter(|held| is_append(&held.at.action)) {
-            position += 1;
-            let bytes = bytes_of(held, payloads)?;
+        sources: &mut Sources<'_>,
+    ) -> Result<Vec<NewFile>, RebuildError> {
+        let mut files = LogFiles::beginning_at(begin.position(), begin.promised());
+        let entries = self.held.values().filter(|held| held.at.action.is_append());
+        for (position, held) in (begin.position() + 1..).zip(entries) {
+            let bytes = sources.bytes(held)?;
             let append = ActionKind::Append {
                 len: bytes.len() as u64,
             };
-            files.put(
-                &key_of(position),
-                &encode_action(&learned(position, promised, append), &bytes),
-            );
+            files.add(&Action::learned(position, begin.promised(), append), &bytes);
         }
         Ok(files.finish())
     }
@@ -605,16 +557,3 @@ impl Merged {
 
 /// The value that a leader writes for a position without a value.
 const BLANK: ActionKind = ActionKind::Nop { tombstone: false };
-
-fn learned(position: u64, proposal: u64, kind: ActionKind) -> Action {
-    Action {
-        position,
-        promised: proposal,
-        performed: Some(proposal),
-        learned: Some(true),
-        kind: Some(kind),
-    }
-}
-
-/// Name and bytes.
-type File = (&'static str, Vec<u8>);

@@ -9,6 +9,9 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::leveldb::Cursor;
+
+// The order is that of Mesos, which numbers them from 1.
 /// Status of a replica, stored in its metadata.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
@@ -37,8 +40,7 @@ impl std::fmt::Display for Status {
 }
 
 /// The effect of an action.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", tag = "type")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ActionKind {
     /// Fills a position; with a tombstone it also drops all positions before it.
     Nop {
@@ -58,7 +60,7 @@ pub enum ActionKind {
 }
 
 /// One action without its bytes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Action {
     /// The position, from the record and not from its key.
     pub position: u64,
@@ -70,6 +72,27 @@ pub struct Action {
     pub learned: Option<bool>,
     /// Its effect; absent for a promise only.
     pub kind: Option<ActionKind>,
+}
+
+impl Action {
+    /// Creates an action that was written and learned under one proposal.
+    pub(crate) fn learned(position: u64, proposal: u64, kind: ActionKind) -> Self {
+        Self {
+            position,
+            promised: proposal,
+            performed: Some(proposal),
+            learned: Some(true),
+            kind: Some(kind),
+        }
+    }
+
+    pub(crate) fn is_learned(&self) -> bool {
+        self.learned == Some(true)
+    }
+
+    pub(crate) fn is_append(&self) -> bool {
+        matches!(self.kind, Some(ActionKind::Append { .. }))
+    }
 }
 
 /// A decoded record.
@@ -100,213 +123,135 @@ pub struct BadRecord;
 /// Maximum nesting of unknown groups, the same as in protobuf.
 const DEPTH_MAX: u32 = 100;
 
-/// One field of a message; ranges refer to the whole value.
-enum Field {
+/// The content of a field.
+enum Field<'v> {
     Varint(u64),
-    Bytes(Range<usize>),
+    Bytes(&'v [u8]),
     Other,
 }
 
-struct Reader<'a> {
-    all: &'a [u8],
-    at: usize,
-    end: usize,
+/// Reads the number and the wire type of a field.
+fn tag(cursor: &mut Cursor<'_>) -> Option<(u32, u32)> {
+    let tag = u32::try_from(cursor.varint64()?).ok()?;
+    Some((tag >> 3, tag & 7))
 }
 
-impl Reader<'_> {
-    fn byte(&mut self) -> Result<u8, BadRecord> {
-        if self.at >= self.end {
-            return Err(BadRecord);
+/// Reads the content of the field with this tag. Groups are skipped.
+fn field<'v>(
+    cursor: &mut Cursor<'v>,
+    (number, wire_type): (u32, u32),
+    depth: u32,
+) -> Option<Field<'v>> {
+    match wire_type {
+        _ if number == 0 => None,
+        0 => cursor.varint64().map(Field::Varint),
+        1 => cursor.take(8).map(|_| Field::Other),
+        2 => {
+            let len = cursor.varint64()?.try_into().ok()?;
+            cursor.take(len).map(Field::Bytes)
         }
-        let byte = self.all.get(self.at).copied().ok_or(BadRecord)?;
-        self.at += 1;
-        Ok(byte)
-    }
-
-    #[inline]
-    fn varint(&mut self) -> Result<u64, BadRecord> {
-        // Most numbers are one byte long.
-        if self.at < self.end
-            && let Some(byte @ 0..0x80) = self.all.get(self.at)
-        {
-            self.at += 1;
-            return Ok(u64::from(*byte));
-        }
-        self.long_varint()
-    }
-
-    fn long_varint(&mut self) -> Result<u64, BadRecord> {
-        let mut value = 0_u64;
-        for n in 0..10_u32 {
-            let byte = self.byte()?;
-            value |= u64::from(byte & 0x7f).checked_shl(n * 7).unwrap_or(0);
-            if byte & 0x80 == 0 {
-                return Ok(value);
-            }
-        }
-        Err(BadRecord)
-    }
-
-    fn skip(&mut self, n: usize) -> Result<Range<usize>, BadRecord> {
-        let to = self
-            .at
-            .checked_add(n)
-            .filter(|to| *to <= self.end)
-            .ok_or(BadRecord)?;
-        let range = self.at..to;
-        self.at = to;
-        Ok(range)
-    }
-
-    /// The next field's number and content, or `None` at the end of the message.
-    fn field(&mut self, depth: u32) -> Result<Option<(u32, Field)>, BadRecord> {
-        if self.at >= self.end {
-            return Ok(None);
-        }
-        let tag = u32::try_from(self.varint()?).map_err(|_| BadRecord)?;
-        let number = tag >> 3;
-        if number == 0 {
-            return Err(BadRecord);
-        }
-        let field = match tag & 7 {
-            0 => Field::Varint(self.varint()?),
-            1 => self.skip(8).map(|_| Field::Other)?,
-            2 => {
-                let len = self.varint()?;
-                Field::Bytes(self.skip(usize::try_from(len).map_err(|_| BadRecord)?)?)
-            }
-            3 => self.group(number, depth).map(|()| Field::Other)?,
-            5 => self.skip(4).map(|_| Field::Other)?,
-            _ => return Err(BadRecord),
-        };
-        Ok(Some((number, field)))
-    }
-
-    fn group(&mut self, number: u32, depth: u32) -> Result<(), BadRecord> {
-        if depth >= DEPTH_MAX {
-            return Err(BadRecord);
-        }
-        loop {
-            let before = self.at;
-            let tag = u32::try_from(self.varint()?).map_err(|_| BadRecord)?;
-            if tag & 7 == 4 {
-                return if tag >> 3 == number {
-                    Ok(())
-                } else {
-                    Err(BadRecord)
-                };
-            }
-            self.at = before;
-            self.field(depth + 1)?.ok_or(BadRecord)?;
-        }
+        3 if depth < DEPTH_MAX => loop {
+            match tag(cursor)? {
+                (end, 4) => break (end == number).then_some(Field::Other),
+                inner => field(cursor, inner, depth + 1)?,
+            };
+        },
+        5 => cursor.take(4).map(|_| Field::Other),
+        _ => None,
     }
 }
 
-/// Calls `each` with every field of the message in `range`.
-fn message(
-    value: &[u8],
-    range: Range<usize>,
-    mut each: impl FnMut(u32, Field) -> Result<(), BadRecord>,
-) -> Result<(), BadRecord> {
-    let mut reader = Reader {
-        all: value,
-        at: range.start,
-        end: range.end.min(value.len()),
-    };
-    while let Some((number, field)) = reader.field(0)? {
-        each(number, field)?;
+/// Calls `each` with every field of a message and its number. Returns `None` if the message is invalid.
+fn message<'v>(bytes: &'v [u8], mut each: impl FnMut(u32, Field<'v>) -> Option<()>) -> Option<()> {
+    let mut cursor = Cursor::new(bytes);
+    while !cursor.is_empty() {
+        let tag = tag(&mut cursor)?;
+        each(tag.0, field(&mut cursor, tag, 0)?)?;
     }
-    Ok(())
+    Some(())
 }
 
-/// Reads a message whose only field is a number.
-fn only_number(value: &[u8], range: Range<usize>) -> Result<Option<u64>, BadRecord> {
-    let mut found = None;
-    message(value, range, |number, field| {
+/// Reads a message whose only field is a number. `found` stays unchanged if the field is absent.
+fn only_number(bytes: &[u8], found: &mut Option<u64>) -> Option<()> {
+    message(bytes, |number, field| {
         if let (1, Field::Varint(n)) = (number, field) {
-            found = Some(n);
+            *found = Some(n);
         }
-        Ok(())
-    })?;
-    Ok(found)
+        Some(())
+    })
 }
 
 /// The fields of an action that were found so far.
 #[derive(Default)]
-struct RawAction {
+struct RawAction<'v> {
     position: Option<u64>,
     promised: Option<u64>,
     performed: Option<u64>,
     learned: Option<bool>,
     kind: Option<u64>,
-    tombstone: Option<bool>,
+    tombstone: Option<u64>,
     append: bool,
-    bytes: Option<Range<usize>>,
+    bytes: Option<&'v [u8]>,
     truncate: bool,
     to: Option<u64>,
 }
 
-impl RawAction {
-    fn field(&mut self, value: &[u8], number: u32, field: Field) -> Result<(), BadRecord> {
+impl<'v> RawAction<'v> {
+    fn field(&mut self, number: u32, field: Field<'v>) -> Option<()> {
         match (number, field) {
             (1, Field::Varint(n)) => self.position = Some(n),
             (2, Field::Varint(n)) => self.promised = Some(n),
             (3, Field::Varint(n)) => self.performed = Some(n),
             (4, Field::Varint(n)) => self.learned = Some(n != 0),
             (5, Field::Varint(n)) => self.kind = enumerated(n, 3).or(self.kind),
-            (6, Field::Bytes(range)) => {
-                let tombstone = only_number(value, range)?;
-                self.tombstone = tombstone.map(|n| n != 0).or(self.tombstone);
-            }
-            (7, Field::Bytes(range)) => {
+            (6, Field::Bytes(nop)) => only_number(nop, &mut self.tombstone)?,
+            (7, Field::Bytes(append)) => {
                 self.append = true;
-                message(value, range, |number, field| {
-                    if let (1, Field::Bytes(range)) = (number, field) {
-                        self.bytes = Some(range);
+                message(append, |number, field| {
+                    if let (1, Field::Bytes(bytes)) = (number, field) {
+                        self.bytes = Some(bytes);
                     }
-                    Ok(())
+                    Some(())
                 })?;
             }
-            (8, Field::Bytes(range)) => {
+            (8, Field::Bytes(truncate)) => {
                 self.truncate = true;
-                self.to = only_number(value, range)?.or(self.to);
+                only_number(truncate, &mut self.to)?;
             }
             _ => {}
         }
-        Ok(())
+        Some(())
     }
 
-    fn finish(self) -> Result<(Action, Option<Range<usize>>), BadRecord> {
+    /// Returns the record, if it has its required fields. `value` is the whole value that was read.
+    fn finish(self, value: &[u8]) -> Option<Record> {
         if self.append && self.bytes.is_none() || self.truncate && self.to.is_none() {
-            return Err(BadRecord);
+            return None;
         }
         let kind = self.kind.map(|kind| match kind {
             1 => ActionKind::Nop {
-                tombstone: self.tombstone.unwrap_or(false),
+                tombstone: self.tombstone.unwrap_or(0) != 0,
             },
             2 => ActionKind::Append {
-                len: self.bytes.as_ref().map_or(0, ExactSizeIterator::len) as u64,
+                len: self.bytes.unwrap_or_default().len() as u64,
             },
             _ => ActionKind::Truncate {
                 to: self.to.unwrap_or(0),
             },
         });
-        let bytes = self
-            .bytes
-            .filter(|_| matches!(kind, Some(ActionKind::Append { .. })));
-        let (Some(position), Some(promised)) = (self.position, self.promised) else {
-            return Err(BadRecord);
+        let action = Action {
+            position: self.position?,
+            promised: self.promised?,
+            performed: self.performed,
+            learned: self.learned,
+            kind,
         };
-        Ok((
-            Action {
-                position,
-                promised,
-                performed: self.performed,
-                learned: self.learned,
-                kind,
-            },
-            bytes,
-        ))
+        let place = self.bytes.filter(|_| action.is_append()).map(|bytes| {
+            // The bytes are a part of the value.
+            let start = bytes.as_ptr().addr() - value.as_ptr().addr();
+            start..start + bytes.len()
+        });
+        Some(Record::Action(action, place))
     }
 }
 
@@ -318,63 +263,65 @@ fn enumerated(n: u64, max: u64) -> Option<u64> {
 
 /// Decodes a value.
 pub fn decode(value: &[u8]) -> Result<Record, BadRecord> {
+    record(value).ok_or(BadRecord)
+}
+
+fn record(value: &[u8]) -> Option<Record> {
     let mut kind = None;
-    let (mut promise, mut has_promise) = (None, false);
-    let mut action: Option<RawAction> = None;
+    let (mut proposal, mut has_promise) = (None, false);
+    let mut action: Option<RawAction<'_>> = None;
     let (mut status, mut promised, mut has_metadata) = (None, None, false);
-    message(value, 0..value.len(), |number, field| {
+    message(value, |number, field| {
         match (number, field) {
             (1, Field::Varint(n)) => kind = enumerated(n, 3).or(kind),
-            (2, Field::Bytes(range)) => {
+            (2, Field::Bytes(bytes)) => {
                 has_promise = true;
-                promise = only_number(value, range)?.or(promise);
+                only_number(bytes, &mut proposal)?;
             }
-            (3, Field::Bytes(range)) => {
+            (3, Field::Bytes(bytes)) => {
                 let action = action.get_or_insert_default();
-                message(value, range, |number, field| {
-                    action.field(value, number, field)
-                })?;
+                message(bytes, |number, field| action.field(number, field))?;
             }
-            (4, Field::Bytes(range)) => {
+            (4, Field::Bytes(bytes)) => {
                 has_metadata = true;
-                message(value, range, |number, field| {
+                message(bytes, |number, field| {
                     match (number, field) {
                         (1, Field::Varint(n)) => status = enumerated(n, 4).or(status),
                         (2, Field::Varint(n)) => promised = Some(n),
                         _ => {}
                     }
-                    Ok(())
+                    Some(())
                 })?;
             }
             _ => {}
         }
-        Ok(())
+        Some(())
     })?;
     // Every part that exists must have its required fields, even if the type does not need the part.
-    if has_promise && promise.is_none() || has_metadata && (status.is_none() || promised.is_none())
-    {
-        return Err(BadRecord);
-    }
-    let action = action.map(RawAction::finish).transpose()?;
-    match kind.ok_or(BadRecord)? {
-        1 => Ok(
-            promise.map_or(Record::PartMissing("promise"), |proposal| Record::Promise {
-                proposal,
-            }),
-        ),
-        2 => Ok(
-            action.map_or(Record::PartMissing("action"), |(action, bytes)| {
-                Record::Action(action, bytes)
-            }),
-        ),
-        _ => Ok(match (status, promised) {
-            (Some(status), Some(promised)) => Record::Metadata {
-                status: status_of(status),
-                promised,
-            },
-            _ => Record::PartMissing("metadata"),
-        }),
-    }
+    let promise = if has_promise {
+        Record::Promise {
+            proposal: proposal?,
+        }
+    } else {
+        Record::PartMissing("promise")
+    };
+    let metadata = if has_metadata {
+        Record::Metadata {
+            status: status_of(status?),
+            promised: promised?,
+        }
+    } else {
+        Record::PartMissing("metadata")
+    };
+    let action = match action {
+        Some(action) => action.finish(value)?,
+        None => Record::PartMissing("action"),
+    };
+    Some(match kind? {
+        1 => promise,
+        2 => action,
+        _ => metadata,
+    })
 }
 
 fn status_of(n: u64) -> Status {
@@ -398,6 +345,16 @@ pub enum Key {
     Wrapped(u64),
     /// Not a key of Mesos.
     Foreign,
+}
+
+impl Key {
+    /// Returns the position that the key means, in either form.
+    pub(crate) fn position(self) -> Option<u64> {
+        match self {
+            Self::Position(position) | Self::Wrapped(position) => Some(position),
+            _ => None,
+        }
+    }
 }
 
 /// Reads a key.
@@ -466,12 +423,7 @@ fn put_bytes(out: &mut Vec<u8>, tag: u8, bytes: &[u8]) {
 
 /// Encodes a metadata record, byte for byte as Mesos does.
 pub fn encode_metadata(status: Status, promised: u64) -> Vec<u8> {
-    let status = match status {
-        Status::Voting => 1,
-        Status::Recovering => 2,
-        Status::Starting => 3,
-        Status::Empty => 4,
-    };
+    let status = status as u64 + 1;
     let mut metadata = Vec::new();
     put_field(&mut metadata, 0x08, status);
     put_field(&mut metadata, 0x10, promised);

@@ -6,9 +6,9 @@
 use std::{ops::Range, sync::Arc};
 
 use super::digest::digest;
-use super::finding::{Finding, Findings, Severity, listed};
+use super::finding::{Finding, Findings, listed};
 use super::inspect::{MesosView, Salvage};
-use super::leveldb::{Recall, Stored, ValuePlace, Visibility};
+use super::leveldb::{Recall, Stored, ValuePlace};
 use super::positions::{Positions, Span, count, spans_of, subtract, subtract_from_all};
 use super::rebuild;
 use super::record::{Action, ActionKind, Key, Record, Status, key};
@@ -38,6 +38,10 @@ impl ActionAt {
         }
     }
 
+    pub(crate) fn position(&self) -> u64 {
+        self.action.position
+    }
+
     /// Returns the file that contains it.
     pub fn file(&self) -> &str {
         &self.file
@@ -50,21 +54,27 @@ impl ActionAt {
     }
 }
 
-/// Reads values again. Keeps the last block or record, since neighbouring values are often in the same one.
-pub(crate) struct Payloads<'s> {
-    recall: Recall<'s>,
+/// Returns the ranges of these actions, which must be sorted.
+pub(super) fn spans_of_actions(actions: &[ActionAt], include: fn(&Action) -> bool) -> Vec<Span> {
+    spans_of(
+        actions
+            .iter()
+            .filter(|at| include(&at.action))
+            .map(ActionAt::position),
+    )
 }
 
+/// Reads values again. Keeps the last block or record, since neighbouring values are often in the same one.
+pub(crate) struct Payloads<'s>(Recall<'s>);
+
 impl<'s> Payloads<'s> {
-    pub(crate) fn new(source: &'s dyn Source) -> Self {
-        Self {
-            recall: Recall::new(source),
-        }
+    pub fn new(source: &'s dyn Source) -> Self {
+        Self(Recall::new(source))
     }
 
     /// Returns the bytes of an APPEND; `None` for other actions, or if the file has changed.
-    pub(crate) fn get(&mut self, at: &ActionAt) -> Option<Vec<u8>> {
-        let bytes = at.bytes_in(self.recall.value(&at.file, at.place)?)?;
+    pub fn get(&mut self, at: &ActionAt) -> Option<Vec<u8>> {
+        let bytes = at.bytes_in(self.0.value(&at.file, at.place)?)?;
         (digest(bytes) == at.digest).then(|| bytes.to_vec())
     }
 }
@@ -87,9 +97,10 @@ enum Holds {
 }
 
 /// The state of a restore.
+#[derive(Default)]
 pub(super) struct ReplicaRestore {
-    status: Status,
-    promised: u64,
+    /// The status and the promise that a replica would load.
+    loaded: Option<(Status, u64)>,
     begin: u64,
     end: u64,
     failed: Option<String>,
@@ -105,53 +116,33 @@ pub(super) struct ReplicaRestore {
     learned: Positions,
 }
 
-impl Default for ReplicaRestore {
-    fn default() -> Self {
-        Self {
-            status: Status::Empty,
-            promised: 0,
-            begin: 0,
-            end: 0,
-            failed: None,
-            actions: Vec::new(),
-            late: Vec::new(),
-            hidden: Vec::new(),
-            findings: Findings::default(),
-            newest: None,
-            metadata: None,
-            found: Positions::default(),
-            learned: Positions::default(),
-        }
-    }
-}
-
 impl ReplicaRestore {
     /// Reads the next entry. Returns its action if a replica would use it and it is in the right order.
-    pub(super) fn visit(&mut self, stored: &Stored, seen: Visibility) -> Option<&ActionAt> {
-        self.salvage(stored, seen);
+    pub fn visit(&mut self, stored: &Stored, is_visible: bool) -> Option<&ActionAt> {
+        self.salvage(stored, is_visible);
         let held = self.actions.len();
-        if seen == Visibility::Visible {
+        if is_visible {
             self.restore(stored);
         }
         self.actions.get(held)
     }
 
     /// Returns whether all actions so far are final: in the right order, and not truncated.
-    pub(super) fn is_final(&self) -> bool {
+    pub fn is_final(&self) -> bool {
         self.late.is_empty()
             && self
                 .actions
                 .first()
-                .is_none_or(|first| first.action.position >= self.begin)
+                .is_none_or(|first| first.position() >= self.begin)
     }
 
-    fn salvage(&mut self, stored: &Stored, seen: Visibility) {
+    fn salvage(&mut self, stored: &Stored, is_visible: bool) {
         let holds = match &stored.record {
             Some(Ok(Record::Metadata { status, promised })) => Holds::Metadata(*status, *promised),
             Some(Ok(Record::Promise { proposal })) => Holds::Metadata(Status::Voting, *proposal),
             Some(Ok(Record::Action(action, _))) => Holds::Action {
                 position: action.position,
-                learned: action.learned == Some(true),
+                learned: action.is_learned(),
             },
             _ => Holds::Nothing,
         };
@@ -176,7 +167,7 @@ impl ReplicaRestore {
             shown: stored.shown,
             holds,
             hidden: match &stored.record {
-                Some(Ok(Record::Action(action, bytes))) if seen == Visibility::Hidden => {
+                Some(Ok(Record::Action(action, bytes))) if !is_visible => {
                     Some(ActionAt::new(stored, action, bytes.as_ref()))
                 }
                 _ => None,
@@ -218,12 +209,8 @@ impl ReplicaRestore {
             None => return,
         };
         match record {
-            Record::Metadata { status, promised } => {
-                (self.status, self.promised) = (*status, *promised);
-            }
-            Record::Promise { proposal } => {
-                (self.status, self.promised) = (Status::Voting, *proposal);
-            }
+            Record::Metadata { status, promised } => self.loaded = Some((*status, *promised)),
+            Record::Promise { proposal } => self.loaded = Some((Status::Voting, *proposal)),
             Record::PartMissing(part) => {
                 self.failed
                     .get_or_insert_with(|| format!("Check failed: record.has_{part}() "));
@@ -233,7 +220,7 @@ impl ReplicaRestore {
             }
             Record::Action(action, bytes) => {
                 key_finding(stored, action, &mut self.findings);
-                if action.learned == Some(true) {
+                if action.is_learned() {
                     self.begin = self.begin.max(match action.kind {
                         Some(ActionKind::Truncate { to }) => to,
                         Some(ActionKind::Nop { tombstone: true }) => {
@@ -244,9 +231,11 @@ impl ReplicaRestore {
                 }
                 self.end = self.end.max(action.position);
                 let at = ActionAt::new(stored, action, bytes.as_ref());
-                let last = self.actions.last().map(|last| last.action.position);
-                let in_order = last.is_none_or(|last| last < action.position);
-                if in_order {
+                if self
+                    .actions
+                    .last()
+                    .is_none_or(|last| last.position() < action.position)
+                {
                     self.actions.push(at);
                 } else {
                     self.late.push(at);
@@ -256,7 +245,7 @@ impl ReplicaRestore {
     }
 
     /// Returns the replica's view, its actions by position, the ignored actions, and what is in the files.
-    pub(super) fn finish(
+    pub fn finish(
         mut self,
         error: Option<&str>,
         view: &mut MesosView,
@@ -269,31 +258,26 @@ impl ReplicaRestore {
         let mut actions = std::mem::take(&mut self.actions);
         actions.append(&mut self.late);
         // The sort is stable, so actions with the same position keep their order.
-        actions.sort_by_key(|at| at.action.position);
-        let doubled = actions
-            .windows(2)
-            .any(|two| matches!(two, [one, other] if one.action.position == other.action.position));
-        if doubled {
+        actions.sort_by_key(ActionAt::position);
+        if actions
+            .array_windows()
+            .any(|[one, next]| one.position() == next.position())
+        {
             // If several actions have the same position, the last one counts.
             actions.reverse();
-            actions.dedup_by_key(|at| at.action.position);
+            actions.dedup_by_key(|at| at.position());
             actions.reverse();
         }
         if view.opens {
-            fill(
-                view,
-                &actions,
-                (self.status, self.promised),
-                (self.begin, self.end),
-            );
+            self.fill(view, &actions);
         }
         let mut hidden = std::mem::take(&mut self.hidden);
-        hidden.sort_by_key(|at| at.action.position);
-        hidden.dedup_by_key(|at| at.action.position);
+        hidden.sort_by_key(ActionAt::position);
+        hidden.dedup_by_key(|at| at.position());
         if view.opens {
             hidden.retain(|hidden| {
                 actions
-                    .binary_search_by_key(&hidden.action.position, |at| at.action.position)
+                    .binary_search_by_key(&hidden.position(), ActionAt::position)
                     .is_err()
             });
         }
@@ -303,8 +287,11 @@ impl ReplicaRestore {
 
     fn salvaged(self, opens: bool, actions: &[ActionAt]) -> Salvage {
         let (found, learned) = (self.found.finish(), self.learned.finish());
-        let seen = spans_of(actions.iter().map(|at| at.action.position));
-        let seen = if opens { seen } else { Vec::new() };
+        let seen = if opens {
+            spans_of_actions(actions, |_| true)
+        } else {
+            Vec::new()
+        };
         let hidden = subtract_from_all(&found, &seen);
         let (status, promised) = self.metadata.unzip();
         Salvage {
@@ -319,47 +306,36 @@ impl ReplicaRestore {
             replay: None,
         }
     }
-}
 
-fn fill(
-    view: &mut MesosView,
-    actions: &[ActionAt],
-    (status, promised): (Status, u64),
-    (begin, end): (u64, u64),
-) {
-    let unlearned = actions
-        .iter()
-        .filter(|at| at.action.learned != Some(true))
-        .map(|at| at.action.position);
-    let unlearned = spans_of(unlearned);
-    let all = spans_of(actions.iter().map(|at| at.action.position));
-    let holes = subtract(
-        Span {
-            first: begin,
-            last: end,
-        },
-        &all,
-    );
-    view.status = Some(status);
-    view.promised = Some(promised);
-    view.begin = Some(begin);
-    view.end = Some(end);
-    view.begun_at = begun_at(actions, begin);
-    view.holes = Some(count(&holes));
-    view.unlearned = Some(count(&unlearned));
-    view.hole_spans = listed(holes);
-    view.unlearned_spans = listed(unlearned);
-    view.actions = actions.len() as u64;
+    /// Describes the state of a replica that opens the log.
+    fn fill(&self, view: &mut MesosView, actions: &[ActionAt]) {
+        let unlearned = spans_of_actions(actions, |action| !action.is_learned());
+        let holes = subtract(
+            Span::new(self.begin, self.end),
+            &spans_of_actions(actions, |_| true),
+        );
+        let (status, promised) = self.loaded.unwrap_or((Status::Empty, 0));
+        view.status = Some(status);
+        view.promised = Some(promised);
+        view.begin = Some(self.begin);
+        view.end = Some(self.end);
+        view.begun_at = begun_at(actions, self.begin);
+        view.holes = Some(count(&holes));
+        view.unlearned = Some(count(&unlearned));
+        view.hole_spans = listed(holes);
+        view.unlearned_spans = listed(unlearned);
+        view.actions = actions.len() as u64;
+    }
 }
 
 /// Finds the beginning of a log that was started after an older one: a truncation to its own position, which no
 /// leader writes.
 fn begun_at(actions: &[ActionAt], begin: u64) -> Option<u64> {
     let at = actions
-        .binary_search_by_key(&begin, |at| at.action.position)
+        .binary_search_by_key(&begin, ActionAt::position)
         .ok()?;
     let action = &actions.get(at)?.action;
-    (action.learned == Some(true) && action.kind == Some(ActionKind::Truncate { to: begin }))
+    (action.is_learned() && action.kind == Some(ActionKind::Truncate { to: begin }))
         .then_some(begin)
 }
 
@@ -372,9 +348,8 @@ fn record_finding(stored: &Stored, code: &str, what: &str) -> Finding {
             Vec::new(),
         ),
     };
-    Finding::new(
+    Finding::damage(
         code,
-        Severity::Damage,
         format!("{shown} cannot be read: {what}; no replica can open this log"),
     )
     .in_file(&stored.file)
@@ -385,14 +360,12 @@ fn record_finding(stored: &Stored, code: &str, what: &str) -> Finding {
 fn key_finding(stored: &Stored, action: &Action, findings: &mut Findings) {
     let finding = match key(&stored.key) {
         Key::Position(position) if position == action.position => return,
-        Key::Wrapped(_) => Finding::new(
+        Key::Wrapped(_) => Finding::damage(
             "key-overflow",
-            Severity::Damage,
             "Mesos up to 1.11 wrote this position with a negative key: a replica lists it, but cannot read it",
         ),
-        _ => Finding::new(
+        _ => Finding::damage(
             "key-mismatch",
-            Severity::Damage,
             format!(
                 "the key {:?} contains position {}",
                 String::from_utf8_lossy(&stored.key),

@@ -16,8 +16,8 @@ use aurora::log_entry::{Op, Transaction};
 use aurora::schema::{SetOf, Thrift};
 use aurora::snapshot::{BriefOp, BriefSink};
 use aurora::types::{
-    HostAttributes, HostMaintenanceRequest, JobUpdateDetails, JobUpdateEvent, JobUpdateKey,
-    QuotaConfiguration, ResourceAggregate, ScheduleStatus, ScheduledTask, StoredCronJob,
+    HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, JobUpdateEvent,
+    JobUpdateKey, QuotaConfiguration, ResourceAggregate, ScheduleStatus, StoredCronJob,
     StoredJobUpdateDetails,
 };
 use aurora::value::{Struct, Value};
@@ -90,7 +90,7 @@ pub struct Held {
 impl Eq for Held {}
 
 /// The state while it is replayed.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct State {
     /// By a digest of their ids.
     tasks: HashMap<u64, ScheduleStatus>,
@@ -99,16 +99,17 @@ pub(super) struct State {
     updates: BTreeMap<(String, String), String>,
     hosts: BTreeSet<String>,
     maintenance: BTreeSet<String>,
-    pub(super) framework_id: Option<String>,
+    pub framework_id: Option<String>,
     newest_event_ms: Option<i64>,
+    /// How many tasks were read, including those with the same id.
+    pub tasks_read: u64,
     /// Bytes of names that came so far.
     bytes: usize,
     /// Something was not counted.
-    pub(super) partial: bool,
+    pub partial: bool,
 }
 
 /// Why an operation cannot be applied.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum BadOp {
     /// It is not a union with one struct, or its fields have other types than declared.
     Unreadable,
@@ -165,15 +166,25 @@ impl State {
         }
     }
 
+    fn add_update(&mut self, details: &JobUpdateDetails) {
+        let summary = details
+            .update
+            .as_ref()
+            .and_then(|update| update.summary.as_ref());
+        let job = text_of(summary.and_then(|summary| summary.job()));
+        let id = text_of(summary.and_then(|summary| summary.id()));
+        self.set_update((job, id), text_of(details.status()));
+    }
+
     /// Applies the operations of a transaction, up to the first invalid one.
-    pub(super) fn apply(&mut self, transaction: Transaction) -> Result<(), BadOp> {
+    pub fn apply(&mut self, transaction: Transaction) -> Result<(), BadOp> {
         transaction
             .into_operations()
             .try_for_each(|op| self.op(op.ok_or(BadOp::Unreadable)?))
     }
 
     /// Does the same for short forms of the tasks.
-    pub(super) fn apply_briefs(&mut self, operations: Vec<BriefOp<'_>>) -> Result<(), BadOp> {
+    pub fn apply_briefs(&mut self, operations: Vec<BriefOp<'_>>) -> Result<(), BadOp> {
         operations.into_iter().try_for_each(|op| match op {
             BriefOp::Tasks(tasks) => {
                 tasks.iter().for_each(|task| self.task(task));
@@ -186,13 +197,7 @@ impl State {
     fn op(&mut self, op: Op) -> Result<(), BadOp> {
         match op {
             Op::SaveFrameworkId(id) => self.framework_id = Some(id),
-            Op::SaveCronJob(job) => {
-                let key = job
-                    .key
-                    .clone()
-                    .or_else(|| job.task_config.as_ref()?.job_key());
-                self.add_cron(key.map(|key| key.to_string()).unwrap_or_default());
-            }
+            Op::SaveCronJob(job) => self.add_cron(&job),
             Op::RemoveJob(key) => {
                 self.crons.remove(&key.to_string());
             }
@@ -201,7 +206,7 @@ impl State {
                     self.set_task(
                         &task.assigned_task.task_id,
                         task.status,
-                        ScheduledTask::last_event_ms(task),
+                        task.last_event_ms(),
                     );
                 }
             }
@@ -224,7 +229,12 @@ impl State {
         Ok(())
     }
 
-    fn add_cron(&mut self, job: String) {
+    fn add_cron(&mut self, config: &JobConfiguration) {
+        let key = config
+            .key
+            .clone()
+            .or_else(|| config.task_config.as_ref()?.job_key());
+        let job = text_of(key);
         if !self.crons.contains(&job) && self.room(self.crons.len(), NAMED_MAX, job.len()) {
             self.crons.insert(job);
         }
@@ -238,11 +248,8 @@ impl State {
                     .and_then(|update| update.rec(1))
                     .cloned()
                     .unwrap_or_default();
-                let details = JobUpdateDetails::from_struct(
-                    Struct::new().with(1, Struct::new().with(1, summary)),
-                );
-                let (key, status) = update_of(&details);
-                self.set_update(key, status);
+                let details = Struct::new().with(1, Struct::new().with(1, summary));
+                self.add_update(&JobUpdateDetails::from_struct(details));
             }
             15 => {
                 let event = fields.rec(1).ok_or(BadOp::Unreadable)?;
@@ -284,12 +291,12 @@ impl State {
     }
 
     /// Returns the tasks, to look them up by id.
-    pub(super) fn held_tasks(&self) -> HeldTasks {
+    pub fn held_tasks(&self) -> HeldTasks {
         HeldTasks::of(self.tasks.iter().map(|(id, status)| (*id, *status)))
     }
 
     /// Returns the state as numbers and names.
-    pub(super) fn held(&self) -> Held {
+    pub fn held(&self) -> Held {
         let mut by_status: BTreeMap<String, u64> = BTreeMap::new();
         for status in self.tasks.values() {
             *by_status.entry(status.to_string()).or_default() += 1;
@@ -320,46 +327,22 @@ impl State {
 }
 
 fn update_key(key: &JobUpdateKey) -> (String, String) {
-    (
-        key.job
-            .as_ref()
-            .map(ToString::to_string)
-            .unwrap_or_default(),
-        key.id.clone(),
-    )
+    (text_of(key.job.as_ref()), key.id.clone())
 }
 
-fn update_of(details: &JobUpdateDetails) -> ((String, String), String) {
-    let status = details
-        .status()
-        .map(|status| status.to_string())
-        .unwrap_or_default();
-    let summary = details
-        .update
-        .as_ref()
-        .and_then(|update| update.summary.as_ref());
-    let job = summary
-        .and_then(|summary| summary.job())
-        .map(ToString::to_string)
-        .unwrap_or_default();
-    let id = summary
-        .and_then(|summary| summary.id())
-        .unwrap_or_default()
-        .to_owned();
-    ((job, id), status)
+/// Returns a value as text, which is empty if the value is absent.
+fn text_of(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
 }
 
 impl BriefSink for State {
     fn task(&mut self, task: &TaskBrief<'_>) {
+        self.tasks_read += 1;
         self.set_task(task.id, task.status, task.newest_event_ms);
     }
 
     fn cron_job(&mut self, job: StoredCronJob) {
-        let config = job.job_configuration.unwrap_or_default();
-        let key = config
-            .key
-            .or_else(|| config.task_config.as_ref()?.job_key());
-        self.add_cron(key.map(|key| key.to_string()).unwrap_or_default());
+        self.add_cron(&job.job_configuration.unwrap_or_default());
     }
 
     fn quota(&mut self, quota: QuotaConfiguration) {
@@ -383,8 +366,7 @@ impl BriefSink for State {
             .map(|event| event.timestamp_ms)
             .max();
         self.newest_event_ms = self.newest_event_ms.max(events);
-        let (key, status) = update_of(&details);
-        self.set_update(key, status);
+        self.add_update(&details);
     }
 
     fn maintenance_request(&mut self, request: HostMaintenanceRequest) {

@@ -4,12 +4,12 @@
 //! will not start. Callers collect the facts.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::finding::{Finding, Severity};
 
 /// Type of a directory entry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum FileSort {
     /// A regular file.
@@ -27,7 +27,7 @@ pub enum FileSort {
 }
 
 /// Facts about one directory entry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct FileFacts {
     /// Its name; `.` is the directory itself.
     pub name: String,
@@ -60,7 +60,6 @@ impl FileFacts {
 }
 
 /// A user account.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
     /// User id.
     pub uid: u32,
@@ -84,7 +83,7 @@ impl Account {
 }
 
 /// Whether a replica has the directory open.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum Lock {
     /// A process holds the lock: a replica is using this directory.
@@ -109,7 +108,7 @@ pub enum Lock {
 }
 
 /// Surroundings of one directory.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Surroundings {
     /// The directory.
     pub path: String,
@@ -157,7 +156,7 @@ impl Surroundings {
         if let Some(problem) = &self.problem {
             let text = format!("{}: {problem}", self.path);
             self.findings
-                .push(Finding::new("directory-problem", Severity::Warning, text));
+                .push(Finding::warning("directory-problem", text));
         }
         self.judge_lock();
         self.judge_room();
@@ -175,7 +174,7 @@ impl Surroundings {
                     file.name
                 );
                 self.findings
-                    .push(Finding::new("file-sort", Severity::Warning, text).in_file(&file.name));
+                    .push(Finding::warning("file-sort", text).in_file(&file.name));
                 continue;
             }
             if file.sort == FileSort::Link {
@@ -184,23 +183,21 @@ impl Surroundings {
                     file.name
                 );
                 self.findings
-                    .push(Finding::new("file-link", Severity::Info, text).in_file(&file.name));
+                    .push(Finding::info("file-link", text).in_file(&file.name));
             }
             if file.len > STRANGE_BYTES {
                 let text = format!(
                     "{} has {} bytes and takes {} on disk: a replica never writes such a long file",
                     file.name, file.len, file.disk_bytes
                 );
-                self.findings.push(
-                    Finding::new("file-strange-length", Severity::Warning, text)
-                        .in_file(&file.name),
-                );
+                self.findings
+                    .push(Finding::warning("file-strange-length", text).in_file(&file.name));
             }
         }
     }
 
     fn judge_lock(&mut self) {
-        let (severity, text) = match &self.lock {
+        let finding = match &self.lock {
             Lock::Held { pid, program } => {
                 let who = match (pid, program) {
                     (Some(pid), Some(program)) => format!("process {pid} ({program})"),
@@ -211,21 +208,15 @@ impl Surroundings {
                     "{who} holds the lock: a replica is using this directory, and its files may change while you \
                      read this"
                 );
-                (Severity::Info, text)
+                Finding::info("lock-held", text)
             }
-            Lock::Unknown { why } => (
-                Severity::Info,
+            Lock::Unknown { why } => Finding::info(
+                "lock-unknown",
                 format!("it is unknown whether the lock is held: {why}"),
             ),
-            Lock::Free | Lock::NoFile | Lock::NotLooked => return,
+            _ => return,
         };
-        let code = if matches!(self.lock, Lock::Held { .. }) {
-            "lock-held"
-        } else {
-            "lock-unknown"
-        };
-        self.findings
-            .push(Finding::new(code, severity, text).in_file("LOCK"));
+        self.findings.push(finding.in_file("LOCK"));
     }
 
     fn judge_room(&mut self) {
@@ -234,41 +225,35 @@ impl Surroundings {
                 "the file system is read-only: a replica fails with `IO error: {}/LOCK: Read-only file system`",
                 self.path
             );
-            self.findings
-                .push(Finding::new("read-only-fs", Severity::Damage, text));
+            self.findings.push(Finding::damage("read-only-fs", text));
         }
         if let Some(free) = self.free_bytes.filter(|free| *free < ROOM_BYTES) {
             let text = format!(
                 "only {free} bytes are free on this file system: writes fail with `No space left on device`"
             );
-            self.findings
-                .push(Finding::new("disk-full", Severity::Damage, text));
+            self.findings.push(Finding::damage("disk-full", text));
         }
     }
 
     /// Checks permissions: unless it runs as root, a replica must be able to write and enter the directory, and
     /// to read and write every file.
     fn judge_owners(&mut self, wanted: Option<&Account>) {
-        let Some(user) = self.expected_user.clone() else {
+        let Some(user) = &self.expected_user else {
             return;
         };
         let Some(account) = wanted else {
             let text = format!("the user {user} does not exist on this machine");
-            self.findings
-                .push(Finding::new("user-unknown", Severity::Warning, text));
+            self.findings.push(Finding::warning("user-unknown", text));
             return;
         };
-        if let Some(directory) = self
-            .directory
-            .as_ref()
-            .filter(|directory| !account.has(0o3, directory))
+        if let Some(directory) = &self.directory
+            && !account.has(0o3, directory)
         {
             let text = format!(
                 "the directory belongs to {} with mode {:o}: {user} may fail with `IO error: {}/LOCK: Permission denied`",
                 directory.owner, directory.mode, self.path
             );
-            self.findings
-                .push(Finding::new("owner-directory", Severity::Damage, text));
+            self.findings.push(Finding::damage("owner-directory", text));
         }
         let (usable, unusable): (Vec<&FileFacts>, Vec<&FileFacts>) = self
             .files

@@ -6,55 +6,34 @@
 
 use super::begin::Begin;
 use super::finding::Findings;
-use super::leveldb::{self, Entries, Profile, Recall, TableMeta, Visibility};
+use super::leveldb::{self, Entries, Profile, Recall, TableMeta};
 use super::record::{
     Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of,
 };
 use text::directory::Source;
 
+/// The name and the bytes of a file of a new log.
+pub(super) type NewFile = (&'static str, Vec<u8>);
+
 /// Returns the files of a log that `mesos-log initialize` has just created, without LevelDB's text log. The
 /// write-ahead log has the same 40 bytes every time.
-pub fn initialized_files() -> Vec<(&'static str, Vec<u8>)> {
-    first_files(&[(METADATA_KEY, Some(&encode_metadata(Status::Voting, 0)))])
+pub fn initialized_files() -> Vec<NewFile> {
+    LogFiles::voting(0).finish_log_last()
 }
 
 /// Returns the files of a log that begins after older ones: its first position is a truncation to itself.
-pub fn begun_files(begin: Begin) -> Vec<(&'static str, Vec<u8>)> {
+pub fn begun_files(begin: Begin) -> Vec<NewFile> {
     begun(begin.position(), begin.promised())
 }
 
-fn begun(position: u64, promised: u64) -> Vec<(&'static str, Vec<u8>)> {
-    let kind = Some(ActionKind::Truncate { to: position });
-    let truncation = Action {
-        position,
-        promised,
-        performed: Some(promised),
-        learned: Some(true),
-        kind,
-    };
-    first_files(&[
-        (
-            METADATA_KEY,
-            Some(&encode_metadata(Status::Voting, promised)),
-        ),
-        (&key_of(position), Some(&encode_action(&truncation, &[]))),
-    ])
-}
-
-/// Creates a database whose write-ahead log has these records in one batch.
-fn first_files(records: &[(&[u8], Option<&[u8]>)]) -> Vec<(&'static str, Vec<u8>)> {
-    let mut files = blank_files();
-    files.push((
-        FIRST_LOG,
-        leveldb::log_record(0, &leveldb::batch(1, records)),
-    ));
-    files
+fn begun(position: u64, promised: u64) -> Vec<NewFile> {
+    LogFiles::beginning_at(position, promised).finish_log_last()
 }
 
 /// The write-ahead log of a new database.
 const FIRST_LOG: &str = "000004.log";
 /// Returns the files of a new database with this write-ahead log, which comes first.
-pub fn files_around(log: Vec<u8>) -> Vec<(&'static str, Vec<u8>)> {
+pub fn files_around(log: Vec<u8>) -> Vec<NewFile> {
     let mut files = vec![(FIRST_LOG, log)];
     files.extend(blank_files());
     files
@@ -65,7 +44,7 @@ const BATCH_BYTES: usize = 256 << 10;
 
 /// Creates a database record by record. Everything is in its write-ahead log; the first replica that opens it
 /// creates the tables.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct LogFiles {
     wal: Vec<u8>,
     sequence: u64,
@@ -74,16 +53,37 @@ pub(super) struct LogFiles {
 }
 
 impl LogFiles {
-    pub(super) fn new() -> Self {
-        Self {
+    /// Starts the log of a voting replica with this promise.
+    pub fn voting(promised: u64) -> Self {
+        let mut files = Self {
             sequence: 1,
             ..Self::default()
-        }
+        };
+        files.put(
+            METADATA_KEY.to_vec(),
+            encode_metadata(Status::Voting, promised),
+        );
+        files
     }
 
-    pub(super) fn put(&mut self, key: &[u8], value: &[u8]) {
+    /// Starts a log whose first action truncates everything before its own position.
+    pub fn beginning_at(position: u64, promised: u64) -> Self {
+        let mut files = Self::voting(promised);
+        files.add(
+            &Action::learned(position, promised, ActionKind::Truncate { to: position }),
+            &[],
+        );
+        files
+    }
+
+    /// Adds an action. `bytes` are those of an APPEND.
+    pub fn add(&mut self, action: &Action, bytes: &[u8]) {
+        self.put(key_of(action.position), encode_action(action, bytes));
+    }
+
+    fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
         self.batch_bytes += key.len() + value.len();
-        self.batch.push((key.to_vec(), value.to_vec()));
+        self.batch.push((key, value));
         if self.batch_bytes >= BATCH_BYTES {
             self.end_batch();
         }
@@ -105,22 +105,27 @@ impl LogFiles {
     }
 
     /// Returns all files, `CURRENT` last: without it, LevelDB still reads the write-ahead log.
-    pub(super) fn finish(mut self) -> Vec<(&'static str, Vec<u8>)> {
+    pub fn finish(mut self) -> Vec<NewFile> {
         if !self.batch.is_empty() {
             self.end_batch();
         }
         files_around(self.wal)
     }
+
+    /// Returns all files in the order in which `mesos-log initialize` completes them.
+    fn finish_log_last(self) -> Vec<NewFile> {
+        let mut files = self.finish();
+        files.rotate_left(1);
+        files
+    }
 }
 
 /// Returns a new database as LevelDB leaves it after its first open and Mesos's first compaction.
-fn blank_files() -> Vec<(&'static str, Vec<u8>)> {
+fn blank_files() -> Vec<NewFile> {
     // Three edits: the comparator, the first log number, and the number after the first compaction.
     let mut manifest = Vec::new();
-    let mut comparator = vec![1, 26];
-    comparator.extend_from_slice(b"leveldb.BytewiseComparator");
     for edit in [
-        comparator.as_slice(),
+        b"\x01\x1aleveldb.BytewiseComparator".as_slice(),
         &[2, 3, 9, 0, 3, 4, 4, 0],
         &[2, 4, 9, 0, 3, 6, 4, 0],
     ] {
@@ -135,7 +140,7 @@ fn blank_files() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 /// A database that is open for writing: numbers, sequence, and entries that are not in a table yet.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Writer {
     wal: u64,
     wal_len: u64,
@@ -183,9 +188,9 @@ impl Writer {
             &names,
             Profile::Leveldb119,
             &mut findings,
-            &mut |stored, seen, value| {
+            &mut |stored, is_visible, value| {
                 let in_log = stored.shown && !is_table(&stored.file);
-                if seen == Visibility::Hidden && !in_log {
+                if !is_visible && !in_log {
                     return;
                 }
                 let value = value
@@ -198,7 +203,7 @@ impl Writer {
                         .entry(stored.key.to_vec())
                         .or_insert_with(|| (stored.sequence, value.clone()));
                 }
-                if seen == Visibility::Visible {
+                if is_visible {
                     visible.insert(stored.key.to_vec(), (stored.sequence, value));
                 }
             },
@@ -209,10 +214,10 @@ impl Writer {
         if lost {
             return Err("IO error: the directory changed while it was read".to_owned());
         }
-        let damaged = findings.finish().iter().any(|finding| {
-            finding.severity == super::Severity::Damage
-                && finding.file.as_deref().is_some_and(is_table)
-        });
+        let damaged = findings
+            .finish()
+            .iter()
+            .any(|finding| finding.is_damage() && finding.file.as_deref().is_some_and(is_table));
         let values: Values = visible
             .iter()
             .filter_map(|(key, (_, value))| Some((key.clone(), value.clone()?)))
@@ -223,15 +228,10 @@ impl Writer {
             .iter()
             .filter_map(|file| leveldb::parse_name(&file.name))
             .map(|(number, _)| number)
-            .max();
-        let fresh = !names
-            .iter()
-            .any(|file| leveldb::parse_name(&file.name).is_some_and(|(number, _)| number > 0));
+            .max()
+            .unwrap_or(0);
         let mut writer = Self {
-            wal: 0,
-            wal_len: 0,
-            manifest: 0,
-            next_file: highest.unwrap_or(0).saturating_add(1),
+            next_file: highest.saturating_add(1),
             sequence: db.last_sequence,
             tables: if damaged && !db.created {
                 db.version.tables.into_values().collect()
@@ -239,8 +239,9 @@ impl Writer {
                 Vec::new()
             },
             unflushed: flush,
+            ..Self::default()
         };
-        let mut changes = if fresh {
+        let mut changes = if highest == 0 {
             writer.first()
         } else {
             writer.roll(u32::from(!damaged))
@@ -287,18 +288,15 @@ impl Writer {
         self.wal = self.number();
         self.wal_len = 0;
         self.manifest = self.number();
-        changes
-            .write
-            .push((format!("{:06}.log", self.wal), Vec::new()));
+        let name = format!("MANIFEST-{:06}", self.manifest);
+        let current = format!("{name}\n").into_bytes();
         let manifest =
             leveldb::manifest(self.wal, self.next_file, self.sequence, self.tables.iter());
-        changes
-            .write
-            .push((format!("MANIFEST-{:06}", self.manifest), manifest));
-        changes.write.push((
-            "CURRENT".to_owned(),
-            format!("MANIFEST-{:06}\n", self.manifest).into_bytes(),
-        ));
+        changes.write.extend([
+            (format!("{:06}.log", self.wal), Vec::new()),
+            (name, manifest),
+            ("CURRENT".to_owned(), current),
+        ]);
         if old_wal > 0 {
             changes.delete = vec![
                 format!("{old_wal:06}.log"),

@@ -6,10 +6,8 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::manifest::{self, Version};
-use super::merge::{Each, Visibility, compare, merge};
+use super::merge::{Each, compare, merge};
 use super::table::Handle;
 use super::tables::{costs, meta_span};
 use super::wal::{self, LogReader};
@@ -31,14 +29,16 @@ const WAL_ENTRIES_MAX: usize = 500_000;
 /// The highest sequence number that the library can store.
 const SEQUENCE_MAX: u64 = (1 << 56) - 1;
 
+/// Finding for a file that was renamed, compressed or converted after the replica wrote it. Its content is unknown.
+const PACKED: &str = "file-packed";
+
 /// Bytes of CURRENT that are read; paths on Linux are not longer.
 const CURRENT_BYTES_MAX: u64 = 4096;
 /// The longest name of a file on Linux.
 const NAME_BYTES_MAX: usize = 255;
 
 /// LevelDB version to imitate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
     /// LevelDB 1.4, part of Mesos up to 1.2; knows only `.sst`, and does not notice missing tables.
     Leveldb14,
@@ -70,35 +70,34 @@ pub(crate) enum ValuePlace {
 }
 
 /// One entry of a file.
-#[derive(Debug, Clone)]
 pub(crate) struct Stored {
-    pub(crate) key: Box<[u8]>,
+    pub key: Box<[u8]>,
     /// Sort key, if a damaged table contains a key outside its range.
-    pub(super) turn: Option<Box<[u8]>>,
-    pub(crate) sequence: u64,
+    pub sort_as: Option<Box<[u8]>>,
+    pub sequence: u64,
     /// Whether the library returns it; entries in damaged or unlisted places are hidden.
-    pub(crate) shown: bool,
-    pub(crate) record: Option<Result<Record, record::BadRecord>>,
+    pub shown: bool,
+    pub record: Option<Result<Record, record::BadRecord>>,
     /// Digest of an APPEND's bytes.
-    pub(crate) digest: u64,
-    pub(crate) place: ValuePlace,
-    pub(crate) file: Arc<str>,
-    pub(crate) offset: u64,
+    pub digest: u64,
+    pub place: ValuePlace,
+    pub file: Arc<str>,
+    pub offset: u64,
 }
 
 impl Stored {
     /// Returns the key by which it is sorted.
-    pub(super) fn turn(&self) -> &[u8] {
-        self.turn.as_ref().unwrap_or(&self.key)
+    pub fn sort_key(&self) -> &[u8] {
+        self.sort_as.as_ref().unwrap_or(&self.key)
     }
 
     /// Returns whether the entry deletes its key.
-    pub(super) fn is_deletion(&self) -> bool {
+    pub fn is_deletion(&self) -> bool {
         matches!(self.place, ValuePlace::Deleted)
     }
 
     /// Reads the record of a value.
-    pub(crate) fn read(value: Option<&[u8]>) -> (Option<Result<Record, record::BadRecord>>, u64) {
+    pub fn read(value: Option<&[u8]>) -> (Option<Result<Record, record::BadRecord>>, u64) {
         let record = value.map(record::decode);
         let digest = match (&record, value) {
             (Some(Ok(Record::Action(_, Some(bytes)))), Some(value)) => {
@@ -113,15 +112,15 @@ impl Stored {
 /// The whole directory as read.
 pub(crate) struct Db {
     /// Error message if the open fails.
-    pub(crate) error: Option<String>,
+    pub error: Option<String>,
     /// There is no CURRENT: LevelDB would create a new database.
-    pub(crate) created: bool,
+    pub created: bool,
     /// We could not read something that matters, so the result is uncertain.
-    pub(crate) uncertain: bool,
+    pub uncertain: bool,
     /// The last sequence number after the write-ahead logs.
-    pub(crate) last_sequence: u64,
+    pub last_sequence: u64,
     /// The contents of the manifest.
-    pub(crate) version: Version,
+    pub version: Version,
 }
 
 /// Reads a directory. Calls `each` for every entry of every file, in the order of keys, newest first, with its
@@ -145,19 +144,18 @@ pub(crate) fn open(
 }
 
 pub(super) struct Opener<'a> {
-    pub(super) source: &'a dyn Source,
-    pub(super) names: &'a [FileEntry],
-    pub(super) profile: Profile,
-    pub(super) findings: &'a mut Findings,
-    pub(super) uncertain: bool,
-    pub(super) entries_left: u64,
+    pub source: &'a dyn Source,
+    pub names: &'a [FileEntry],
+    pub profile: Profile,
+    pub findings: &'a mut Findings,
+    pub uncertain: bool,
+    pub entries_left: u64,
 }
 
 /// Returns number and kind of a file name, as the library parses it.
 pub(crate) fn parse_name(name: &str) -> Option<(u64, FileKind)> {
-    match name {
-        "CURRENT" | "LOCK" | "LOG" | "LOG.old" => return Some((0, FileKind::Other)),
-        _ => {}
+    if matches!(name, "CURRENT" | "LOCK" | "LOG" | "LOG.old") {
+        return Some((0, FileKind::Other));
     }
 
     if let Some(rest) = name.strip_prefix("MANIFEST-") {
@@ -173,7 +171,11 @@ pub(crate) fn parse_name(name: &str) -> Option<(u64, FileKind)> {
     Some((record::parse_digits(stem.as_bytes())?, kind))
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) fn is_kind(name: &str, kind: FileKind) -> bool {
+    parse_name(name).is_some_and(|(_, found)| found == kind)
+}
+
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) enum FileKind {
     Manifest,
     Wal,
@@ -183,21 +185,15 @@ pub(crate) enum FileKind {
 
 impl Opener<'_> {
     fn run(&mut self, each: &mut Each<'_>) -> Db {
-        let mut error = None;
-        let mut version = Version::default();
         let current = self.current();
         // This includes a link without a target, because the library only checks whether the file exists.
         let created = current == Err(SourceError::NotFound);
+        let mut version = Version::default();
+        let mut error = None;
         if created {
             self.missing_current();
         } else {
-            match self.version(current) {
-                Ok(found) => version = found,
-                Err((text, found)) => {
-                    error = Some(text);
-                    version = found;
-                }
-            }
+            error = self.read_manifest(current, &mut version).err();
         }
         self.foreign();
         let missing = self.missing_tables(&version);
@@ -219,9 +215,7 @@ impl Opener<'_> {
             run,
             tables,
             last_sequence,
-            &mut |stored, seen, value| {
-                each(stored, if fails { Visibility::Hidden } else { seen }, value);
-            },
+            &mut |stored, is_visible, value| each(stored, is_visible && !fails, value),
         );
         Db {
             error,
@@ -235,62 +229,56 @@ impl Opener<'_> {
     fn missing_current(&mut self) {
         let [tables, logs] = [FileKind::Table, FileKind::Wal].map(|kind| {
             let files = self.names.iter().map(|file| file.name.as_str());
-            files
-                .filter(|name| parse_name(name).is_some_and(|(_, found)| found == kind))
-                .collect::<Vec<_>>()
+            files.filter(|name| is_kind(name, kind)).collect::<Vec<_>>()
         });
         if tables.is_empty() && logs.is_empty() {
             return;
         }
-        self.findings.push(
-            Finding::new(
-                "current-missing",
-                Severity::Damage,
-                format!(
-                    "CURRENT is missing: a replica that opens this directory creates a new database, deletes the \
+        let text = format!(
+            "CURRENT is missing: a replica that opens this directory creates a new database, deletes the \
                      tables ({}), and keeps only what is in {}",
-                    tables.len(),
-                    if logs.is_empty() { "nothing".to_owned() } else { logs.join(", ") }
-                ),
-            )
-            .in_file("CURRENT"),
+            tables.len(),
+            if logs.is_empty() {
+                "nothing".to_owned()
+            } else {
+                logs.join(", ")
+            }
         );
+        self.damage("current-missing", "CURRENT", &text);
     }
 
-    /// Reads CURRENT and the manifest that it names. An error has LevelDB's own text, and what was read before
-    /// it.
-    fn version(
+    /// Reads the manifest that CURRENT names into `version`, as far as it is valid. An error has LevelDB's own text.
+    fn read_manifest(
         &mut self,
         current: Result<Vec<u8>, SourceError>,
-    ) -> Result<Version, (String, Version)> {
-        let named = self.manifest_name(current).map_err(without_version)?;
-        // For the system, the name ends at the first zero byte.
-        let name = named.split('\0').next().unwrap_or_default().to_owned();
-        let reader = LogReader::new(self.source, &name, self.profile.strict_eof());
+        version: &mut Version,
+    ) -> Result<(), String> {
+        let named = self.manifest_name(current)?;
+        let name = up_to_zero(&named);
+        let reader = LogReader::new(self.source, name, self.profile.strict_eof());
         let scan = manifest::scan(reader, self.profile == Profile::Leveldb123);
         if scan.failed == Some(SourceError::NotFound) {
             self.damage(
                 "manifest-missing",
-                &name,
+                name,
                 &format!("CURRENT names {name}, which does not exist"),
             );
             let io = format!("{}/{named}: No such file or directory", self.source.path());
-            return Err(without_version(match self.profile {
-                Profile::Leveldb123 => {
-                    format!("Corruption: CURRENT points to a non-existent file: NotFound: {io}")
-                }
-                Profile::Leveldb14 | Profile::Leveldb119 => format!("IO error: {io}"),
-            }));
+            return Err(if self.profile == Profile::Leveldb123 {
+                format!("Corruption: CURRENT points to a non-existent file: NotFound: {io}")
+            } else {
+                format!("IO error: {io}")
+            });
         }
+        *version = scan.version;
         if let Some(error) = &scan.failed {
-            let text = self.unread(&name, error, "manifest-unreadable", true);
-            return Err((text, scan.version));
+            return Err(self.unread(name, error, "manifest-unreadable", true));
         }
-        if scan.version.cut {
+        if version.cut {
             self.uncertain = true;
             let text = "lists more tables than Firstlight reads";
             self.findings
-                .push(Finding::new("limit-tables", Severity::Warning, text).in_file(&name));
+                .push(Finding::warning("limit-tables", text).in_file(name));
         }
         for drop in &scan.drops {
             let (code, severity) = if drop.torn {
@@ -304,23 +292,21 @@ impl Opener<'_> {
             );
             self.findings.push(
                 Finding::new(code, severity, message)
-                    .in_file(&name)
+                    .in_file(name)
                     .at(drop.offset),
             );
         }
-        match scan.error {
-            Some(text) => {
-                if scan.drops.iter().all(|drop| drop.torn) {
-                    self.damage(
-                        "manifest-corrupt",
-                        &name,
-                        &format!("the manifest cannot be used: {text}"),
-                    );
-                }
-                Err((text, scan.version))
-            }
-            None => Ok(scan.version),
+        let Some(text) = scan.error else {
+            return Ok(());
+        };
+        if scan.drops.iter().all(|drop| drop.torn) {
+            self.damage(
+                "manifest-corrupt",
+                name,
+                &format!("the manifest cannot be used: {text}"),
+            );
         }
+        Err(text)
     }
 
     /// Returns the name in CURRENT, or LevelDB's error if it cannot be the name of a file.
@@ -336,36 +322,27 @@ impl Opener<'_> {
             return Err("Corruption: CURRENT file does not end with newline".to_owned());
         };
         let named = String::from_utf8_lossy(name).into_owned();
-        let path = self.source.path();
-        // For the system, the name ends at the first zero byte.
-        let name = named.split('\0').next().unwrap_or_default();
-        if matches!(name, "" | "." | "..") {
-            let error = format!("IO error: {path}/{named}: Is a directory");
-            self.damage(
-                "current-bad",
-                "CURRENT",
+        let name = up_to_zero(&named);
+        let impossible = if matches!(name, "" | "." | "..") {
+            Some((
                 "CURRENT names no file, and no replica can open this log",
-            );
-            return Err(error);
-        }
-        if name
-            .split('/')
-            .next()
-            .is_some_and(|first| first.len() > NAME_BYTES_MAX)
-        {
-            let error = format!("IO error: {path}/{named}: File name too long");
-            self.damage(
-                "current-bad",
-                "CURRENT",
+                "Is a directory",
+            ))
+        } else if name.find('/').unwrap_or(name.len()) > NAME_BYTES_MAX {
+            Some((
                 "CURRENT names a file that cannot exist",
-            );
-            return Err(error);
+                "File name too long",
+            ))
+        } else {
+            None
+        };
+        if let Some((text, error)) = impossible {
+            self.damage("current-bad", "CURRENT", text);
+            return Err(format!("IO error: {}/{named}: {error}", self.source.path()));
         }
         if name.ends_with('\r') {
-            self.changed(
-                "CURRENT",
-                "changed when it was copied as text: copy the whole directory again, in binary mode",
-            );
+            let text = "changed when it was copied as text: copy the whole directory again, in binary mode";
+            self.damage(PACKED, "CURRENT", text);
         }
         Ok(named)
     }
@@ -386,23 +363,22 @@ impl Opener<'_> {
 
     fn damage(&mut self, code: &str, file: &str, message: &str) {
         self.findings
-            .push(Finding::new(code, Severity::Damage, message).in_file(file));
+            .push(Finding::damage(code, message).in_file(file));
+    }
+
+    fn bad_batch(&mut self, name: &str, offset: u64, reason: &str) {
+        let text = format!("a write batch is damaged: {reason}; the rest of it is ignored");
+        self.findings
+            .push(Finding::damage("wal-batch", text).in_file(name).at(offset));
     }
 
     /// Reports a file that we could not read, and returns the error that LevelDB would give. `matters` says
     /// whether a replica would read it.
-    pub(super) fn unread(
-        &mut self,
-        name: &str,
-        error: &SourceError,
-        code: &str,
-        matters: bool,
-    ) -> String {
+    pub fn unread(&mut self, name: &str, error: &SourceError, code: &str, matters: bool) -> String {
         self.uncertain |= matters;
         self.findings.push(
-            Finding::new(
+            Finding::warning(
                 code,
-                Severity::Warning,
                 format!("{name} could not be read: {error}; its content is unknown"),
             )
             .in_file(name),
@@ -415,12 +391,8 @@ impl Opener<'_> {
         for file in self.names {
             if parse_name(&file.name).is_none() {
                 self.findings.push(
-                    Finding::new(
-                        "foreign-file",
-                        Severity::Info,
-                        "not a LevelDB file; ignored",
-                    )
-                    .in_file(&file.name),
+                    Finding::info("foreign-file", "not a LevelDB file; ignored")
+                        .in_file(&file.name),
                 );
             }
         }
@@ -441,11 +413,10 @@ impl Opener<'_> {
         {
             missing.push(meta.number);
             let name = format!("{:06}.ldb", meta.number);
-            let cost = meta_span(meta).into_iter().collect::<Vec<_>>();
+            let cost = Vec::from_iter(meta_span(meta));
             self.findings.push(
-                Finding::new(
+                Finding::damage(
                     "table-missing",
-                    Severity::Damage,
                     format!(
                         "the manifest lists {name}, which does not exist{}",
                         costs(&cost)
@@ -466,21 +437,18 @@ impl Opener<'_> {
         let mut logs: Vec<(u64, &FileEntry)> = self
             .names
             .iter()
-            .filter_map(|file| {
-                parse_name(&file.name)
-                    .filter(|(_, kind)| *kind == FileKind::Wal)
-                    .map(|(n, _)| (n, file))
-            })
+            .filter(|file| is_kind(&file.name, FileKind::Wal))
+            .filter_map(|file| Some((parse_name(&file.name)?.0, file)))
             .take(FILES_MAX)
             .collect();
         for file in self.names {
             if let Some(text) = hidden_by_its_name(&file.name, self.names) {
-                self.changed(&file.name, text);
+                self.damage(PACKED, &file.name, text);
             }
         }
         logs.sort_unstable_by_key(|(number, _)| *number);
         let mut run = Vec::new();
-        let mut replayed = 0;
+        let mut any_live = false;
         for (number, file) in logs {
             let wanted = number >= version.log_number || number == version.prev_log_number;
             // The library takes only the number from the name, and then opens the standard name for that
@@ -491,28 +459,24 @@ impl Opener<'_> {
                 let text = format!(
                     "a replica expects the name {named}, and opens the log without this file and without an error"
                 );
-                self.findings
-                    .push(Finding::new("wal-misnamed", Severity::Damage, text).in_file(&file.name));
+                self.damage("wal-misnamed", &file.name, &text);
             }
             if live && version.next_file > 0 && number > version.next_file + UNTOLD_NUMBERS {
                 let text = "this directory never used such a high number: the file may come from another one, but a \
                             replica reads it anyway";
                 self.findings
-                    .push(Finding::new("wal-stray", Severity::Warning, text).in_file(&file.name));
+                    .push(Finding::warning("wal-stray", text).in_file(&file.name));
             }
-            replayed += u64::from(live);
+            any_live |= live;
             self.wal(file, live, &mut last_sequence, &mut run);
         }
-        if replayed == 0 && !created {
-            self.findings.push(Finding::new(
-                "wal-missing",
-                Severity::Damage,
-                format!(
-                    "no write-ahead log with number {} or higher: the last entries are lost, and a replica opens the \
-                     log without an error",
-                    version.log_number
-                ),
-            ));
+        if !any_live && !created {
+            let text = format!(
+                "no write-ahead log with number {} or higher: the last entries are lost, and a replica opens the \
+                 log without an error",
+                version.log_number
+            );
+            self.findings.push(Finding::damage("wal-missing", text));
         }
         run.sort_by(compare);
         if last_sequence >= SEQUENCE_MAX {
@@ -535,8 +499,7 @@ impl Opener<'_> {
         while let Some(record) = reader.next_record() {
             let Some(mut batch) = wal::batch(&record.bytes) else {
                 if !record.hidden {
-                    self.findings
-                        .push(batch_finding(&name, record.offset, "log record too small"));
+                    self.bad_batch(&name, record.offset, "log record too small");
                 }
                 continue;
             };
@@ -549,7 +512,7 @@ impl Opener<'_> {
                 let (found, digest) = Stored::read(op.value);
                 run.push(Stored {
                     key: op.key.into(),
-                    turn: None,
+                    sort_as: None,
                     sequence: op.sequence,
                     shown,
                     record: found,
@@ -569,8 +532,7 @@ impl Opener<'_> {
                 continue;
             }
             if let Some(reason) = batch.error {
-                self.findings
-                    .push(batch_finding(&name, record.offset, reason));
+                self.bad_batch(&name, record.offset, reason);
             }
             if live {
                 *last_sequence = (*last_sequence).max(batch.last_sequence);
@@ -579,8 +541,7 @@ impl Opener<'_> {
         match &reader.failed {
             Some(SourceError::NotFound) if live => {
                 let text = "a link without a target: its content is lost, and a replica opens the log without an error";
-                self.findings
-                    .push(Finding::new("wal-missing", Severity::Damage, text).in_file(&file.name));
+                self.damage("wal-missing", &name, text);
             }
             Some(error) => drop(self.unread(&file.name, error, "wal-unreadable", live)),
             None => {}
@@ -597,11 +558,8 @@ impl Opener<'_> {
             let text = format!(
                 "{bytes} bytes of zeros between records: the data there is lost, and a replica reports no error"
             );
-            self.findings.push(
-                Finding::new("wal-zeros", Severity::Damage, text)
-                    .in_file(name)
-                    .at(*offset),
-            );
+            self.findings
+                .push(Finding::damage("wal-zeros", text).in_file(name).at(*offset));
         }
         let Some((offset, bytes)) = reader.zeros_at_end else {
             return;
@@ -653,27 +611,20 @@ impl Opener<'_> {
         }
     }
 
-    /// Reports a file that was changed after the replica wrote it, so its content is unknown.
-    fn changed(&mut self, name: &str, text: &str) {
-        self.findings
-            .push(Finding::new("file-packed", Severity::Damage, text).in_file(name));
-    }
-
     fn too_many(&mut self, name: &str) {
         self.uncertain = true;
         let text = format!(
             "more than {WAL_ENTRIES_MAX} entries in write-ahead logs; the rest was not read"
         );
         self.findings
-            .push(Finding::new("limit-entries", Severity::Warning, text).in_file(name));
+            .push(Finding::warning("limit-entries", text).in_file(name));
     }
 
-    pub(super) fn take_entry(&mut self) -> bool {
+    pub fn take_entry(&mut self) -> bool {
         if self.entries_left == 0 {
             if !self.uncertain {
-                self.findings.push(Finding::new(
+                self.findings.push(Finding::warning(
                     "limit-entries",
-                    Severity::Warning,
                     format!("more than {ENTRIES_MAX} entries; the rest was not read"),
                 ));
             }
@@ -685,19 +636,9 @@ impl Opener<'_> {
     }
 }
 
-/// Returns an error before anything of the manifest was read.
-fn without_version(error: String) -> (String, Version) {
-    (error, Version::default())
-}
-
-fn batch_finding(name: &str, offset: u64, reason: &str) -> Finding {
-    Finding::new(
-        "wal-batch",
-        Severity::Damage,
-        format!("a write batch is damaged: {reason}; the rest of it is ignored"),
-    )
-    .in_file(name)
-    .at(offset)
+/// Returns a file name as the system reads it: up to the first zero byte.
+fn up_to_zero(name: &str) -> &str {
+    name.split('\0').next().unwrap_or_default()
 }
 
 /// Finds files that were renamed or compressed, so that a replica ignores them. Returns what to do.
@@ -724,8 +665,9 @@ fn hidden_by_its_name(name: &str, all: &[FileEntry]) -> Option<&'static str> {
     if is_lost {
         return Some(RENAMED);
     }
-    let numbers = small.split(|letter: char| !letter.is_ascii_digit());
-    let is_numbered = numbers.into_iter().any(|number| number.len() == 6);
+    let is_numbered = small
+        .split(|letter: char| !letter.is_ascii_digit())
+        .any(|number| number.len() == 6);
     let is_kind = [".ldb", ".sst", ".log", "_ldb", "_sst", "_log"]
         .iter()
         .any(|kind| small.contains(kind));

@@ -6,15 +6,12 @@
 use std::collections::BTreeMap;
 
 use super::manifest::TableMeta;
-use super::table::crc_masked;
+use super::table::{RESTART, crc_masked};
+use super::wal::{BLOCK, FIRST, FULL, HEADER, LAST, MIDDLE};
 use crate::replog::record::put_varint;
 
-const BLOCK: u64 = 32 * 1024;
-const HEADER: usize = 7;
 /// Size at which a table's block is closed, as the library's default.
 const TABLE_BLOCK: usize = 4096;
-/// Entries between restart points, as the library's default.
-const RESTART: usize = 16;
 
 fn prefixed(out: &mut Vec<u8>, bytes: &[u8]) {
     put_varint(out, bytes.len() as u64);
@@ -27,19 +24,19 @@ pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
     let mut rest = record;
     let mut first = true;
     loop {
-        let left = (BLOCK - (file_len + out.len() as u64) % BLOCK) as usize;
+        let left = BLOCK - ((file_len + out.len() as u64) % BLOCK as u64) as usize;
         if left < HEADER {
             out.resize(out.len() + left, 0);
             continue;
         }
         let (now, after) = rest.split_at((left - HEADER).min(rest.len()));
-        let kind: u8 = match (first, after.is_empty()) {
-            (true, true) => 1,
-            (true, false) => 2,
-            (false, false) => 3,
-            (false, true) => 4,
+        let kind = match (first, after.is_empty()) {
+            (true, true) => FULL,
+            (true, false) => FIRST,
+            (false, false) => MIDDLE,
+            (false, true) => LAST,
         };
-        out.extend_from_slice(&crc_masked(&[&[kind], now]).to_le_bytes());
+        out.extend(crc_masked(&[&[kind], now]).to_le_bytes());
         out.extend_from_slice(&(now.len() as u16).to_le_bytes());
         out.push(kind);
         out.extend_from_slice(now);

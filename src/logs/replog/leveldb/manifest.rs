@@ -17,37 +17,36 @@ const MAX_TABLES: usize = 100_000;
 /// A table as the manifest knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TableMeta {
-    pub(crate) level: u32,
-    pub(crate) number: u64,
-    pub(crate) size: u64,
+    pub level: u32,
+    pub number: u64,
+    pub size: u64,
     /// Internal keys: user key and eight bytes.
-    pub(crate) smallest: Vec<u8>,
-    pub(crate) largest: Vec<u8>,
+    pub smallest: Vec<u8>,
+    pub largest: Vec<u8>,
 }
 
 /// Final state of the manifest.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Default)]
 pub(crate) struct Version {
-    pub(crate) tables: BTreeMap<(u32, u64), TableMeta>,
-    pub(crate) log_number: u64,
-    pub(crate) prev_log_number: u64,
-    pub(crate) last_sequence: u64,
+    pub tables: BTreeMap<(u32, u64), TableMeta>,
+    pub log_number: u64,
+    pub prev_log_number: u64,
+    pub last_sequence: u64,
     /// Next free file number.
-    pub(crate) next_file: u64,
+    pub next_file: u64,
 
     /// The manifest lists more tables than we keep.
-    pub(crate) cut: bool,
+    pub cut: bool,
 }
 
 /// The result of reading a manifest.
-#[derive(Debug)]
 pub(crate) struct ManifestScan {
-    pub(crate) version: Version,
+    pub version: Version,
     /// Error message with which an open would fail.
-    pub(crate) error: Option<String>,
-    pub(crate) drops: Vec<Drop>,
+    pub error: Option<String>,
+    pub drops: Vec<Drop>,
     /// Why not everything was read.
-    pub(crate) failed: Option<SourceError>,
+    pub failed: Option<SourceError>,
 }
 
 /// Fields that a manifest must have.
@@ -68,7 +67,7 @@ pub(crate) fn scan(mut reader: LogReader<'_>, nonempty_keys: bool) -> ManifestSc
         if error.is_some() || reader.drops.iter().any(|drop| !drop.torn) {
             break;
         }
-        error = apply(&mut version, &mut seen, &record.bytes, nonempty_keys);
+        error = apply(&mut version, &mut seen, &record.bytes, nonempty_keys).err();
     }
     let reported = reader
         .drops
@@ -97,13 +96,11 @@ fn apply(
     seen: &mut RequiredFields,
     record: &[u8],
     nonempty_keys: bool,
-) -> Option<String> {
-    let mut edit = Edit::default();
-    if let Err(what) = edit.decode(record, nonempty_keys) {
-        return Some(format!("Corruption: VersionEdit: {what}"));
-    }
+) -> Result<(), String> {
+    let edit = Edit::decode(record, nonempty_keys)
+        .map_err(|what| format!("Corruption: VersionEdit: {what}"))?;
     if let Some(name) = edit.comparator.filter(|name| name != COMPARATOR) {
-        return Some(format!(
+        return Err(format!(
             "Invalid argument: {} does not match existing comparator : {}",
             String::from_utf8_lossy(&name),
             String::from_utf8_lossy(COMPARATOR)
@@ -119,22 +116,14 @@ fn apply(
             version.cut = true;
         }
     }
-    if let Some(number) = edit.log_number {
-        version.log_number = number;
-        seen.log_number = true;
-    }
-    if let Some(number) = edit.prev_log_number {
-        version.prev_log_number = number;
-    }
-    if let Some(number) = edit.next_file {
-        version.next_file = number;
-        seen.next_file = true;
-    }
-    if let Some(sequence) = edit.last_sequence {
-        version.last_sequence = sequence;
-        seen.last_sequence = true;
-    }
-    None
+    version.log_number = edit.log_number.unwrap_or(version.log_number);
+    version.prev_log_number = edit.prev_log_number.unwrap_or(version.prev_log_number);
+    version.next_file = edit.next_file.unwrap_or(version.next_file);
+    version.last_sequence = edit.last_sequence.unwrap_or(version.last_sequence);
+    seen.log_number |= edit.log_number.is_some();
+    seen.next_file |= edit.next_file.is_some();
+    seen.last_sequence |= edit.last_sequence.is_some();
+    Ok(())
 }
 
 #[derive(Default)]
@@ -149,35 +138,32 @@ struct Edit {
 }
 
 impl Edit {
-    fn decode(&mut self, record: &[u8], nonempty_keys: bool) -> Result<(), &'static str> {
+    fn decode(record: &[u8], nonempty_keys: bool) -> Result<Self, &'static str> {
+        let mut edit = Self::default();
         let mut cursor = Cursor::new(record);
         while let Some(tag) = cursor.varint32() {
             match tag {
-                1 => self.comparator = Some(cursor.prefixed().ok_or("comparator name")?.to_vec()),
-                2 => self.log_number = Some(cursor.varint64().ok_or("log number")?),
-                9 => self.prev_log_number = Some(cursor.varint64().ok_or("previous log number")?),
-                3 => self.next_file = Some(cursor.varint64().ok_or("next file number")?),
-                4 => self.last_sequence = Some(cursor.varint64().ok_or("last sequence number")?),
+                1 => edit.comparator = Some(cursor.prefixed().ok_or("comparator name")?.to_vec()),
+                2 => edit.log_number = Some(cursor.varint64().ok_or("log number")?),
+                9 => edit.prev_log_number = Some(cursor.varint64().ok_or("previous log number")?),
+                3 => edit.next_file = Some(cursor.varint64().ok_or("next file number")?),
+                4 => edit.last_sequence = Some(cursor.varint64().ok_or("last sequence number")?),
                 5 => {
                     level(&mut cursor).ok_or("compaction pointer")?;
                     key(&mut cursor, nonempty_keys).ok_or("compaction pointer")?;
                 }
                 6 => {
                     let level = level(&mut cursor).ok_or("deleted file")?;
-                    self.deleted
+                    edit.deleted
                         .push((level, cursor.varint64().ok_or("deleted file")?));
                 }
-                7 => self
+                7 => edit
                     .added
                     .push(new_file(&mut cursor, nonempty_keys).ok_or("new-file entry")?),
                 _ => return Err("unknown tag"),
             }
         }
-        if cursor.is_empty() {
-            Ok(())
-        } else {
-            Err("invalid tag")
-        }
+        cursor.is_empty().then_some(edit).ok_or("invalid tag")
     }
 }
 

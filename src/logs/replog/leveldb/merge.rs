@@ -5,21 +5,12 @@ use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 
 use super::db::{Opener, Stored, ValuePlace};
-use super::tables::{Reading, Run, ahead};
-
-/// Whether LevelDB would return an entry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Visibility {
-    /// LevelDB returns it.
-    Visible,
-    /// LevelDB does not return it: there is a newer entry for its key, or the library does not read this place.
-    Hidden,
-}
+use super::tables::{Reading, Run};
 
 /// Order of internal keys: user key ascending, sequence descending.
 pub(super) fn compare(a: &Stored, b: &Stored) -> Ordering {
-    a.turn()
-        .cmp(b.turn())
+    a.sort_key()
+        .cmp(b.sort_key())
         .then(b.sequence.cmp(&a.sequence))
         .then(a.is_deletion().cmp(&b.is_deletion()))
 }
@@ -50,8 +41,8 @@ impl Ord for Head {
     }
 }
 
-/// Callback for each entry, with its visibility, and with its value if that is still in memory.
-pub(crate) type Each<'f> = dyn FnMut(&Stored, Visibility, Option<&[u8]>) + 'f;
+/// Callback for each entry, with whether LevelDB would return it, and with its value if that is still in memory.
+pub(crate) type Each<'f> = dyn FnMut(&Stored, bool, Option<&[u8]>) + 'f;
 
 /// The runs to merge: first the entries of the write-ahead logs, then one run per group of tables.
 struct Runs<'s> {
@@ -82,12 +73,8 @@ pub(super) fn merge(
     last_sequence: u64,
     each: &mut Each<'_>,
 ) {
-    let (source, count) = (opener.source, tables.len());
-    let ahead = ahead(count);
-    let tables = tables
-        .into_iter()
-        .map(|run| Reading::new(source, run, ahead))
-        .collect();
+    let count = tables.len();
+    let tables = Reading::all(opener.source, tables);
     let mut runs = Runs {
         logs: logs.into_iter(),
         tables,
@@ -99,22 +86,19 @@ pub(super) fn merge(
     let mut hidden_up_to: Option<Box<[u8]>> = None;
     while let Some(mut head) = heap.peek_mut() {
         let Head { stored, run } = &mut *head;
-        let mut seen = Visibility::Hidden;
+        let mut is_visible = false;
         if stored.shown && stored.sequence <= last_sequence {
             let deleted = stored.is_deletion();
-            if !deleted
+            is_visible = !deleted
                 && hidden_up_to
                     .as_ref()
-                    .is_none_or(|hidden| stored.key > *hidden)
-            {
-                seen = Visibility::Visible;
-            }
-            if deleted || seen == Visibility::Visible {
+                    .is_none_or(|hidden| stored.key > *hidden);
+            if deleted || is_visible {
                 hidden_up_to.get_or_insert_default().clone_from(&stored.key);
             }
         }
         // This must come before the run continues and frees the block.
-        each(stored, seen, runs.value(*run, stored.place));
+        each(stored, is_visible, runs.value(*run, stored.place));
         match runs.next(*run, opener) {
             Some(next) => *stored = next,
             None => drop(PeekMut::pop(head)),

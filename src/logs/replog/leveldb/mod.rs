@@ -15,11 +15,12 @@ mod tables;
 mod wal;
 mod window;
 
+pub(crate) use bytes::Cursor;
 pub use db::Profile;
-pub(crate) use db::{Db, FileKind, Stored, ValuePlace, open, parse_name};
+pub(crate) use db::{Db, FileKind, Stored, ValuePlace, is_kind, open, parse_name};
 pub(crate) use encode::{Entries, batch, log_record, manifest, table};
 pub(crate) use manifest::TableMeta;
-pub(crate) use merge::Visibility;
+
 pub(crate) use recall::Recall;
 pub use table::crc_masked;
 

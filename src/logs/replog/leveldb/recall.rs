@@ -15,11 +15,12 @@ const AHEAD: usize = 128 << 10;
 pub(crate) struct Recall<'s> {
     source: &'s dyn Source,
     window: Option<Window<'s>>,
-    held: Option<(Arc<str>, u64, bool, Piece)>,
+    /// The file and the offset of the last block or record, and its bytes.
+    held: Option<(Arc<str>, u64, Piece)>,
 }
 
 impl<'s> Recall<'s> {
-    pub(crate) fn new(source: &'s dyn Source) -> Self {
+    pub fn new(source: &'s dyn Source) -> Self {
         Self {
             source,
             window: None,
@@ -28,21 +29,17 @@ impl<'s> Recall<'s> {
     }
 
     /// Returns a stored value; `None` for a deletion, or if the value can no longer be read.
-    pub(crate) fn value(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<&[u8]> {
-        let (offset, in_table, at, len) = match place {
+    pub fn value(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<&[u8]> {
+        let (offset, at, len) = match place {
             ValuePlace::Deleted => return None,
-            ValuePlace::Wal { record, at, len } => (record, false, at, len),
-            ValuePlace::Table { block, at, len } => (block.offset, true, at, len),
+            ValuePlace::Wal { record, at, len } => (record, at, len),
+            ValuePlace::Table { block, at, len } => (block.offset, at, len),
         };
-        let held = self.held.as_ref().is_some_and(|(name, from, table, _)| {
-            *from == offset && *table == in_table && name == file
-        });
-        if !held {
+        if !matches!(&self.held, Some((name, from, _)) if *from == offset && name == file) {
             self.held = None;
-            let bytes = self.load(file, place)?;
-            self.held = Some((Arc::clone(file), offset, in_table, bytes));
+            self.held = Some((Arc::clone(file), offset, self.load(file, place)?));
         }
-        let (_, _, _, bytes) = self.held.as_ref()?;
+        let (_, _, bytes) = self.held.as_ref()?;
         bytes.get(at as usize..(at as usize).checked_add(len as usize)?)
     }
 

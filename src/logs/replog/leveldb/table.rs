@@ -26,14 +26,14 @@ pub fn crc_masked(parts: &[&[u8]]) -> u32 {
 }
 
 /// The place of a block in its file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Handle {
-    pub(crate) offset: u64,
-    pub(crate) size: u64,
+    pub offset: u64,
+    pub size: u64,
 }
 
 impl Handle {
-    pub(crate) fn decode(cursor: &mut Cursor<'_>) -> Option<Self> {
+    pub fn decode(cursor: &mut Cursor<'_>) -> Option<Self> {
         Some(Self {
             offset: cursor.varint64()?,
             size: cursor.varint64()?,
@@ -42,7 +42,7 @@ impl Handle {
 }
 
 /// The problem with a block.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq)]
 pub(crate) enum BlockFault {
     BadHandle,
     Truncated,
@@ -57,23 +57,24 @@ pub(crate) enum BlockFault {
     Unread(SourceError),
 }
 
+impl From<SourceError> for BlockFault {
+    fn from(error: SourceError) -> Self {
+        Self::Unread(error)
+    }
+}
+
 impl BlockFault {
     /// Returns whether the library ignores the block, or the rest of it, because of this.
-    pub(crate) fn hides(&self) -> bool {
+    pub fn hides(&self) -> bool {
         !matches!(self, Self::Checksum | Self::TooLarge | Self::Unread(_))
-    }
-
-    /// Returns whether only our reader has a problem, and not the data.
-    pub(crate) fn ours(&self) -> bool {
-        matches!(self, Self::TooLarge | Self::Unread(_))
     }
 }
 
 /// The uncompressed bytes of a block, and whether its checksum was right.
 pub(crate) struct Block {
-    pub(crate) bytes: Piece,
-    pub(crate) checksum_ok: bool,
-    pub(crate) snappy: bool,
+    pub bytes: Piece,
+    pub checksum_ok: bool,
+    pub snappy: bool,
 }
 
 /// Reads the block at `handle`.
@@ -91,72 +92,60 @@ fn block_or_unchecked(
     handle: Handle,
     check: bool,
 ) -> Result<Block, BlockFault> {
-    let whole = handle
-        .size
-        .checked_add(TRAILER)
-        .ok_or(BlockFault::Truncated)?;
-    handle
+    let end = handle
         .offset
-        .checked_add(whole)
+        .checked_add(handle.size)
+        .and_then(|end| end.checked_add(TRAILER))
         .ok_or(BlockFault::Truncated)?;
-    // First check whether the file is long enough, then whether the block is too large for us.
-    let probe = whole.min(BLOCK_BYTES_MAX + TRAILER);
-    let last = handle.offset + whole - 1;
-    if whole > probe && file.get(last, 1).map_err(BlockFault::Unread)?.is_empty() {
-        return Err(BlockFault::Truncated);
+    if handle.size > BLOCK_BYTES_MAX {
+        // It is only too large for us if the file is long enough.
+        let is_cut = file.get(end - 1, 1)?.is_empty();
+        return Err(if is_cut {
+            BlockFault::Truncated
+        } else {
+            BlockFault::TooLarge
+        });
     }
-    if whole > probe {
-        return Err(BlockFault::TooLarge);
-    }
-    let len = usize::try_from(whole).map_err(|_| BlockFault::TooLarge)?;
-    let got = file.get(handle.offset, len).map_err(BlockFault::Unread)?;
-    if got.len() < len {
-        return Err(BlockFault::Truncated);
-    }
-    let (data, trailer) = got
-        .split_at_checked(len - TRAILER as usize)
+    let size = handle.size as usize;
+    let (data, kind, crc) = split_trailer(file.get(handle.offset, size + TRAILER as usize)?, size)
         .ok_or(BlockFault::Truncated)?;
-    let mut cursor = Cursor::new(trailer);
-    let (Some(kind), Some(crc)) = (cursor.byte(), cursor.fixed32()) else {
-        return Err(BlockFault::Truncated);
-    };
     let checksum_ok = !check || crc == crc_masked(&[data, &[kind]]);
-    match kind {
-        0 => {
-            let bytes = file
-                .piece(handle.offset, len - TRAILER as usize)
-                .map_err(BlockFault::Unread)?;
-            Ok(Block {
-                bytes,
-                checksum_ok,
-                snappy: false,
-            })
-        }
+    let bytes = match kind {
+        0 => file.piece(handle.offset, size)?,
         1 => {
             let len = snap::raw::decompress_len(data).map_err(|_| BlockFault::BadSnappy)?;
             if len as u64 > BLOCK_BYTES_MAX {
                 return Err(BlockFault::TooLarge);
             }
-            let bytes = snap::raw::Decoder::new()
+            snap::raw::Decoder::new()
                 .decompress_vec(data)
-                .map_err(|_| BlockFault::BadSnappy)?;
-            Ok(Block {
-                bytes: bytes.into(),
-                checksum_ok,
-                snappy: true,
-            })
+                .map_err(|_| BlockFault::BadSnappy)?
+                .into()
         }
-        _ => Err(BlockFault::BadType),
-    }
+        _ => return Err(BlockFault::BadType),
+    };
+    Ok(Block {
+        bytes,
+        checksum_ok,
+        snappy: kind == 1,
+    })
+}
+
+/// Returns the data, the type and the checksum of a block of this size; `None` if the bytes end before that.
+fn split_trailer(bytes: &[u8], size: usize) -> Option<(&[u8], u8, u32)> {
+    let mut cursor = Cursor::new(bytes);
+    Some((cursor.take(size)?, cursor.byte()?, cursor.fixed32()?))
+}
+
+fn fixed32_at(bytes: &[u8], at: usize) -> Option<u32> {
+    Cursor::new(bytes.get(at..)?).fixed32()
 }
 
 /// Reads the block at `handle` as an uncompressed one, if its checksum matches that.
 pub(crate) fn block_as_plain(file: &mut Window<'_>, handle: Handle) -> Option<Block> {
     let len = usize::try_from(handle.size.checked_add(TRAILER)?).ok()?;
-    let got = file.get(handle.offset, len).ok()?;
-    let (data, trailer) = got.split_at_checked(got.len().checked_sub(TRAILER as usize)?)?;
-    let crc = Cursor::new(trailer.get(1..)?).fixed32()?;
-    (got.len() == len && crc == crc_masked(&[data, &[0]])).then(|| Block {
+    let (data, _, crc) = split_trailer(file.get(handle.offset, len).ok()?, handle.size as usize)?;
+    (crc == crc_masked(&[data, &[0]])).then(|| Block {
         bytes: data.to_vec().into(),
         checksum_ok: true,
         snappy: false,
@@ -166,7 +155,7 @@ pub(crate) fn block_as_plain(file: &mut Window<'_>, handle: Handle) -> Option<Bl
 /// How far to search for the end of a block if no index shows it: many times the size of an Aurora entry.
 const SCAN_BYTES_MAX: usize = 8 << 20;
 /// Entries between restart points, as the library's default.
-const RESTART: usize = 16;
+pub(super) const RESTART: usize = 16;
 
 /// Finds an uncompressed block that begins at `offset`, by its entries, restart points and checksum.
 pub(crate) fn scan_block(file: &mut Window<'_>, offset: u64) -> Option<Handle> {
@@ -177,12 +166,12 @@ pub(crate) fn scan_block(file: &mut Window<'_>, offset: u64) -> Option<Handle> {
         let at = bytes.len() - cursor.rest.len();
         let restarts = entries.div_ceil(RESTART).max(1);
         let size = at + restarts * 4 + 4;
-        let ends = entries > 0
-            && Cursor::new(bytes.get(at..)?).fixed32() == Some(0)
-            && Cursor::new(bytes.get(size - 4..)?).fixed32() == u32::try_from(restarts).ok();
-        if ends {
-            let crc = Cursor::new(bytes.get(size + 1..)?).fixed32()?;
-            if crc == crc_masked(&[bytes.get(..size)?, &[0]]) && bytes.get(size) == Some(&0) {
+        if entries > 0
+            && fixed32_at(bytes, at) == Some(0)
+            && Cursor::new(bytes.get(size - 4..)?).fixed32() == Some(restarts as u32)
+        {
+            let (data, kind, crc) = split_trailer(bytes, size)?;
+            if kind == 0 && crc == crc_masked(&[data, &[0]]) {
                 return Some(Handle {
                     offset,
                     size: size as u64,
@@ -201,45 +190,43 @@ pub(crate) struct Entries {
     bytes: Piece,
     at: usize,
     end: usize,
-    key: Vec<u8>,
-    fault: Option<BlockFault>,
+    /// The key of the last entry.
+    pub key: Vec<u8>,
+    /// Why reading stopped early.
+    pub fault: Option<BlockFault>,
 }
 
 /// The place of an entry's value in its block.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub(crate) struct ValueAt {
-    pub(crate) at: usize,
-    pub(crate) len: usize,
+    pub at: usize,
+    pub len: usize,
 }
 
 impl Entries {
-    pub(crate) fn new(bytes: Piece) -> Self {
-        let mut entries = Self {
+    pub fn new(bytes: Piece) -> Self {
+        let (at, end) = Self::bounds(&bytes).unzip();
+        Self {
             bytes,
-            at: 0,
-            end: 0,
+            at: at.unwrap_or(0),
+            end: end.unwrap_or(0),
             key: Vec::new(),
-            fault: None,
-        };
-        let tail = entries.bytes.len().checked_sub(4);
-        let count = tail.and_then(|tail| Cursor::new(entries.bytes.get(tail..)?).fixed32());
-        match (tail, count) {
-            (Some(tail), Some(count)) if count as usize <= tail / 4 => {
-                let end = tail - count as usize * 4;
-                // Reading begins at the first restart point, which should be zero.
-                let first = Cursor::new(entries.bytes.get(end..).unwrap_or_default())
-                    .fixed32()
-                    .unwrap_or(0);
-                entries.at = (first as usize).min(end);
-                entries.end = if count == 0 { entries.at } else { end };
-            }
-            _ => entries.fault = Some(BlockFault::BadContents),
+            fault: at.is_none().then_some(BlockFault::BadContents),
         }
-        entries
+    }
+
+    /// Returns where the entries of a block begin and end; `None` if its restart points are impossible.
+    fn bounds(bytes: &[u8]) -> Option<(usize, usize)> {
+        let tail = bytes.len().checked_sub(4)?;
+        let count = fixed32_at(bytes, tail)? as usize;
+        let end = tail.checked_sub(count.checked_mul(4)?)?;
+        // Reading begins at the first restart point, which should be zero.
+        let first = (fixed32_at(bytes, end)? as usize).min(end);
+        Some((first, if count == 0 { first } else { end }))
     }
 
     /// Returns the value of the next entry; its key is in [`Entries::key`].
-    pub(crate) fn next_entry(&mut self) -> Option<ValueAt> {
+    pub fn next_entry(&mut self) -> Option<ValueAt> {
         if self.at >= self.end || self.fault.is_some() {
             return None;
         }
@@ -268,30 +255,19 @@ impl Entries {
         })
     }
 
-    pub(crate) fn key(&self) -> &[u8] {
-        &self.key
-    }
-
-    pub(crate) fn value(&self, value: ValueAt) -> &[u8] {
-        value
-            .at
-            .checked_add(value.len)
-            .and_then(|end| self.bytes.get(value.at..end))
+    pub fn value(&self, value: ValueAt) -> &[u8] {
+        self.bytes
+            .get(value.at..value.at + value.len)
             .unwrap_or_default()
-    }
-
-    /// Returns why reading stopped early.
-    pub(crate) fn fault(&self) -> Option<&BlockFault> {
-        self.fault.as_ref()
     }
 }
 
 /// The index of a table: where its blocks are, with the separator key after each.
 pub(crate) struct Index {
-    pub(crate) entries: Entries,
-    pub(crate) checksum_ok: bool,
-    pub(crate) snappy: bool,
-    pub(crate) handle: Handle,
+    pub entries: Entries,
+    pub checksum_ok: bool,
+    pub snappy: bool,
+    pub handle: Handle,
 }
 
 /// Why a table cannot be opened: LevelDB's error without the path, or our own limit.
@@ -302,11 +278,9 @@ pub(crate) enum TableFault {
 
 /// Opens a table. `size` is the size in the manifest.
 pub(crate) fn open(file: &mut Window<'_>, size: u64) -> Result<Index, TableFault> {
-    let Some(footer) = size.checked_sub(FOOTER) else {
-        return Err(TableFault::Text(
-            "Corruption: file is too short to be an sstable",
-        ));
-    };
+    let footer = size.checked_sub(FOOTER).ok_or(TableFault::Text(
+        "Corruption: file is too short to be an sstable",
+    ))?;
     // The library maps the file, and reads at the position that the manifest's size gives.
     let footer = file
         .get(footer, FOOTER as usize)
@@ -314,11 +288,11 @@ pub(crate) fn open(file: &mut Window<'_>, size: u64) -> Result<Index, TableFault
             SourceError::NotFound => TableFault::Text("IO error: No such file or directory"),
             other => TableFault::Ours(BlockFault::Unread(other)),
         })?;
-    let (handles, magic) = match footer.split_at_checked(40) {
-        Some(parts) if footer.len() == FOOTER as usize => parts,
-        _ => return Err(TableFault::Text("IO error: Invalid argument")),
-    };
-    if Cursor::new(magic).fixed64() != Some(MAGIC) {
+    if footer.len() < FOOTER as usize {
+        return Err(TableFault::Text("IO error: Invalid argument"));
+    }
+    let (handles, magic) = footer.split_at(40);
+    if magic != MAGIC.to_le_bytes() {
         return Err(TableFault::Text(
             "Corruption: not an sstable (bad magic number)",
         ));
@@ -330,14 +304,13 @@ pub(crate) fn open(file: &mut Window<'_>, size: u64) -> Result<Index, TableFault
     let index = block(file, handle).map_err(|fault| match fault {
         BlockFault::Truncated => TableFault::Text("IO error: Invalid argument"),
         BlockFault::BadType => TableFault::Text("Corruption: bad block type"),
-        fault if fault.ours() => TableFault::Ours(fault),
+        BlockFault::TooLarge | BlockFault::Unread(_) => TableFault::Ours(fault),
         _ => TableFault::Text("Corruption: corrupted compressed block contents"),
     })?;
-    let (checksum_ok, snappy) = (index.checksum_ok, index.snappy);
     Ok(Index {
         entries: Entries::new(index.bytes),
-        checksum_ok,
-        snappy,
+        checksum_ok: index.checksum_ok,
+        snappy: index.snappy,
         handle,
     })
 }

@@ -1,11 +1,11 @@
 //! Reads the tables of a directory, listed or not, and estimates what each damage may cost.
 
-use std::cmp::Ordering;
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::bytes::Cursor;
-use super::db::{FILES_MAX, FileKind, Opener, Profile, Stored, ValuePlace, parse_name};
+use super::db::{FILES_MAX, FileKind, Opener, Profile, Stored, ValuePlace, is_kind};
 use super::manifest::{TableMeta, Version};
 use super::table::{self, BLOCK_BYTES_MAX, BlockFault, Handle, TableFault, ValueAt};
 use super::window::Window;
@@ -21,12 +21,10 @@ const AHEAD_MAX: usize = 128 << 10;
 
 /// Tables that follow each other in the order of keys: one table of level 0, all tables of a deeper level, or
 /// one unlisted table. Only one table and one of its blocks are open at a time.
-pub(super) struct Run {
-    tables: VecDeque<PlannedTable>,
-}
+pub(super) type Run = VecDeque<PlannedTable>;
 
 /// A table that is to be read.
-struct PlannedTable {
+pub(super) struct PlannedTable {
     file: FileEntry,
     meta: Option<TableMeta>,
     fate: Fate,
@@ -62,7 +60,7 @@ fn range(meta: &TableMeta) -> Option<Range> {
 }
 
 /// The fate of a table when a replica opens the directory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 enum Fate {
     Live,
     /// There is no CURRENT, so the library deletes everything.
@@ -76,7 +74,7 @@ enum Fate {
 
 impl Opener<'_> {
     /// Returns one run per table of level 0 and per deeper level, then one per unlisted table.
-    pub(super) fn tables(
+    pub fn tables(
         &mut self,
         version: &Version,
         logs: &[Stored],
@@ -99,12 +97,7 @@ impl Opener<'_> {
         );
         let mut runs: Vec<Run> = Vec::new();
         let mut live: Vec<&TableMeta> = version.tables.values().collect();
-        live.sort_by(|a, b| {
-            a.level
-                .cmp(&b.level)
-                .then_with(|| by_smallest(a, b))
-                .then(a.number.cmp(&b.number))
-        });
+        live.sort_by_key(|meta| (meta.level, smallest(meta), meta.number));
         let mut joined: Option<u32> = None;
         let mut used: BTreeSet<String> = BTreeSet::new();
         for meta in live {
@@ -125,11 +118,9 @@ impl Opener<'_> {
             };
             match runs.last_mut() {
                 Some(run) if meta.level > 0 && joined == Some(meta.level) => {
-                    run.tables.push_back(planned);
+                    run.push_back(planned);
                 }
-                _ => runs.push(Run {
-                    tables: VecDeque::from([planned]),
-                }),
+                _ => runs.push(Run::from([planned])),
             }
             joined = Some(meta.level);
         }
@@ -138,10 +129,10 @@ impl Opener<'_> {
             (false, true) => Fate::Unlisted,
             (false, false) => Fate::Stray,
         };
-        let stray = self.names.iter().filter(|file| {
-            matches!(parse_name(&file.name), Some((_, FileKind::Table)))
-                && !used.contains(&file.name)
-        });
+        let stray = self
+            .names
+            .iter()
+            .filter(|file| is_kind(&file.name, FileKind::Table) && !used.contains(&file.name));
         for file in stray.take(FILES_MAX) {
             let planned = PlannedTable {
                 file: file.clone(),
@@ -149,9 +140,7 @@ impl Opener<'_> {
                 fate,
                 range: None,
             };
-            runs.push(Run {
-                tables: VecDeque::from([planned]),
-            });
+            runs.push(Run::from([planned]));
         }
         runs
     }
@@ -205,7 +194,7 @@ impl Opener<'_> {
                         costs(&known)
                     );
                     self.findings.push(
-                        Finding::new("table-damaged", Severity::Damage, text)
+                        Finding::damage("table-damaged", text)
                             .in_file(&file.name)
                             .over(&known),
                     );
@@ -216,7 +205,7 @@ impl Opener<'_> {
         if !index.checksum_ok && planned.fate != Fate::Stray {
             let message = "the table's index has a wrong checksum; Mesos does not check it";
             self.findings.push(
-                Finding::new("index-checksum", Severity::Damage, message)
+                Finding::damage("index-checksum", message)
                     .in_file(&file.name)
                     .at(index.handle.offset)
                     .over(&known),
@@ -230,15 +219,11 @@ impl Opener<'_> {
             snappy: index.snappy,
             previous: known.first().map(|span| span.first),
             last: known.first().map(|span| span.last),
-            fate: planned.fate,
             range: planned.range.clone(),
             index_at: index.handle.offset,
             index: Some(index.entries),
-            scan: 0,
-            window,
-            block: None,
-            positions: Positions::default(),
             known,
+            ..OpenTable::scanned(window, planned.fate)
         })
     }
 
@@ -248,7 +233,7 @@ impl Opener<'_> {
             "a block of more than {BLOCK_BYTES_MAX} bytes was not read; its content is unknown"
         );
         self.findings.push(
-            Finding::new("limit-block", Severity::Warning, text)
+            Finding::warning("limit-block", text)
                 .in_file(name)
                 .at(offset)
                 .over(cost),
@@ -260,11 +245,8 @@ impl Opener<'_> {
     fn keyless(&mut self, name: &str, offset: u64) {
         let text = "an entry of a block has no complete key: a replica that opens this log sorts it at random, and \
                     may miss any position that is in a table";
-        self.findings.push(
-            Finding::new("block-key", Severity::Damage, text)
-                .in_file(name)
-                .at(offset),
-        );
+        self.findings
+            .push(Finding::damage("block-key", text).in_file(name).at(offset));
     }
 
     fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, cost: &[Span]) {
@@ -278,28 +260,17 @@ impl Opener<'_> {
             _ => {}
         }
         let (code, what) = describe_fault(fault);
-        let costs = if fault.hides() {
-            costs(cost)
-        } else {
-            String::new()
-        };
-        let finding = Finding::new(code, Severity::Damage, format!("{what}{costs}"));
+        let costs = costs(if fault.hides() { cost } else { &[] });
+        let finding = Finding::damage(code, format!("{what}{costs}"));
         self.findings
             .push(finding.in_file(name).at(offset).over(cost));
     }
 }
 
-/// Sorts the tables of a level by their smallest key; if it is equal, the newest comes first.
-fn by_smallest(a: &TableMeta, b: &TableMeta) -> Ordering {
-    match (internal_key(&a.smallest), internal_key(&b.smallest)) {
-        (Some((a, older)), Some((b, newer))) => a.cmp(b).then(newer.cmp(&older)),
-        (a, b) => a.is_some().cmp(&b.is_some()),
-    }
-}
-
-/// Returns how far to read ahead if so many runs are open.
-pub(super) fn ahead(runs: usize) -> usize {
-    (AHEAD_TOTAL / runs.max(1)).clamp(AHEAD_MIN, AHEAD_MAX)
+/// Returns a table's smallest key, by which a level is sorted. If it is equal, the newest comes first.
+fn smallest(meta: &TableMeta) -> Option<(&[u8], Reverse<u64>)> {
+    let (key, tag) = internal_key(&meta.smallest)?;
+    Some((key, Reverse(tag)))
 }
 
 /// A run that is being read.
@@ -311,17 +282,21 @@ pub(super) struct Reading<'s> {
 }
 
 impl<'s> Reading<'s> {
-    pub(super) fn new(source: &'s dyn Source, run: Run, ahead: usize) -> Self {
-        Self {
-            source,
-            run,
-            ahead,
-            open: None,
-        }
+    /// Prepares all runs. They share the memory for reading ahead.
+    pub fn all(source: &'s dyn Source, runs: Vec<Run>) -> Vec<Self> {
+        let ahead = (AHEAD_TOTAL / runs.len().max(1)).clamp(AHEAD_MIN, AHEAD_MAX);
+        runs.into_iter()
+            .map(|run| Self {
+                source,
+                run,
+                ahead,
+                open: None,
+            })
+            .collect()
     }
 
     /// Returns the next entry, in the order of the files.
-    pub(super) fn next(&mut self, opener: &mut Opener<'_>) -> Option<Stored> {
+    pub fn next(&mut self, opener: &mut Opener<'_>) -> Option<Stored> {
         loop {
             if let Some(table) = &mut self.open {
                 if let Some(stored) = table.next(opener) {
@@ -330,13 +305,13 @@ impl<'s> Reading<'s> {
                 table.finish(opener);
                 self.open = None;
             }
-            let planned = self.run.tables.pop_front()?;
+            let planned = self.run.pop_front()?;
             self.open = opener.open_table(self.source, &planned, self.ahead);
         }
     }
 
     /// Returns the value at a place in the current block.
-    pub(super) fn value(&self, place: ValuePlace) -> Option<&[u8]> {
+    pub fn value(&self, place: ValuePlace) -> Option<&[u8]> {
         let ValuePlace::Table { block, at, len } = place else {
             return None;
         };
@@ -386,12 +361,11 @@ struct OpenBlock {
 
 impl OpenBlock {
     fn new(handle: Handle, block: table::Block, shown: bool, cost: Option<Span>) -> Self {
-        let checksum_ok = block.checksum_ok;
         Self {
             handle,
             entries: table::Entries::new(block.bytes),
             shown,
-            checksum_ok,
+            checksum_ok: block.checksum_ok,
             keyless: false,
             cost,
         }
@@ -422,7 +396,7 @@ impl<'s> OpenTable<'s> {
         loop {
             if let Some(block) = &mut self.block {
                 while let Some(value) = block.entries.next_entry() {
-                    let Some((key, tag)) = internal_key(block.entries.key()) else {
+                    let Some((key, tag)) = internal_key(&block.entries.key) else {
                         block.keyless = true;
                         continue;
                     };
@@ -444,14 +418,14 @@ impl<'s> OpenTable<'s> {
                         at: value.at as u32,
                         len: value.len as u32,
                     };
-                    let turn = self.range.as_ref().and_then(|range| match key {
+                    let sort_as = self.range.as_ref().and_then(|range| match key {
                         key if *key < *range.0 => Some(range.0.clone()),
                         key if *key > *range.1 => Some(range.1.clone()),
                         _ => None,
                     });
                     return Some(Stored {
                         key: key.into(),
-                        turn,
+                        sort_as,
                         sequence: tag >> 8,
                         shown: block.shown,
                         record,
@@ -461,7 +435,7 @@ impl<'s> OpenTable<'s> {
                         offset: block.handle.offset,
                     });
                 }
-                let fault = block.entries.fault().cloned();
+                let fault = block.entries.fault.clone();
                 let fault = fault.or_else(|| (!block.checksum_ok).then_some(BlockFault::Checksum));
                 if let Some(fault) = fault {
                     opener.fault(
@@ -497,7 +471,7 @@ impl<'s> OpenTable<'s> {
             };
             let value = index.next_entry()?;
             let handle = Handle::decode(&mut Cursor::new(index.value(value)));
-            let upper = separator_position(index.key());
+            let upper = separator_position(&index.key);
             let cost = self.cost(upper);
             let found = handle.ok_or(BlockFault::BadHandle);
             match found.and_then(|handle| Ok((handle, table::block(&mut self.window, handle)?))) {
@@ -518,8 +492,8 @@ impl<'s> OpenTable<'s> {
                         &fault,
                         cost.as_slice(),
                     );
-                    let plain = handle.filter(|_| fault == BlockFault::BadType);
-                    if let Some(handle) = plain
+                    if fault == BlockFault::BadType
+                        && let Some(handle) = handle
                         && let Some(block) = table::block_as_plain(&mut self.window, handle)
                     {
                         self.block = Some(OpenBlock::new(handle, block, false, cost));
@@ -532,15 +506,9 @@ impl<'s> OpenTable<'s> {
 
     /// Returns the positions that a block up to this key can contain.
     fn cost(&mut self, upper: Option<u64>) -> Option<Span> {
-        let upper = upper.map(|upper| self.last.map_or(upper, |last| upper.min(last)));
-        let cost = match (self.previous, upper) {
-            (Some(first), Some(last)) if first <= last => Some(Span { first, last }),
-            _ => None,
-        };
-        if let Some(upper) = upper {
-            self.previous = Some(upper.saturating_add(1));
-        }
-        cost
+        let last = upper?.min(self.last.unwrap_or(u64::MAX));
+        let first = self.previous.replace(last.saturating_add(1))?;
+        (first <= last).then_some(Span { first, last })
     }
 
     /// Adds the findings about the table as a whole.
@@ -550,11 +518,11 @@ impl<'s> OpenTable<'s> {
             && self
                 .index
                 .as_ref()
-                .is_some_and(|index| index.fault().is_some())
+                .is_some_and(|index| index.fault.is_some())
         {
             let message = "the table's index ends early: the blocks after that place are ignored without an error";
             opener.findings.push(
-                Finding::new("index-damaged", Severity::Damage, message)
+                Finding::damage("index-damaged", message)
                     .in_file(name)
                     .at(self.index_at)
                     .over(&self.known),
@@ -565,7 +533,7 @@ impl<'s> OpenTable<'s> {
             let text = "has blocks compressed with snappy, which Mesos's own LevelDB ignores without an error; only \
                         a Mesos that is linked to a LevelDB with snappy reads them";
             opener.findings.push(
-                Finding::new("table-snappy", Severity::Damage, text)
+                Finding::damage("table-snappy", text)
                     .in_file(name)
                     .over(&spans),
             );
@@ -648,11 +616,9 @@ pub(super) fn costs(spans: &[Span]) -> String {
 }
 
 /// User key and tag of an internal key.
-pub(super) fn internal_key(internal: &[u8]) -> Option<(&[u8], u64)> {
-    let (key, tag) = internal.split_at_checked(internal.len().checked_sub(8)?)?;
-    tag.try_into()
-        .ok()
-        .map(|tag| (key, u64::from_le_bytes(tag)))
+fn internal_key(internal: &[u8]) -> Option<(&[u8], u64)> {
+    let (key, tag) = internal.split_last_chunk()?;
+    Some((key, u64::from_le_bytes(*tag)))
 }
 
 /// The positions between a table's smallest and largest key.
@@ -672,10 +638,7 @@ fn separator_position(internal: &[u8]) -> Option<u64> {
         Key::Foreign if key.len() < 10 && key.iter().all(u8::is_ascii_digit) => {
             let mut padded = key.to_vec();
             padded.resize(10, b'0');
-            match record::key(&padded) {
-                Key::Position(position) => Some(position),
-                _ => Some(0),
-            }
+            Some(record::key(&padded).position().unwrap_or(0))
         }
         Key::Foreign => None,
     }

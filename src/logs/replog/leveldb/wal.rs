@@ -11,13 +11,13 @@ use super::bytes::Cursor;
 use super::table::crc_masked;
 use super::window::Window;
 use crate::replog::positions::{Span, spans_of};
-use crate::replog::record::{self, Key};
+use crate::replog::record;
 use text::directory::{Source, SourceError};
 
 /// Blocks of the log format.
-const BLOCK: usize = 32 * 1024;
+pub(super) const BLOCK: usize = 32 * 1024;
 /// Checksum, length, type.
-const HEADER: usize = 7;
+pub(super) const HEADER: usize = 7;
 /// Bytes read ahead.
 const AHEAD: usize = 8 * BLOCK;
 /// Maximum number of bytes of one log. LevelDB turns a write-ahead log into a table at 4 MB, and a manifest has
@@ -25,39 +25,39 @@ const AHEAD: usize = 8 * BLOCK;
 pub(crate) const LOG_BYTES_MAX: u64 = 1 << 30;
 /// Maximum size of one record: a batch with one Aurora value.
 const RECORD_BYTES_MAX: usize = 64 << 20;
+/// The types of physical records: a whole record, or its first, a middle or its last part.
+pub(super) const FULL: u8 = 1;
+pub(super) const FIRST: u8 = 2;
+pub(super) const MIDDLE: u8 = 3;
+pub(super) const LAST: u8 = 4;
 /// Drops kept per file.
 const DROPS_MAX: usize = 1_000;
 /// Maximum number of readable records in ignored places that wait to be returned.
 const HIDDEN_MAX: usize = 10_000;
 
 /// Bytes that the library ignores.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Drop {
-    pub(crate) offset: u64,
-    pub(crate) bytes: u64,
-    pub(crate) reason: String,
+    pub offset: u64,
+    pub bytes: u64,
+    pub reason: String,
     /// The file ends inside a record, which the library does not report.
-    pub(crate) torn: bool,
+    pub torn: bool,
     /// Positions of records that begin there, if they can be recognized.
-    pub(crate) positions: Vec<Span>,
+    pub positions: Vec<Span>,
 }
 
 /// A record, and where it starts.
-#[derive(Debug)]
 pub(crate) struct LogRecord {
-    pub(crate) offset: u64,
-    pub(crate) bytes: Vec<u8>,
+    pub offset: u64,
+    pub bytes: Vec<u8>,
     /// The library ignores it, together with its neighbours.
-    pub(crate) hidden: bool,
+    pub hidden: bool,
 }
 
 /// One step of reading; ranges refer to the current block.
 enum Step {
-    Full(Range<usize>),
-    First(Range<usize>),
-    Middle(Range<usize>),
-    Last(Range<usize>),
-    Unknown(u8, usize),
+    /// A physical record with a correct checksum: its type and its data.
+    Fragment(u8, Range<usize>),
     Bad,
     Eof,
 }
@@ -77,18 +77,18 @@ pub(crate) struct LogReader<'s> {
     /// LevelDB before 1.6 reports an incomplete record at the end of the file.
     strict_eof: bool,
     hidden: Vec<LogRecord>,
-    pub(crate) drops: Vec<Drop>,
+    pub drops: Vec<Drop>,
     /// Offset and length of zeros in place of records, which the library skips silently.
-    pub(crate) zeros: Vec<(u64, u64)>,
+    pub zeros: Vec<(u64, u64)>,
     /// The same, up to the end of the file.
-    pub(crate) zeros_at_end: Option<(u64, u64)>,
+    pub zeros_at_end: Option<(u64, u64)>,
     zeros_from: Option<u64>,
     /// Why not everything was read.
-    pub(crate) failed: Option<SourceError>,
+    pub failed: Option<SourceError>,
 }
 
 impl<'s> LogReader<'s> {
-    pub(crate) fn new(source: &'s dyn Source, name: &str, strict_eof: bool) -> Self {
+    pub fn new(source: &'s dyn Source, name: &str, strict_eof: bool) -> Self {
         Self::over(Window::new(source, name, AHEAD), strict_eof)
     }
 
@@ -112,13 +112,11 @@ impl<'s> LogReader<'s> {
     }
 
     /// Returns the record at a known offset, and the window.
-    pub(crate) fn record_at(window: Window<'s>, offset: u64) -> (Option<LogRecord>, Window<'s>) {
+    pub fn record_at(window: Window<'s>, offset: u64) -> (Option<LogRecord>, Window<'s>) {
         let mut reader = Self::over(window, false);
         reader.next_block = offset - offset % BLOCK as u64;
         reader.fill();
-        reader.rest = usize::try_from(offset % BLOCK as u64)
-            .unwrap_or(0)
-            .min(reader.block.len());
+        reader.rest = ((offset % BLOCK as u64) as usize).min(reader.block.len());
         reader.at = offset;
         let record = reader
             .next_record()
@@ -126,7 +124,7 @@ impl<'s> LogReader<'s> {
         (record, reader.window)
     }
 
-    pub(crate) fn next_record(&mut self) -> Option<LogRecord> {
+    pub fn next_record(&mut self) -> Option<LogRecord> {
         if let Some(hidden) = self.hidden.pop() {
             return Some(hidden);
         }
@@ -134,50 +132,57 @@ impl<'s> LogReader<'s> {
         loop {
             let (offset, step) = self.physical();
             match step {
-                Step::Full(range) => {
-                    self.abandon(scratch.take(), "partial record without end(1)");
-                    return Some(LogRecord {
-                        offset,
-                        bytes: self.bytes(range).to_vec(),
-                        hidden: false,
-                    });
-                }
-                Step::First(range) => {
-                    self.abandon(scratch.take(), "partial record without end(2)");
-                    scratch = Some((offset, self.bytes(range).to_vec()));
-                }
-                Step::Middle(range) => match scratch.as_mut() {
-                    Some((_, whole)) => whole.extend_from_slice(self.bytes(range)),
-                    None => self.report(
-                        offset,
-                        range.len(),
-                        "missing start of fragmented record(1)",
-                        &[],
-                    ),
-                },
-                Step::Last(range) => match scratch.take() {
-                    Some((offset, mut bytes)) => {
-                        bytes.extend_from_slice(self.bytes(range));
+                Step::Fragment(kind @ (FULL | FIRST), range) => {
+                    // Old writers sometimes write an empty first fragment, which is no loss.
+                    if let Some((start, whole)) = scratch.take()
+                        && !whole.is_empty()
+                    {
+                        self.report(
+                            start,
+                            whole.len(),
+                            &format!("partial record without end({kind})"),
+                            &whole,
+                        );
+                    }
+                    let bytes = self.bytes(range).to_vec();
+                    if kind == FULL {
                         return Some(LogRecord {
                             offset,
                             bytes,
                             hidden: false,
                         });
                     }
-                    None => self.report(
-                        offset,
-                        range.len(),
-                        "missing start of fragmented record(2)",
-                        &[],
-                    ),
+                    scratch = Some((offset, bytes));
+                }
+                Step::Fragment(kind @ (MIDDLE | LAST), range) => match scratch.take() {
+                    Some((offset, mut bytes)) => {
+                        bytes.extend_from_slice(self.bytes(range));
+                        if kind == LAST {
+                            return Some(LogRecord {
+                                offset,
+                                bytes,
+                                hidden: false,
+                            });
+                        }
+                        scratch = Some((offset, bytes));
+                    }
+                    None => {
+                        let place = if kind == MIDDLE { 1 } else { 2 };
+                        self.report(
+                            offset,
+                            range.len(),
+                            &format!("missing start of fragmented record({place})"),
+                            &[],
+                        );
+                    }
                 },
-                Step::Unknown(kind, len) => {
+                Step::Fragment(kind, range) => {
                     let (offset, held) = scratch.take().unwrap_or((offset, Vec::new()));
                     // The library reads it as a signed byte, and prints it as a long unsigned number.
                     let kind = i32::from(kind.cast_signed()).cast_unsigned();
                     self.report(
                         offset,
-                        len + held.len(),
+                        range.len() + held.len(),
                         &format!("unknown record type {kind}"),
                         &held,
                     );
@@ -197,9 +202,8 @@ impl<'s> LogReader<'s> {
                     return None;
                 }
             }
-            if let Some((_, whole)) = scratch
-                .as_ref()
-                .filter(|(_, whole)| whole.len() > RECORD_BYTES_MAX)
+            if let Some((_, whole)) = &scratch
+                && whole.len() > RECORD_BYTES_MAX
             {
                 self.failed = Some(SourceError::TooLarge {
                     len: whole.len() as u64,
@@ -212,13 +216,6 @@ impl<'s> LogReader<'s> {
 
     fn bytes(&self, range: Range<usize>) -> &[u8] {
         self.block.get(range).unwrap_or_default()
-    }
-
-    fn abandon(&mut self, scratch: Option<(u64, Vec<u8>)>, reason: &str) {
-        // Old writers sometimes write an empty first fragment, which is no loss.
-        if let Some((start, whole)) = scratch.filter(|(_, whole)| !whole.is_empty()) {
-            self.report(start, whole.len(), reason, &whole);
-        }
     }
 
     /// Reads the next block of the file.
@@ -297,22 +294,18 @@ impl<'s> LogReader<'s> {
         }
         if !head.sound(&self.block) {
             self.rest = self.block.len();
-            let positions = self.salvage(offset, head.clone());
+            let positions = self.salvage(offset, head);
             self.push(offset, whole, "checksum mismatch", false, positions);
             return (offset, Step::Bad);
         }
         self.rest = head.data.end;
         self.at += (head.data.end - from) as u64;
         let step = match head.kind {
-            1 => Step::Full(head.data),
-            2 => Step::First(head.data),
-            3 => Step::Middle(head.data),
-            4 => Step::Last(head.data),
             // The library uses these numbers for the end and for a bad record, and also accepts them from a
             // file.
             5 => Step::Eof,
             6 => Step::Bad,
-            other => Step::Unknown(other, head.data.len()),
+            kind => Step::Fragment(kind, head.data),
         };
         (offset, step)
     }
@@ -327,7 +320,7 @@ impl<'s> LogReader<'s> {
             if head.begins() {
                 let data = self.bytes(head.data.clone()).to_vec();
                 positions.extend(peek(&data));
-                if head.kind == 1 && head.sound(&self.block) && self.hidden.len() < HIDDEN_MAX {
+                if head.kind == FULL && head.sound(&self.block) && self.hidden.len() < HIDDEN_MAX {
                     let at = offset + (head.data.start - base) as u64;
                     self.hidden.push(LogRecord {
                         offset: at,
@@ -337,7 +330,7 @@ impl<'s> LogReader<'s> {
                 }
             }
             next = Physical::of(&self.block, head.data.end)
-                .filter(|head| (1..=4).contains(&head.kind));
+                .filter(|head| (FULL..=LAST).contains(&head.kind));
         }
         positions.sort_unstable();
         spans_of(positions)
@@ -373,7 +366,6 @@ impl<'s> LogReader<'s> {
 }
 
 /// Header of a physical record, and the place of its data in the block.
-#[derive(Clone)]
 struct Physical {
     crc: u32,
     kind: u8,
@@ -395,7 +387,7 @@ impl Physical {
     }
 
     fn begins(&self) -> bool {
-        matches!(self.kind, 1 | 2)
+        matches!(self.kind, FULL | FIRST)
     }
 
     fn sound(&self, block: &[u8]) -> bool {
@@ -411,9 +403,7 @@ fn peek(held: &[u8]) -> Vec<u64> {
     let mut positions = Vec::new();
     while let Some(1) = cursor.byte() {
         let Some(key) = cursor.prefixed() else { break };
-        if let Key::Position(position) | Key::Wrapped(position) = record::key(key) {
-            positions.push(position);
-        }
+        positions.extend(record::key(key).position());
         if cursor.prefixed().is_none() {
             break;
         }
@@ -423,17 +413,15 @@ fn peek(held: &[u8]) -> Vec<u64> {
 }
 
 /// One operation of a write batch; `None` as value deletes the key.
-#[derive(Debug)]
 pub(crate) struct BatchOp<'a> {
-    pub(crate) sequence: u64,
-    pub(crate) key: &'a [u8],
-    pub(crate) value: Option<&'a [u8]>,
+    pub sequence: u64,
+    pub key: &'a [u8],
+    pub value: Option<&'a [u8]>,
     /// Offset of the value in the record.
-    pub(crate) at: usize,
+    pub at: usize,
 }
 
 /// Readable operations of a batch, and the error that ended them.
-#[derive(Debug)]
 pub(crate) struct Batch<'a> {
     record: &'a [u8],
     cursor: Cursor<'a>,
@@ -441,8 +429,8 @@ pub(crate) struct Batch<'a> {
     announced: u32,
     found: u32,
     /// Sequence number after the last operation, according to the header.
-    pub(crate) last_sequence: u64,
-    pub(crate) error: Option<&'static str>,
+    pub last_sequence: u64,
+    pub error: Option<&'static str>,
 }
 
 /// Sequence (8), count (4).
@@ -481,18 +469,21 @@ impl<'a> Iterator for Batch<'a> {
         }
         // Sequence numbers above 56 bits overlap with the type byte, in the library too.
         let sequence = self.first.wrapping_add(u64::from(self.found)) & ((1 << 56) - 1);
-        let op = match self.cursor.byte() {
-            Some(1) => match (self.cursor.prefixed(), self.cursor.prefixed()) {
-                (Some(key), Some(value)) => Some((key, Some(value))),
-                _ => self.bad("bad WriteBatch Put"),
-            },
-            Some(0) => match self.cursor.prefixed() {
-                Some(key) => Some((key, None)),
-                None => self.bad("bad WriteBatch Delete"),
-            },
-            _ => self.bad("unknown WriteBatch tag"),
+        let (op, problem) = match self.cursor.byte() {
+            Some(1) => (
+                self.cursor.prefixed().zip(self.cursor.prefixed().map(Some)),
+                "bad WriteBatch Put",
+            ),
+            Some(0) => (
+                self.cursor.prefixed().map(|key| (key, None)),
+                "bad WriteBatch Delete",
+            ),
+            _ => (None, "unknown WriteBatch tag"),
         };
-        let (key, value) = op?;
+        let Some((key, value)) = op else {
+            self.error = Some(problem);
+            return None;
+        };
         self.found = self.found.wrapping_add(1);
         let at = (self.record.len() - self.cursor.rest.len())
             .saturating_sub(value.map_or(0, <[u8]>::len));
@@ -502,12 +493,5 @@ impl<'a> Iterator for Batch<'a> {
             value,
             at,
         })
-    }
-}
-
-impl Batch<'_> {
-    fn bad<T>(&mut self, what: &'static str) -> Option<T> {
-        self.error = Some(what);
-        None
     }
 }

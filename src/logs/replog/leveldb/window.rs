@@ -8,7 +8,7 @@ use text::directory::{Source, SourceError};
 /// Reads ranges of one file. Bytes after the end of the file are missing from the result.
 pub(crate) struct Window<'s> {
     source: &'s dyn Source,
-    pub(crate) name: Arc<str>,
+    pub name: Arc<str>,
     /// Bytes read ahead.
     ahead: usize,
     start: u64,
@@ -16,7 +16,6 @@ pub(crate) struct Window<'s> {
 }
 
 /// Bytes that stay valid when the window moves.
-#[derive(Debug, Clone, Default)]
 pub(crate) struct Piece {
     whole: Arc<Vec<u8>>,
     from: usize,
@@ -42,7 +41,7 @@ impl From<Vec<u8>> for Piece {
 }
 
 impl<'s> Window<'s> {
-    pub(crate) fn new(source: &'s dyn Source, name: &str, ahead: usize) -> Self {
+    pub fn new(source: &'s dyn Source, name: &str, ahead: usize) -> Self {
         Self {
             source,
             name: name.into(),
@@ -54,13 +53,13 @@ impl<'s> Window<'s> {
 
     /// Returns `len` bytes at `offset`, or fewer at the end of the file. The caller has checked `len` against a
     /// limit.
-    pub(crate) fn get(&mut self, offset: u64, len: usize) -> Result<&[u8], SourceError> {
+    pub fn get(&mut self, offset: u64, len: usize) -> Result<&[u8], SourceError> {
         let (from, to) = self.range(offset, len)?;
         Ok(self.bytes.get(from..to).unwrap_or_default())
     }
 
     /// Returns the same bytes as a [`Piece`]. While it exists, the window uses other memory.
-    pub(crate) fn piece(&mut self, offset: u64, len: usize) -> Result<Piece, SourceError> {
+    pub fn piece(&mut self, offset: u64, len: usize) -> Result<Piece, SourceError> {
         let (from, to) = self.range(offset, len)?;
         Ok(Piece {
             whole: Arc::clone(&self.bytes),
@@ -70,7 +69,7 @@ impl<'s> Window<'s> {
     }
 
     /// Returns the next offset that is not in a hole.
-    pub(crate) fn data_from(&self, offset: u64) -> u64 {
+    pub fn data_from(&self, offset: u64) -> u64 {
         self.source.data_from(&self.name, offset).max(offset)
     }
 
@@ -79,27 +78,21 @@ impl<'s> Window<'s> {
         let held = offset
             .checked_sub(self.start)
             .and_then(|skip| usize::try_from(skip).ok());
-        let held = held.filter(|skip| {
-            skip.checked_add(len)
-                .is_some_and(|end| end <= self.bytes.len())
-        });
-        let skip = match held {
-            Some(skip) => skip,
-            None => {
-                self.fill(offset, len.max(self.ahead))?;
-                0
-            }
-        };
-        Ok((skip, skip.saturating_add(len).min(self.bytes.len())))
+        if let Some(skip) = held
+            && let Some(end) = skip.checked_add(len)
+            && end <= self.bytes.len()
+        {
+            return Ok((skip, end));
+        }
+        self.fill(offset, len.max(self.ahead))?;
+        Ok((0, len.min(self.bytes.len())))
     }
 
     fn fill(&mut self, offset: u64, len: usize) -> Result<(), SourceError> {
         if Arc::get_mut(&mut self.bytes).is_none() {
             self.bytes = Arc::default();
         }
-        let Some(bytes) = Arc::get_mut(&mut self.bytes) else {
-            return Ok(());
-        };
+        let bytes = Arc::make_mut(&mut self.bytes);
         self.source
             .read_into(&self.name, offset, len as u64, bytes)?;
         // Free the memory that one long block needed.

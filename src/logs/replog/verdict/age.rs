@@ -30,58 +30,13 @@ pub fn older_than_restore(replicas: &[Replica], quorum: usize) -> Vec<OldReplica
     aged(&replica_states, quorum)
 }
 
-/// A new log that begins beyond an older one, and has no entries yet.
-pub(super) struct BegunAnew {
-    /// The replicas with the new log.
-    pub new: Vec<String>,
-    /// The first position of the new log.
-    pub at: u64,
-    /// The replicas with the old log.
-    pub old: Vec<String>,
-}
-
-/// Returns the new log if a quorum begins beyond all entries of the others. A restore has begun there, but is not
-/// committed.
-pub(super) fn begun_anew(
-    replica_states: &[(&Replica, ReplicaState)],
-    quorum: usize,
-) -> Option<BegunAnew> {
-    let begun: Vec<(String, u64)> = replica_states
-        .iter()
-        .filter(|(_, state)| *state == ReplicaState::Blank)
-        .filter_map(|(replica, _)| {
-            let at = replica.summary.as_ref()?.mesos_view.begun_at?;
-            Some((replica.host.clone(), at))
-        })
-        .collect();
-    let at = begun
-        .iter()
-        .map(|(_, at)| *at)
-        .min()
-        .filter(|_| begun.len() >= quorum)?;
-    let good: Vec<&Replica> = replica_states
-        .iter()
-        .filter(|(_, state)| *state == ReplicaState::Good)
-        .map(|(replica, _)| *replica)
-        .collect();
-    let are_behind = good
-        .iter()
-        .all(|replica| replica.end().is_some_and(|end| end < at));
-    (!good.is_empty() && are_behind).then(|| BegunAnew {
-        new: begun.into_iter().map(|(host, _)| host).collect(),
-        at,
-        old: good.iter().map(|replica| replica.host.clone()).collect(),
-    })
-}
-
 pub(super) fn aged(replica_states: &[(&Replica, ReplicaState)], quorum: usize) -> Vec<OldReplica> {
     let mut found = Vec::new();
     for (own, (replica, state)) in replica_states.iter().enumerate() {
-        let others = replica_states
+        let others: Vec<&Summary> = replica_states
             .iter()
             .enumerate()
-            .filter(|(at, (_, other))| *at != own && *other == ReplicaState::Good);
-        let others: Vec<&Summary> = others
+            .filter(|(at, (_, other))| *at != own && *other == ReplicaState::Good)
             .filter_map(|(_, (other, _))| other.summary.as_ref())
             .collect();
         let readable = matches!(

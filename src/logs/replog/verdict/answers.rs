@@ -2,8 +2,8 @@
 
 use super::model::{Answer, AnswerCheck, Leadership, Pointer, Question};
 use super::replica_state::{ReplicaState, no_log};
-use super::weigh::Weighing;
-use crate::replog::{count, describe, positions};
+use super::weigh::{BAD, Weighing, host_list};
+use crate::replog::positions::{counted, describe};
 
 impl AnswerCheck {
     fn new(question: Question, answered: Answer, evidence: Answer, says: String) -> Self {
@@ -23,7 +23,7 @@ impl AnswerCheck {
 
 impl Weighing<'_> {
     /// Returns the three questions, with the engineer's answer and the evidence for each.
-    pub(super) fn check_answers(&self) -> Vec<AnswerCheck> {
+    pub fn check_answers(&self) -> Vec<AnswerCheck> {
         let answers = self.evidence.answers;
         let leads = match self.evidence.leadership {
             Leadership::Stable => Answer::No,
@@ -56,19 +56,12 @@ impl Weighing<'_> {
 
     /// Returns whether the log is missing or corrupt on any replica, and why.
     fn corrupt(&self) -> (Answer, String) {
-        let bad = [
-            ReplicaState::Damaged,
-            ReplicaState::Poisoned,
-            ReplicaState::Idle,
-            ReplicaState::Blank,
-            ReplicaState::Astray,
-        ];
-        let bad = self.hosts(&bad);
+        let bad = self.replicas_in(&BAD);
         let unknown = self.count(ReplicaState::Unknown);
         if !bad.is_empty() {
             return (
                 Answer::Yes,
-                format!("missing, damaged or empty on {}", bad.join(", ")),
+                format!("missing, damaged or empty on {}", host_list(&bad)),
             );
         }
         if unknown > 0 || self.replica_states.is_empty() {
@@ -102,27 +95,15 @@ impl Weighing<'_> {
         if !gone.is_empty() {
             return (
                 Answer::Yes,
-                format!(
-                    "{} missing on every replica",
-                    positions(count(&gone), &gone)
-                ),
+                format!("{} missing on every replica", counted(&gone)),
             );
         }
-        let torn: Vec<&str> = self
-            .replicas_in(&[ReplicaState::Good])
-            .into_iter()
-            .filter(|replica| {
-                replica
-                    .summary
-                    .as_ref()
-                    .is_some_and(|summary| summary.has("wal-torn"))
-            })
-            .map(|replica| replica.host.as_str())
-            .collect();
+        let mut torn = self.good();
+        torn.retain(|replica| replica.finding("wal-torn").is_some());
         if !torn.is_empty() {
             return (
                 Answer::Unsure,
-                format!("the last entries on {} may be lost", torn.join(", ")),
+                format!("the last entries on {} may be lost", host_list(&torn)),
             );
         }
         (
@@ -132,16 +113,16 @@ impl Weighing<'_> {
     }
 
     /// Adds a reason for each answer that the evidence contradicts.
-    pub(super) fn report_contradictions(&mut self, answers: &[AnswerCheck]) {
-        for beside in answers.iter().filter(|beside| beside.contradicts) {
+    pub fn report_contradictions(&mut self, answers: &[AnswerCheck]) {
+        for answer in answers.iter().filter(|answer| answer.contradicts) {
             let text = format!(
                 "you answered {} to \u{201c}{}?\u{201d}, but the evidence says {}: {}",
-                beside.answered.word(),
-                beside.asked,
-                beside.evidence.word(),
-                beside.says
+                answer.answered.word(),
+                answer.asked,
+                answer.evidence.word(),
+                answer.says
             );
-            let code = match beside.question {
+            let code = match answer.question {
                 Question::A1 => "leadership",
                 Question::A2 => "messages",
                 Question::A3 => "replicas",

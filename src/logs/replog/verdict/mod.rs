@@ -15,11 +15,11 @@ mod two_logs;
 mod values;
 mod weigh;
 
-pub use age::{OLD_REMEDY, OldReplica, older_than_restore};
+pub use age::{OLD_REMEDY, older_than_restore};
 pub use model::{
     Answer, AnswerCheck, Answers, Decision, Evidence, Judged, Leadership, Messages, Mode, Pointer,
     Question, Reason, Replica, Verdict,
 };
 pub use replica_state::one_line;
-pub use values::{Values, ValuesError};
+pub use values::Values;
 pub use weigh::judge;

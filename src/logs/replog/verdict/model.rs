@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Values, replica_state::POISONED};
 use crate::replog::content::SnapshotAt;
-use crate::replog::{Finding, Span, Summary, count, group_size, positions};
+use crate::replog::{Finding, Span, Summary, group_size, positions::counted};
 
 /// An answer of the engineer, or of the evidence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -32,7 +32,7 @@ impl Answer {
 }
 
 /// The engineer's three answers.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Answers {
     /// Does the scheduler keep failing over?
     pub failing_over: Answer,
@@ -58,7 +58,7 @@ pub enum Leadership {
 }
 
 /// Unusual replica messages in the scheduler logs.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Messages {
     /// Whether there are such messages; unsure if no log was read.
     pub unusual: Answer,
@@ -78,16 +78,14 @@ pub enum Mode {
 }
 
 /// One replica.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Replica {
     pub host: String,
     /// The contents of its directory; `None` if it could not be read.
     pub summary: Option<Summary>,
     /// Digests of its values, if known. Without them, replicas cannot be compared position by position.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<Values>,
     /// A process held its lock while it was read, so its end may have moved.
-    #[serde(default)]
     pub live: bool,
 }
 
@@ -103,10 +101,20 @@ impl Replica {
     }
 
     /// Returns whether any entry can still be read from its files.
-    pub fn has_entries(&self) -> bool {
+    pub(super) fn has_entries(&self) -> bool {
         self.summary
             .as_ref()
             .is_some_and(|summary| summary.salvage.learned > 0 || summary.mesos_view.actions > 0)
+    }
+
+    /// Returns its findings; none if it could not be read.
+    pub(super) fn findings(&self) -> impl Iterator<Item = &Finding> {
+        self.summary.iter().flat_map(|summary| &summary.findings)
+    }
+
+    /// Returns its first finding with this code.
+    pub(super) fn finding(&self, code: &str) -> Option<&Finding> {
+        self.summary.as_ref()?.finding(code)
     }
 
     /// Returns the first position after truncation.
@@ -226,16 +234,9 @@ impl Pointer {
 
     pub(super) fn finding(host: &str, finding: &Finding) -> Self {
         Self {
-            replica: Some(host.to_owned()),
-            code: finding.code.clone(),
             file: finding.file.clone(),
             offset: finding.offset,
-            positions: finding
-                .positions
-                .iter()
-                .copied()
-                .take(Self::SPANS)
-                .collect(),
+            ..Self::on(host, &finding.code, &finding.positions)
         }
     }
 
@@ -277,10 +278,6 @@ impl Reason {
 
     /// Evidence code for data that can still be read, although no replica would load it.
     pub(super) const REBUILD: &str = "rebuild";
-
-    fn points_to(&self, code: &str) -> bool {
-        self.evidence.iter().any(|pointer| pointer.code == code)
-    }
 }
 
 /// One of the three questions.
@@ -334,7 +331,7 @@ pub struct AnswerCheck {
 }
 
 /// Input of the verdict.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Evidence {
     /// One per scheduler.
     pub replicas: Vec<Replica>,
@@ -345,21 +342,16 @@ pub struct Evidence {
     /// The leadership, according to logs and ZooKeeper.
     pub leadership: Leadership,
     /// The reason for that, as text.
-    #[serde(default)]
     pub leading: String,
     /// Unusual replica messages in the scheduler logs.
-    #[serde(default)]
     pub messages: Messages,
     /// Purpose of the verdict.
     pub mode: Mode,
     /// Excluded schedulers, whose replicas are not read.
-    #[serde(default)]
     pub left_out: Vec<String>,
     /// Number of running tasks, according to the Mesos master; `None` if it was not asked.
-    #[serde(default)]
     pub running: Option<u64>,
     /// Positions that a recovered log lacks knowingly: they count as no damage.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub given_up: Vec<Span>,
 }
 
@@ -404,6 +396,17 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Returns the reasons that have evidence with this code.
+    fn reasons_with(&self, code: &'static str) -> impl Iterator<Item = &Reason> {
+        self.reasons
+            .iter()
+            .filter(move |reason| reason.evidence.iter().any(|pointer| pointer.code == code))
+    }
+
+    fn has_reason(&self, code: &'static str) -> bool {
+        self.reasons_with(code).next().is_some()
+    }
+
     /// Returns what is wrong, in a few words; the headline says what to do.
     pub fn diagnosis(&self) -> String {
         let any_good = self
@@ -451,27 +454,15 @@ impl Verdict {
                 several.join(", ")
             ),
             (Decision::OneReplicaOnly { host, then }, _)
-                if then.is_empty()
-                    && self
-                        .reasons
-                        .iter()
-                        .any(|reason| reason.points_to(Reason::OLDER)) =>
+                if then.is_empty() && self.has_reason(Reason::OLDER) =>
             {
                 format!(
                     "{host} is OLDER THAN THE RESTORE: rename its log directory, do not initialize a new one, start its scheduler"
                 )
             }
-            (Decision::Healthy, _)
-                if self
-                    .reasons
-                    .iter()
-                    .any(|reason| reason.points_to(Reason::CATCHES_UP)) =>
-            {
-                let told = self
-                    .reasons
-                    .iter()
-                    .filter(|reason| reason.points_to(Reason::CATCHES_UP));
-                let hosts: Vec<&str> = told
+            (Decision::Healthy, _) if self.has_reason(Reason::CATCHES_UP) => {
+                let hosts: Vec<&str> = self
+                    .reasons_with(Reason::CATCHES_UP)
                     .flat_map(|reason| &reason.evidence)
                     .filter_map(|at| at.replica.as_deref())
                     .collect();
@@ -487,8 +478,8 @@ impl Verdict {
 
     /// Returns how the state can be restored, and what that costs.
     pub fn way_back(&self) -> String {
-        match self.decision.host() {
-            Some(host) if self.decision.word() == "survivor" => {
+        match &self.decision {
+            Decision::DoNotTouchSurvivor { host } => {
                 let from = if self.is_rebuilt() {
                     "what is left"
                 } else {
@@ -502,9 +493,7 @@ impl Verdict {
 
     /// Returns whether no replica can start, but a new log can be built from the files.
     pub fn is_rebuilt(&self) -> bool {
-        self.reasons
-            .iter()
-            .any(|reason| reason.points_to(Reason::REBUILD))
+        self.has_reason(Reason::REBUILD)
     }
 
     /// Returns what is lost if the last good copy is used on every host.
@@ -512,22 +501,16 @@ impl Verdict {
         if self.lacks.is_empty() {
             return "nothing, as far as is known".to_owned();
         }
-        format!(
-            "the entries at {}",
-            positions(count(&self.lacks), &self.lacks)
-        )
+        format!("the entries at {}", counted(&self.lacks))
     }
 
     /// Returns what happens to the cluster if the session is aborted.
     pub fn if_left(&self) -> &'static str {
-        match &self.decision {
-            Decision::Healthy | Decision::OneReplicaOnly { .. } | Decision::NotTheLog => {
-                "is started again with the log that it had"
-            }
-            _ => {
-                "STAYS DOWN: with this log, its schedulers could lose the rest of the data, or orphan every task. If \
+        if self.lets_start() {
+            "is started again with the log that it had"
+        } else {
+            "STAYS DOWN: with this log, its schedulers could lose the rest of the data, or orphan every task. If \
                  this session has stopped them, it blocks their start after the undo"
-            }
         }
     }
 
@@ -549,10 +532,7 @@ impl Verdict {
 
     /// Returns the reason if replicas have different values.
     pub fn differs(&self) -> Option<&str> {
-        self.reasons
-            .iter()
-            .find(|reason| reason.points_to(Reason::DIFFER))
-            .map(|reason| reason.text.as_str())
+        Some(&self.reasons_with(Reason::DIFFER).next()?.text)
     }
 
     /// Returns the evidence for more than one state.
@@ -576,6 +556,6 @@ impl Verdict {
 
     /// Returns the answers that the evidence contradicts.
     pub fn contradicted(&self) -> impl Iterator<Item = &AnswerCheck> {
-        self.answers.iter().filter(|beside| beside.contradicts)
+        self.answers.iter().filter(|answer| answer.contradicts)
     }
 }

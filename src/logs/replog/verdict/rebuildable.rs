@@ -3,13 +3,13 @@
 use super::Replica;
 use super::model::{Decision, Pointer, Reason};
 use super::replica_state::{ReplicaState, lacking};
-use super::weigh::Weighing;
-use crate::replog::positions::subtract_from_all;
-use crate::replog::{Span, Summary, count, describe, positions, union};
+use super::weigh::{Weighing, host_list};
+use crate::replog::Summary;
+use crate::replog::positions::{Span, counted, describe, subtract_from_all, union};
 
 impl Weighing<'_> {
     /// Returns all positions that can be read on any replica of this log.
-    pub(super) fn readable(&self) -> Vec<Span> {
+    pub fn readable(&self) -> Vec<Span> {
         let of_this_log = self.replica_states.iter().filter(|(_, state)| {
             !matches!(
                 state,
@@ -20,17 +20,21 @@ impl Weighing<'_> {
             )
         });
         let summaries = of_this_log.filter_map(|(replica, _)| replica.summary.as_ref());
-        union(summaries.flat_map(|summary| summary.salvage.learned_spans.iter().copied()))
+        union(
+            summaries
+                .flat_map(|summary| summary.salvage.learned_spans.clone())
+                .collect(),
+        )
     }
 
     /// Returns which of these positions cannot be read anywhere.
-    pub(super) fn unreadable(&self, spans: &[Span]) -> Vec<Span> {
+    pub fn unreadable(&self, spans: &[Span]) -> Vec<Span> {
         subtract_from_all(spans, &self.readable())
     }
 
     /// Decides to build a new log if no quorum is good, but damaged replicas still have a state. The replica
     /// with the highest end is the base.
-    pub(super) fn rebuildable(&mut self) -> Option<Decision> {
+    pub fn rebuildable(&mut self) -> Option<Decision> {
         let damaged: Vec<(&Replica, &Summary)> = self
             .replicas_in(&[ReplicaState::Damaged])
             .into_iter()
@@ -42,15 +46,9 @@ impl Weighing<'_> {
             .copied()
             .max_by_key(|(_, summary)| summary.salvage.end)?;
         let begin = summary.salvage.begin.unwrap_or(0);
-        let whole = Span {
-            first: begin,
-            last: summary.salvage.end.unwrap_or(begin),
-        };
-        let names: Vec<&str> = damaged
-            .iter()
-            .map(|(replica, _)| replica.host.as_str())
-            .collect();
-        let (names, missing) = (names.join(", "), self.unreadable(&[whole]));
+        let whole = Span::new(begin, summary.salvage.end.unwrap_or(begin));
+        let damaged: Vec<&Replica> = damaged.iter().map(|(replica, _)| *replica).collect();
+        let (names, missing) = (host_list(&damaged), self.unreadable(&[whole]));
         let but = if missing.is_empty() {
             String::new()
         } else {
@@ -60,9 +58,7 @@ impl Weighing<'_> {
             "the data still exists: no replica can start with it, but the files on {names} contain positions \
              {whole}{but}. Build a new log from them, and do not initialize an empty one"
         );
-        for (replica, _) in &damaged {
-            self.back_up(&replica.host);
-        }
+        self.back_up(&damaged);
         if let Some(files) = lacking(self.evidence) {
             self.missing.push(format!(
                 "{files}: missing in every directory. If these are copies, copy the complete directories"
@@ -74,22 +70,16 @@ impl Weighing<'_> {
     }
 
     /// Returns whether a damaged replica has a complete state that begins after the end of every good one.
-    pub(super) fn is_newer_damaged(&self, end: u64) -> bool {
-        let salvages = self
-            .replicas_in(&[ReplicaState::Damaged])
-            .into_iter()
-            .filter_map(|replica| replica.summary.as_ref());
-        let mut salvages = salvages.map(|summary| &summary.salvage);
+    pub fn is_newer_damaged(&self, end: u64) -> bool {
+        let mut salvages = self
+            .summaries(ReplicaState::Damaged)
+            .map(|summary| &summary.salvage);
         salvages.any(|salvage| salvage.holds_state() && salvage.begin > Some(end.saturating_add(1)))
     }
 
     /// Returns the highest position that damaged replicas ever had.
     fn reached(&self) -> Option<u64> {
-        let summaries = self
-            .replicas_in(&[ReplicaState::Damaged])
-            .into_iter()
-            .filter_map(|replica| replica.summary.as_ref());
-        let ends = summaries.flat_map(|summary| {
+        let ends = self.summaries(ReplicaState::Damaged).flat_map(|summary| {
             let lost = summary
                 .findings
                 .iter()
@@ -101,18 +91,15 @@ impl Weighing<'_> {
     }
 
     /// Describes what the damaged replicas had after the end of the good one, and whether it can still be read.
-    pub(super) fn beyond(&mut self, last: u64) -> Option<String> {
+    pub fn beyond(&mut self, last: u64) -> Option<String> {
         let reached = self.reached().filter(|reached| *reached > last)?;
-        let lost = self.unreadable(&[Span {
-            first: last + 1,
-            last: reached,
-        }]);
+        let lost = self.unreadable(&[Span::new(last + 1, reached)]);
         let between = if lost.is_empty() {
             "the entries between can still be read on the others".to_owned()
         } else {
             format!(
                 "{} cannot be read anywhere, and a backup may be newer",
-                positions(count(&lost), &lost)
+                counted(&lost)
             )
         };
         self.lacks.extend(lost);

@@ -2,10 +2,10 @@
 
 use super::{Answer, Evidence, Judged, Pointer, Reason, Replica};
 use crate::replog::content::Replay;
-use crate::replog::{Finding, NOT_A_LOG, Severity, Status, Summary};
+use crate::replog::{Finding, NOT_A_LOG, Status, Summary};
 
 /// State of one replica.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) enum ReplicaState {
     /// Votes, opens, and can be replayed.
     Good,
@@ -29,7 +29,7 @@ pub(super) enum ReplicaState {
 
 impl ReplicaState {
     /// Returns the replica as a table row.
-    pub(super) fn judged(self, replica: &Replica) -> Judged {
+    pub fn judged(self, replica: &Replica) -> Judged {
         Judged {
             host: replica.host.clone(),
             log: self.word().to_owned(),
@@ -40,13 +40,7 @@ impl ReplicaState {
             fit: match self {
                 Self::Good => Answer::Yes,
                 Self::Unknown => Answer::Unsure,
-                Self::Astray
-                | Self::CatchesUp
-                | Self::Old
-                | Self::Blank
-                | Self::Poisoned
-                | Self::Idle
-                | Self::Damaged => Answer::No,
+                _ => Answer::No,
             },
         }
     }
@@ -87,7 +81,7 @@ const ABSENT: [&str; 2] = ["directory-missing", "directory-empty"];
 
 fn on_disk(finding: &Finding) -> bool {
     let code = finding.code.as_str();
-    finding.severity == Severity::Damage
+    finding.is_damage()
         && !HARMLESS.contains(&code)
         && !CONTENT.contains(&code)
         && !ABSENT.contains(&code)
@@ -122,34 +116,31 @@ pub(super) fn state_of(replica: &Replica) -> ReplicaState {
 /// Judges each replica without the others. If a complete log has no task although tasks are running, schedulers
 /// started with an empty log: it counts as blank, with a reason.
 pub(super) fn replica_states(evidence: &Evidence) -> (Vec<(&Replica, ReplicaState)>, Vec<Reason>) {
-    let running = evidence.running.filter(|running| *running > 0);
     let is_incomplete = not_copied(evidence).is_some();
     let (mut replica_states, mut reasons) = (Vec::new(), Vec::new());
     for replica in &evidence.replicas {
-        let state = if is_incomplete {
+        let mut state = if is_incomplete {
             ReplicaState::Unknown
         } else {
             state_of(replica)
         };
-        let held = replica
-            .summary
-            .as_ref()
-            .map(|summary| &summary.content.held);
-        let forgets = held.is_some_and(|held| held.complete && held.tasks == 0)
-            && state == ReplicaState::Good;
-        let Some(running) = running.filter(|_| forgets) else {
-            replica_states.push((replica, state));
-            continue;
-        };
-        let text = format!(
-            "{} has no task in its log, but {running} are running: its log was lost and started empty",
-            replica.host
-        );
-        reasons.push(Reason {
-            text,
-            evidence: vec![Pointer::on(&replica.host, "mesos-view", &[])],
-        });
-        replica_states.push((replica, ReplicaState::Blank));
+        if state == ReplicaState::Good
+            && let Some(running @ 1..) = evidence.running
+            && let Some(summary) = &replica.summary
+            && summary.content.held.complete
+            && summary.content.held.tasks == 0
+        {
+            let text = format!(
+                "{} has no task in its log, but {running} are running: its log was lost and started empty",
+                replica.host
+            );
+            reasons.push(Reason {
+                text,
+                evidence: vec![Pointer::on(&replica.host, "mesos-view", &[])],
+            });
+            state = ReplicaState::Blank;
+        }
+        replica_states.push((replica, state));
     }
     (replica_states, reasons)
 }
@@ -180,12 +171,10 @@ pub(super) fn lacking(evidence: &Evidence) -> Option<&'static str> {
         return None;
     }
     let found = NOT_COPIED.into_iter().find(|(code, _)| {
-        evidence.replicas.iter().all(|replica| {
-            replica
-                .summary
-                .as_ref()
-                .is_some_and(|summary| summary.has(code))
-        })
+        evidence
+            .replicas
+            .iter()
+            .all(|replica| replica.finding(code).is_some())
     });
     found.map(|(_, files)| files)
 }
@@ -197,11 +186,10 @@ fn no_directory(summary: &Summary) -> bool {
 
 /// Returns why this is not a log of Aurora. The log of another program is not blank.
 pub(super) fn no_log(summary: &Summary) -> Option<&'static str> {
-    let foreign =
-        |finding: &Finding| finding.code == "entry-unknown" && finding.severity != Severity::Damage;
+    let mut findings = summary.findings.iter();
     if no_directory(summary) {
         Some("the log directory: this path is no directory, cannot be listed, or has no log files")
-    } else if summary.findings.iter().any(foreign) {
+    } else if findings.any(|finding| finding.code == "entry-unknown" && !finding.is_damage()) {
         Some("Aurora's log: this one belongs to another program, such as a Mesos master")
     } else {
         None
@@ -256,21 +244,17 @@ pub fn one_line(summary: &Summary) -> String {
         replay => holds(replay),
     };
     let (begin, end) = (view.begin.unwrap_or_default(), view.end.unwrap_or_default());
-    let mut line = match view.begun_at {
+    let line = match view.begun_at {
         Some(at) if view.written() == 0 => format!("{status}, begins at position {at}, {holds}"),
         _ => format!("{status}, positions {begin} to {end}, {holds}"),
     };
-    let damage = summary
-        .findings
-        .iter()
-        .find(|finding| finding.severity == Severity::Damage);
-    if let Some(finding) = damage {
-        let place = finding
-            .file
-            .as_deref()
-            .map(|file| format!(" in {file}"))
-            .unwrap_or_default();
-        line = format!("{line}; {}{place}", finding.code);
+    match summary.damage() {
+        Some(Finding {
+            code,
+            file: Some(file),
+            ..
+        }) => format!("{line}; {code} in {file}"),
+        Some(Finding { code, .. }) => format!("{line}; {code}"),
+        None => line,
     }
-    line
 }

@@ -3,17 +3,14 @@
 use super::Replica;
 use super::model::{Decision, Pointer, Reason};
 use super::replica_state::ReplicaState;
-use super::weigh::Weighing;
-use crate::replog::{Span, count, positions};
+use super::weigh::{Weighing, host_list, pointers};
+use crate::replog::{Span, positions::counted};
 
-impl Weighing<'_> {
+impl<'e> Weighing<'e> {
     /// Detects a restore that fewer than a quorum have: the others are older, and can outvote it.
-    pub(super) fn restored_by_few(&mut self) -> Option<Decision> {
-        let at_rest: Vec<&Replica> = self
-            .replicas_in(&[ReplicaState::Good])
-            .into_iter()
-            .filter(|replica| !replica.live)
-            .collect();
+    pub fn restored_by_few(&mut self) -> Option<Decision> {
+        let mut at_rest = self.good();
+        at_rest.retain(|replica| !replica.live);
         let restored = at_rest
             .iter()
             .filter_map(|replica| replica.newest_snapshot())
@@ -27,13 +24,7 @@ impl Weighing<'_> {
         if with.len() >= self.quorum() || without.len() < self.quorum() {
             return None;
         }
-        let [few, most] = [&with, &without].map(|replicas| {
-            let hosts: Vec<&str> = replicas
-                .iter()
-                .map(|replica| replica.host.as_str())
-                .collect();
-            hosts.join(", ")
-        });
+        let (few, most) = (host_list(&with), host_list(&without));
         // A replica that continued after the restore no longer has its snapshot, like one that never had it.
         let end = with.iter().filter_map(|replica| replica.end()).max();
         let may_have_gone_on = without.iter().all(|replica| {
@@ -57,46 +48,39 @@ impl Weighing<'_> {
                  directory, and start no scheduler before all have the same log"
             )
         };
-        at_rest
-            .iter()
-            .for_each(|replica| self.back_up(&replica.host));
-        let evidence = without
-            .iter()
-            .map(|one| Pointer::on(&one.host, Reason::OLDER, &[]))
-            .collect();
-        self.add_decisive_reason(text, evidence);
+        self.back_up(&at_rest);
+        self.add_decisive_reason(text, pointers(&without, Reason::OLDER, &[]));
         Some(Decision::CannotTell)
     }
 
     /// Detects that a replica with an old log was elected after the restore, and wrote its old state: another
     /// replica then has the same entries.
-    pub(super) fn old_one_led(&mut self, replica: &Replica, spans: &[Span]) -> Option<Decision> {
+    pub fn old_one_led(&mut self, replica: &Replica, spans: &[Span]) -> Option<Decision> {
         let values = replica.values.as_ref()?;
-        let old = self.replicas_in(&[ReplicaState::Old]).into_iter();
-        let old = old.filter(|old| {
-            old.values
-                .as_ref()
-                .is_some_and(|theirs| theirs.holds_as(values, spans))
-        });
-        let old = old.map(|old| old.host.clone()).next()?;
+        let old = &self
+            .replicas_in(&[ReplicaState::Old])
+            .into_iter()
+            .find(|old| {
+                old.values
+                    .as_ref()
+                    .is_some_and(|theirs| theirs.holds_as(values, spans))
+            })?
+            .host;
         let text = format!(
             "the scheduler on {old} became leader with its old log after the restore: it wrote {} on {} over the \
              restored state. Find out which state is right: see the scheduler logs and the running tasks. Back up \
              every log directory, and start no scheduler before you have decided. To get the restored state back for \
              sure, restore the backup again",
-            positions(count(spans), spans),
+            counted(spans),
             replica.host
         );
-        self.evidence
-            .replicas
-            .iter()
-            .for_each(|replica| self.back_up(&replica.host));
-        self.add_decisive_reason(text, vec![Pointer::on(&old, Reason::OLDER, spans)]);
+        self.back_up(&Vec::from_iter(&self.evidence.replicas));
+        self.add_decisive_reason(text, vec![Pointer::on(old, Reason::OLDER, spans)]);
         Some(Decision::CannotTell)
     }
 
     /// Returns another good replica whose newest snapshot is a restored backup that this one never had.
-    pub(super) fn restored_without(&self, replica: &Replica) -> Option<String> {
+    pub fn restored_without(&self, replica: &Replica) -> Option<&'e Replica> {
         let own = replica.summary.as_ref()?;
         self.replicas_in(&[ReplicaState::Good, ReplicaState::Astray])
             .into_iter()
@@ -105,6 +89,5 @@ impl Weighing<'_> {
                     .newest_snapshot()
                     .is_some_and(|newest| newest.restored && !own.may_have_had(newest))
             })
-            .map(|other| other.host.clone())
     }
 }

@@ -1,8 +1,8 @@
 //! Detects replicas that belong to two different logs, so that they cannot show which state is right.
 
-use super::model::{Pointer, Reason};
+use super::model::Reason;
 use super::replica_state::ReplicaState;
-use super::weigh::Weighing;
+use super::weigh::{Weighing, pointers};
 
 /// Maximum difference between the clocks of schedulers, in milliseconds.
 const CLOCKS_MS: i64 = 60_000;
@@ -10,7 +10,7 @@ const CLOCKS_MS: i64 = 60_000;
 impl Weighing<'_> {
     /// Detects a replica with a newer state at an earlier or equal position, which no leader writes. It belongs
     /// to another log, whose data is lost if the others win an election.
-    pub(super) fn two_logs(&mut self) {
+    pub fn two_logs(&mut self) -> bool {
         let good = self.replicas_in(&[ReplicaState::Good, ReplicaState::Astray]);
 
         let found = good.iter().find_map(|one| {
@@ -22,19 +22,17 @@ impl Weighing<'_> {
                         && own.timestamp_ms > theirs.timestamp_ms.map(|ms| ms + CLOCKS_MS)
                 })
             })?;
-            Some((one.host.clone(), other.host.clone()))
+            Some([*one, *other])
         });
-        let Some((new, old)) = found else { return };
+        let Some(both) = found else { return false };
+        let [new, old] = both.map(|replica| &replica.host);
         let text = format!(
             "{new} has a newer state than {old}, but at an earlier position: these are two different logs. If the \
              others win an election, what only {new} has is lost. Back up both log directories, and find out what \
              was restored when"
         );
-        let evidence = [&new, &old]
-            .map(|host| Pointer::on(host, Reason::DIFFER, &[]))
-            .to_vec();
-        self.add_decisive_reason(text, evidence);
-        [&new, &old].into_iter().for_each(|host| self.back_up(host));
-        self.has_two_logs = true;
+        self.add_decisive_reason(text, pointers(&both, Reason::DIFFER, &[]));
+        self.back_up(&both);
+        true
     }
 }

@@ -3,7 +3,6 @@
 //! A learned value is the same on every replica, and a quorum accepted it before. If two learned values differ,
 //! the log has split or a value is damaged. If fewer than a quorum have a learned position, disks lost it.
 
-use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::replog::{ActionKind, Inspection, Span, spans_of};
@@ -14,7 +13,7 @@ const POSITIONS_MAX: usize = 1_000_000;
 const VALUE_BYTES: usize = 17;
 
 /// One position of one replica.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Value {
     position: u64,
     digest: u64,
@@ -22,7 +21,7 @@ struct Value {
 }
 
 /// All positions of one replica, ascending.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Values(Vec<Value>);
 
 /// Why bytes are no valid list.
@@ -43,9 +42,9 @@ impl Values {
             return None;
         }
         let values = inspection.actions().iter().map(|at| Value {
-            position: at.action.position,
+            position: at.position(),
             digest: at.digest ^ kind_digest(at.action.kind),
-            learned: at.action.learned == Some(true),
+            learned: at.action.is_learned(),
         });
         Some(Self(values.collect()))
     }
@@ -103,24 +102,29 @@ impl Values {
     /// Returns positions from `begin` on with different learned values. Earlier positions are truncated on one
     /// side, which returns blanks for them.
     pub(super) fn differing(&self, other: &Self, begin: u64) -> Vec<Span> {
-        let mut theirs = other.0.iter().peekable();
-        let different = self
-            .0
-            .iter()
-            .filter(|mine| mine.position >= begin)
-            .filter_map(|mine| {
-                while theirs
-                    .next_if(|their| their.position < mine.position)
-                    .is_some()
-                {}
-                let their = theirs
-                    .peek()
-                    .filter(|their| their.position == mine.position)?;
-                (mine.learned && their.learned && mine.digest != their.digest)
-                    .then_some(mine.position)
-            });
-        spans_of(different.collect::<Vec<_>>())
+        let mut theirs = other.0.as_slice();
+        let different = self.learned_from(begin).filter(|mine| {
+            advance_to(&mut theirs, mine.position)
+                .is_some_and(|their| their.learned && their.digest != mine.digest)
+        });
+        spans_of(different.map(|value| value.position))
     }
+
+    fn learned_from(&self, begin: u64) -> impl Iterator<Item = &Value> {
+        self.0
+            .iter()
+            .filter(move |value| value.learned && value.position >= begin)
+    }
+}
+
+/// Skips the values before a position, and returns the value at that position.
+fn advance_to(rest: &mut &[Value], position: u64) -> Option<Value> {
+    while rest.first()?.position < position {
+        rest.split_off_first();
+    }
+    rest.first()
+        .copied()
+        .filter(|value| value.position == position)
 }
 
 /// Returns learned positions of `of`, from `begin` on, that fewer than `quorum` of `all` have, even if
@@ -132,28 +136,12 @@ pub(super) fn below_quorum(
     quorum: usize,
     begin: u64,
 ) -> Vec<Span> {
-    let mut rest: Vec<_> = all
-        .iter()
-        .map(|values| values.0.iter().peekable())
-        .collect();
-    let thin =
-        of.0.iter()
-            .filter(|value| value.learned && value.position >= begin)
-            .filter_map(|value| {
-                let mut held = unknown;
-                for one in &mut rest {
-                    while one
-                        .next_if(|other| other.position < value.position)
-                        .is_some()
-                    {}
-                    held += usize::from(
-                        one.peek()
-                            .is_some_and(|other| other.position == value.position),
-                    );
-                }
-                (held < quorum).then_some(value.position)
-            });
-    spans_of(thin.collect::<Vec<_>>())
+    let mut rest: Vec<&[Value]> = all.iter().map(|values| values.0.as_slice()).collect();
+    let positions = of.learned_from(begin).map(|value| value.position);
+    spans_of(positions.filter(|position| {
+        let held = rest.iter_mut().filter_map(|one| advance_to(one, *position));
+        held.count() + unknown < quorum
+    }))
 }
 
 /// Returns a number that distinguishes types and truncations; 0 for an APPEND, whose bytes have a digest.

@@ -1,6 +1,6 @@
 //! Weighs all evidence, and returns one decision with its reasons.
 
-use super::age::{aged, begun_anew};
+use super::age::aged;
 use super::model::{
     Answer, Answers, Decision, Evidence, Leadership, Mode, Pointer, Reason, Verdict,
 };
@@ -8,8 +8,8 @@ use super::replica_state::{PACKED, ReplicaState, no_log, not_copied, one_line, r
 use super::values::below_quorum;
 use super::{Replica, Values};
 use crate::replog::content::Replay;
-use crate::replog::positions::subtract_from_all;
-use crate::replog::{Severity, Span, count, group_size, positions};
+use crate::replog::positions::{counted, subtract_from_all};
+use crate::replog::{Severity, Span, Summary, count, group_size};
 
 /// Maximum number of findings per reason; the most serious come first.
 const POINTERS: usize = 6;
@@ -19,6 +19,15 @@ const ALL_NO: Answers = Answers {
     unusual_messages: Answer::No,
     log_corrupt: Answer::No,
 };
+
+/// The states of replicas whose log is missing or corrupt.
+pub(super) const BAD: [ReplicaState; 5] = [
+    ReplicaState::Damaged,
+    ReplicaState::Poisoned,
+    ReplicaState::Blank,
+    ReplicaState::Idle,
+    ReplicaState::Astray,
+];
 
 /// How to recover the log by hand.
 const WITHOUT_BACKUP: &str = "To recover the log without a backup: stop every scheduler, build one log from all \
@@ -35,13 +44,12 @@ pub fn judge(evidence: &Evidence) -> Verdict {
         missing: Vec::new(),
         copy_first: Vec::new(),
         lacks: Vec::new(),
-        has_two_logs: false,
     };
     weighing.list_missing();
     weighing.exclude_old();
     weighing.find_differing();
-    weighing.two_logs();
-    let decision = weighing.decide();
+    let has_two_logs = weighing.two_logs();
+    let decision = weighing.decide(has_two_logs);
     let answers = weighing.check_answers();
     weighing.report_contradictions(&answers);
     weighing.describe();
@@ -50,22 +58,32 @@ pub fn judge(evidence: &Evidence) -> Verdict {
         .iter()
         .map(|(replica, state)| state.judged(replica))
         .collect();
-    let Weighing {
-        reasons,
-        missing,
-        copy_first,
-        lacks,
-        ..
-    } = weighing;
     Verdict {
         decision,
-        reasons,
-        missing,
+        reasons: weighing.reasons,
+        missing: weighing.missing,
         answers,
-        copy_first,
+        copy_first: weighing.copy_first,
         replicas,
-        lacks,
+        lacks: weighing.lacks,
     }
+}
+
+/// Returns the hosts of these replicas, as a list for a sentence.
+pub(super) fn host_list(replicas: &[&Replica]) -> String {
+    let hosts: Vec<&str> = replicas
+        .iter()
+        .map(|replica| replica.host.as_str())
+        .collect();
+    hosts.join(", ")
+}
+
+/// Returns a pointer to each of these replicas.
+pub(super) fn pointers(replicas: &[&Replica], code: &str, spans: &[Span]) -> Vec<Pointer> {
+    replicas
+        .iter()
+        .map(|replica| Pointer::on(&replica.host, code, spans))
+        .collect()
 }
 
 /// Returns the positions at which both replicas have learned values that differ.
@@ -87,25 +105,20 @@ fn starts_from_snapshot(replica: &Replica) -> bool {
 
 /// The state of a verdict while the evidence is weighed.
 pub(super) struct Weighing<'e> {
-    pub(super) evidence: &'e Evidence,
-    pub(super) replica_states: Vec<(&'e Replica, ReplicaState)>,
-    pub(super) reasons: Vec<Reason>,
-    pub(super) missing: Vec<String>,
+    pub evidence: &'e Evidence,
+    pub replica_states: Vec<(&'e Replica, ReplicaState)>,
+    pub reasons: Vec<Reason>,
+    pub missing: Vec<String>,
     copy_first: Vec<String>,
-    pub(super) lacks: Vec<Span>,
-    /// The replicas cannot show which state is right.
-    pub(super) has_two_logs: bool,
+    pub lacks: Vec<Span>,
 }
 
 impl<'e> Weighing<'e> {
-    pub(super) fn count(&self, state: ReplicaState) -> usize {
-        self.replica_states
-            .iter()
-            .filter(|(_, s)| *s == state)
-            .count()
+    pub fn count(&self, state: ReplicaState) -> usize {
+        self.replicas_in(&[state]).len()
     }
 
-    pub(super) fn replicas_in(&self, of: &[ReplicaState]) -> Vec<&'e Replica> {
+    pub fn replicas_in(&self, of: &[ReplicaState]) -> Vec<&'e Replica> {
         self.replica_states
             .iter()
             .filter(|(_, s)| of.contains(s))
@@ -113,42 +126,52 @@ impl<'e> Weighing<'e> {
             .collect()
     }
 
-    /// Returns the hosts whose replicas have one of these states.
-    pub(super) fn hosts(&self, of: &[ReplicaState]) -> Vec<&'e str> {
-        self.replicas_in(of)
-            .into_iter()
-            .map(|replica| replica.host.as_str())
-            .collect()
+    pub fn good(&self) -> Vec<&'e Replica> {
+        self.replicas_in(&[ReplicaState::Good])
     }
 
-    pub(super) fn quorum(&self) -> usize {
+    /// Returns the summaries of the replicas in this state.
+    pub fn summaries(&self, state: ReplicaState) -> impl Iterator<Item = &'e Summary> {
+        self.replicas_in(&[state])
+            .into_iter()
+            .filter_map(|replica| replica.summary.as_ref())
+    }
+
+    pub fn quorum(&self) -> usize {
         (self.evidence.quorum as usize).max(1)
     }
 
-    pub(super) fn add_reason(&mut self, text: impl Into<String>, evidence: Vec<Pointer>) {
+    pub fn add_reason(&mut self, text: impl Into<String>, evidence: Vec<Pointer>) {
         self.reasons.push(Reason {
             text: text.into(),
             evidence,
         });
     }
 
+    /// Adds a reason without evidence.
+    fn add_remark(&mut self, text: impl Into<String>) {
+        self.add_reason(text, Vec::new());
+    }
+
     /// Adds the decisive reason, which comes first.
-    pub(super) fn add_decisive_reason(&mut self, text: impl Into<String>, evidence: Vec<Pointer>) {
+    pub fn add_decisive_reason(&mut self, text: impl Into<String>, evidence: Vec<Pointer>) {
         let text = text.into();
         self.reasons.insert(0, Reason { text, evidence });
     }
 
-    pub(super) fn back_up(&mut self, host: &str) {
-        if !self.copy_first.iter().any(|known| known == host) {
-            self.copy_first.push(host.to_owned());
+    /// Notes that the log directories of these replicas must be backed up first.
+    pub fn back_up(&mut self, replicas: &[&Replica]) {
+        for replica in replicas {
+            if !self.copy_first.contains(&replica.host) {
+                self.copy_first.push(replica.host.clone());
+            }
         }
     }
 
     /// Lists missing information and contradictions in the input.
     fn list_missing(&mut self) {
         for replica in self.replicas_in(&[ReplicaState::Unknown]) {
-            let mut findings = replica.summary.iter().flat_map(|summary| &summary.findings);
-            if let Some(finding) = findings.find(|finding| finding.code == PACKED) {
+            if let Some(finding) = replica.finding(PACKED) {
                 let name = finding.file.as_deref().unwrap_or_default();
                 self.missing
                     .push(format!("{}: {name} is {}", replica.host, finding.message));
@@ -197,7 +220,7 @@ impl<'e> Weighing<'e> {
 
     /// Adds one reason per replica, with its findings.
     fn describe(&mut self) {
-        for (replica, _) in self.replica_states.clone() {
+        for replica in &self.evidence.replicas {
             let host = replica.host.as_str();
             let Some(summary) = &replica.summary else {
                 self.add_reason(
@@ -243,7 +266,7 @@ impl<'e> Weighing<'e> {
 
     /// Finds good replicas whose values differ from those of most others.
     fn find_differing(&mut self) {
-        let good: Vec<&Replica> = self.replicas_in(&[ReplicaState::Good]);
+        let good = self.good();
         // If the groups are equal in size, the one with the highest end counts as the group. This only changes
         // the wording.
         let Some(centre) = good.iter().copied().max_by_key(|one| {
@@ -255,11 +278,10 @@ impl<'e> Weighing<'e> {
             return;
         };
         for (replica, state) in &mut self.replica_states {
-            let spans = if *state == ReplicaState::Good {
-                differing_positions(centre, replica)
-            } else {
-                Vec::new()
-            };
+            if *state != ReplicaState::Good {
+                continue;
+            }
+            let spans = differing_positions(centre, replica);
             if spans.is_empty() {
                 continue;
             }
@@ -269,26 +291,20 @@ impl<'e> Weighing<'e> {
                  recomputed",
                 centre.host,
                 replica.host,
-                positions(count(&spans), &spans)
+                counted(&spans)
             );
-            let evidence =
-                [centre, *replica].map(|one| Pointer::on(&one.host, Reason::DIFFER, &spans));
-            self.reasons.push(Reason {
-                text,
-                evidence: evidence.to_vec(),
-            });
+            let evidence = pointers(&[centre, replica], Reason::DIFFER, &spans);
+            self.reasons.push(Reason { text, evidence });
         }
     }
 
-    fn decide(&mut self) -> Decision {
+    /// With two logs, the replicas cannot show which state is right.
+    fn decide(&mut self, has_two_logs: bool) -> Decision {
         if self.replica_states.is_empty() {
             self.missing.push("at least one replica".to_owned());
             return Decision::CannotTell;
         }
-        if self.quorum() > self.replica_states.len() {
-            return Decision::CannotTell;
-        }
-        if self.has_two_logs {
+        if self.quorum() > self.replica_states.len() || has_two_logs {
             return Decision::CannotTell;
         }
         let unknown = self.count(ReplicaState::Unknown);
@@ -296,66 +312,63 @@ impl<'e> Weighing<'e> {
         if unknown == self.replica_states.len() {
             return self.none_readable();
         }
-        if let Some(decision) = self.quorum_disagrees(good) {
-            return decision;
-        }
-        if let Some(decision) = self.restored_by_few() {
-            return decision;
-        }
-        if let Some(decision) = self.begun_anew() {
-            return decision;
-        }
-        // The only good copy among empty replicas counts, even if the answers disagree.
-        if let Some(decision) = self.only_good_copy(good, unknown) {
+        let special = self
+            .quorum_disagrees(good)
+            .or_else(|| self.restored_by_few())
+            .or_else(|| self.begun_anew())
+            // The only good copy among empty replicas counts, even if the answers disagree.
+            .or_else(|| self.only_good_copy(good, unknown));
+        if let Some(decision) = special {
             return decision;
         }
         if good >= self.quorum() {
             return self.good_quorum(unknown);
         }
         if unknown > 0 {
-            self.add_reason(
-                format!(
-                    "{unknown} of {} replicas could not be read (good: {good}). One of them may have the only good \
-                     copy",
-                    self.replica_states.len()
-                ),
-                Vec::new(),
+            let text = format!(
+                "{unknown} of {} replicas could not be read (good: {good}). One of them may have the only good copy",
+                self.replica_states.len()
             );
-            self.add_reason(
+            self.add_remark(text);
+            self.add_remark(
                 "before you initialize any log, read these replicas, or rename and keep their log directories",
-                Vec::new(),
             );
             return Decision::CannotTell;
         }
         self.no_good_quorum()
     }
 
-    /// Detects that a restore was started after the end of an old replica, whose state must not return.
+    /// Detects that a quorum begins beyond all entries of the others. A restore has begun there, but is not committed,
+    /// and the old state must not return.
     fn begun_anew(&mut self) -> Option<Decision> {
-        let found = begun_anew(&self.replica_states, self.quorum())?;
-        let (new, old) = (found.new.join(", "), found.old.join(", "));
-        let text = format!(
-            "a restore was started on {new} (the log begins at position {}), but no backup is restored yet. The log \
-             on {old} is from before: keep it, but do not copy it to the other hosts. It cannot win an election \
-             against the new log",
-            found.at
-        );
-        let evidence = found
-            .new
+        let blank = self.replicas_in(&[ReplicaState::Blank]).into_iter();
+        let (begun, positions): (Vec<&Replica>, Vec<u64>) = blank
+            .filter_map(|replica| Some((replica, replica.summary.as_ref()?.mesos_view.begun_at?)))
+            .unzip();
+        let at = positions.into_iter().min()?;
+        let good = self.good();
+        let are_behind = good
             .iter()
-            .map(|host| Pointer::on(host, "mesos-view", &[]))
-            .collect();
-        self.add_decisive_reason(text, evidence);
-        found.old.iter().for_each(|host| self.back_up(host));
+            .all(|replica| replica.end().is_some_and(|end| end < at));
+        if begun.len() < self.quorum() || good.is_empty() || !are_behind {
+            return None;
+        }
+        let (new, old) = (host_list(&begun), host_list(&good));
+        let text = format!(
+            "a restore was started on {new} (the log begins at position {at}), but no backup is restored yet. The log \
+             on {old} is from before: keep it, but do not copy it to the other hosts. It cannot win an election \
+             against the new log"
+        );
+        self.add_decisive_reason(text, pointers(&begun, "mesos-view", &[]));
+        self.back_up(&good);
         Some(Decision::Reinitialize)
     }
 
     /// Handles the case that no replica could be read, so that only the engineer's answers are left.
     fn none_readable(&mut self) -> Decision {
         if self.evidence.answers == ALL_NO {
-            self.add_reason(
+            self.add_remark(
                 "no replica could be read, and you answered all three questions with no",
-                Vec::new(),
             );
         }
         self.missing.push(
@@ -371,7 +384,7 @@ impl<'e> Weighing<'e> {
         if astray.is_empty() {
             return None;
         }
-        let agreeing = self.replicas_in(&[ReplicaState::Good]);
+        let agreeing = self.good();
         let alone = astray
             .iter()
             .find(|replica| starts_from_snapshot(replica))
@@ -385,32 +398,30 @@ impl<'e> Weighing<'e> {
             return Some(self.keep_copy(replica, text, "snapshot-only-here", &[]));
         }
         if good >= self.quorum() {
-            // The others outvote them: quorate() then names the first one to replace.
+            // The others outvote them: `good_quorum` then names the first one to replace.
             return None;
         }
-        for replica in agreeing.iter().chain(&astray) {
-            self.back_up(&replica.host);
-        }
-        let unread = self.hosts(&[ReplicaState::Unknown]);
+        self.back_up(&agreeing);
+        self.back_up(&astray);
+        let unread = self.replicas_in(&[ReplicaState::Unknown]);
         if !unread.is_empty() {
             let text = format!(
                 "no quorum of replicas agrees, and {} could not be read. Read the log there before you initialize \
                  any: it may show which state is right",
-                unread.join(", ")
+                host_list(&unread)
             );
             self.add_decisive_reason(text, Vec::new());
             return Some(Decision::CannotTell);
         }
-        self.add_reason(
+        self.add_remark(
             "no quorum of replicas agrees. Only the backups can show which one is right. Back up every log directory \
              first",
-            Vec::new(),
         );
         Some(Decision::Reinitialize)
     }
 
     /// Decides to keep a copy that nothing else can replace.
-    pub(super) fn keep_copy(
+    pub fn keep_copy(
         &mut self,
         replica: &Replica,
         text: String,
@@ -418,14 +429,9 @@ impl<'e> Weighing<'e> {
         spans: &[Span],
     ) -> Decision {
         self.add_decisive_reason(text, vec![Pointer::on(&replica.host, code, spans)]);
-        self.back_up(&replica.host);
+        self.back_up(&[replica]);
         self.report_gaps(replica);
-        if let Some(stray) = replica
-            .summary
-            .iter()
-            .flat_map(|summary| &summary.findings)
-            .find(|one| one.code == "wal-stray")
-        {
+        if let Some(stray) = replica.finding("wal-stray") {
             let file = stray.file.as_deref().unwrap_or_default();
             let text = format!(
                 "what only {0} has may come from another log: this directory never used the number of {file}. \
@@ -437,24 +443,23 @@ impl<'e> Weighing<'e> {
         }
         if let Some(other) = self.restored_without(replica) {
             let text = format!(
-                "a backup was restored on {other}, but not on {0}. If {0} was down at that time, its state is old, \
+                "a backup was restored on {1}, but not on {0}. If {0} was down at that time, its state is old, \
                  and copying its log would undo the restore. Find out what was restored when. Back up both log \
                  directories before you change anything",
-                replica.host
+                replica.host, other.host
             );
-            self.back_up(&other);
-            self.add_decisive_reason(text, vec![Pointer::on(&other, Reason::OLDER, &[])]);
+            self.back_up(&[other]);
+            self.add_decisive_reason(text, pointers(&[other], Reason::OLDER, &[]));
             return Decision::CannotTell;
         }
         if self.evidence.mode == Mode::Rollback {
-            self.add_reason(
+            self.add_remark(
                 "you want to roll back to a backup: once this log directory is backed up, you may initialize the log",
-                Vec::new(),
             );
             return Decision::Reinitialize;
         }
         if code != "salvage-ahead" {
-            self.add_reason(WITHOUT_BACKUP, Vec::new());
+            self.add_remark(WITHOUT_BACKUP);
         }
         Decision::DoNotTouchSurvivor {
             host: replica.host.clone(),
@@ -471,7 +476,7 @@ impl<'e> Weighing<'e> {
             return None;
         }
         let best = self
-            .replicas_in(&[ReplicaState::Good])
+            .good()
             .into_iter()
             .max_by_key(|replica| replica.end())?;
         let text = format!(
@@ -480,16 +485,15 @@ impl<'e> Weighing<'e> {
             self.quorum(),
             best.host
         );
-        for host in self.hosts(&[ReplicaState::Good]) {
-            self.back_up(host);
-        }
+        self.back_up(&self.good());
         let last = best.end().unwrap_or_default();
         if self.is_newer_damaged(last) {
             return self.rebuildable();
         }
-        let text = self
-            .beyond(last)
-            .map_or(text.clone(), |beyond| format!("{text}. {beyond}"));
+        let text = match self.beyond(last) {
+            Some(beyond) => format!("{text}. {beyond}"),
+            None => text,
+        };
         Some(self.keep_copy(best, text, "only-good-copy", &[]))
     }
 
@@ -514,7 +518,7 @@ impl<'e> Weighing<'e> {
             let text = format!(
                 "{} found on {}, but on fewer than {} replicas: the others lost this data, and if one of them is \
                  elected leader, it overwrites this data. Back up the log directory on {} first",
-                positions(count(&spans), &spans),
+                counted(&spans),
                 replica.host,
                 self.quorum(),
                 replica.host
@@ -526,7 +530,7 @@ impl<'e> Weighing<'e> {
                 "{} is damaged, but its files contain {} after the end of every good replica: the others lost this \
                  data. Back up the log directory on {} first",
                 replica.host,
-                positions(count(&spans), &spans),
+                counted(&spans),
                 replica.host
             );
             return self.keep_copy(replica, text, "salvage-ahead", &spans);
@@ -535,22 +539,16 @@ impl<'e> Weighing<'e> {
         if !gone.is_empty() {
             return self.lost_everywhere(&gone);
         }
-        let old = self.hosts(&[ReplicaState::Old]);
-        let bad = [
-            ReplicaState::Damaged,
-            ReplicaState::Poisoned,
-            ReplicaState::Blank,
-            ReplicaState::Idle,
-            ReplicaState::Astray,
-        ];
         // Old replicas come first, because they can undo the restore.
-        let bad = [old.clone(), self.hosts(&bad)].concat();
+        let old = self.replicas_in(&[ReplicaState::Old]);
+        let bad = [old.clone(), self.replicas_in(&BAD)].concat();
+        let bad: Vec<String> = bad.iter().map(|replica| replica.host.clone()).collect();
         let text = match bad.as_slice() {
             [] => return self.all_good(),
             // The reason already says what to do.
-            [host] if old.contains(host) => {
+            [host] if !old.is_empty() => {
                 return Decision::OneReplicaOnly {
-                    host: (*host).to_owned(),
+                    host: host.clone(),
                     then: Vec::new(),
                 };
             }
@@ -563,7 +561,7 @@ impl<'e> Weighing<'e> {
                 bad.join(", ")
             ),
         };
-        let mut bad = bad.into_iter().map(str::to_owned);
+        let mut bad = bad.into_iter();
         let host = bad.next().unwrap_or_default();
         self.add_decisive_reason(text, vec![Pointer::on(&host, "not-good", &[])]);
         Decision::OneReplicaOnly {
@@ -574,8 +572,8 @@ impl<'e> Weighing<'e> {
 
     /// Returns the good replica with learned positions that fewer than a quorum have. `None` if a replica was
     /// running while it was read.
-    pub(super) fn only_here(&self, unknown: usize) -> Option<(&'e Replica, Vec<Span>)> {
-        if self.replica_states.iter().any(|(replica, _)| replica.live) {
+    pub fn only_here(&self, unknown: usize) -> Option<(&'e Replica, Vec<Span>)> {
+        if self.evidence.replicas.iter().any(|replica| replica.live) {
             return None;
         }
         let current: Vec<&Replica> = self
@@ -600,7 +598,7 @@ impl<'e> Weighing<'e> {
             .filter_map(|view| view.begin)
             .max()
             .unwrap_or(0);
-        let good = self.replicas_in(&[ReplicaState::Good]).into_iter();
+        let good = self.good().into_iter();
         let found = good.filter_map(|replica| {
             let values = replica.values.as_ref()?;
             let spans = below_quorum(values, &all, unknown, self.quorum(), begin);
@@ -612,14 +610,10 @@ impl<'e> Weighing<'e> {
     /// Returns the damaged replica whose files have learned positions after the end of every good one. `None`
     /// if a replica was running while it was read.
     fn newer_damaged(&self) -> Option<(&'e Replica, Vec<Span>)> {
-        if self.replica_states.iter().any(|(replica, _)| replica.live) {
+        if self.evidence.replicas.iter().any(|replica| replica.live) {
             return None;
         }
-        let reached = self
-            .replicas_in(&[ReplicaState::Good])
-            .into_iter()
-            .filter_map(Replica::end)
-            .max()?;
+        let reached = self.good().into_iter().filter_map(Replica::end).max()?;
         let bad = self.replicas_in(&[
             ReplicaState::Damaged,
             ReplicaState::Idle,
@@ -627,47 +621,28 @@ impl<'e> Weighing<'e> {
         ]);
         let found = bad.into_iter().filter_map(|replica| {
             let learned = &replica.summary.as_ref()?.salvage.learned_spans;
-            let before = Span {
-                first: 0,
-                last: reached,
-            };
-            let spans = subtract_from_all(learned, &[before]);
+            let spans = subtract_from_all(learned, &[Span::new(0, reached)]);
             (!spans.is_empty()).then_some((replica, spans))
         });
         found.max_by_key(|(_, spans)| count(spans))
     }
 
     fn all_good(&mut self) -> Decision {
-        let leads = vec![Pointer::of("leadership")];
-        match self.evidence.leadership {
-            Leadership::NotRegistering => {
-                let text = format!(
-                    "every replica that was read is healthy, but {}. Check the Mesos master, its address in the \
-                     flags, and the registration",
-                    self.leading()
-                );
-                self.add_reason(text, leads);
-                Decision::NotTheLog
-            }
-            Leadership::Flapping => {
-                let text = format!(
-                    "every replica that was read is healthy, but {}. Check ZooKeeper, Mesos, the hosts, and the \
-                     network between the schedulers",
-                    self.leading()
-                );
-                self.add_reason(text, leads);
-                Decision::NotTheLog
-            }
+        let network = "Check ZooKeeper, Mesos, the hosts, and the network between the schedulers";
+        let (problem, advice) = match self.evidence.leadership {
+            Leadership::NotRegistering => (
+                self.leading(),
+                "Check the Mesos master, its address in the flags, and the registration",
+            ),
+            Leadership::Flapping => (self.leading(), network),
             Leadership::Unknown if self.evidence.answers.failing_over == Answer::Yes => {
-                self.add_reason(
-                    "every replica that was read is healthy, but you say that the leader keeps changing. Check \
-                     ZooKeeper, Mesos, the hosts, and the network between the schedulers",
-                    leads,
-                );
-                Decision::NotTheLog
+                ("you say that the leader keeps changing", network)
             }
-            Leadership::Stable | Leadership::Unknown => self.healthy(),
-        }
+            Leadership::Stable | Leadership::Unknown => return self.healthy(),
+        };
+        let text = format!("every replica that was read is healthy, but {problem}. {advice}");
+        self.add_reason(text, vec![Pointer::of("leadership")]);
+        Decision::NotTheLog
     }
 
     /// Decides if nothing is wrong with the log, except perhaps replica messages.
@@ -690,10 +665,9 @@ impl<'e> Weighing<'e> {
         } else {
             "every replica"
         };
-        self.add_reason(
-            format!("{all} that was read votes, opens without loss and can be replayed"),
-            Vec::new(),
-        );
+        self.add_remark(format!(
+            "{all} that was read votes, opens without loss and can be replayed"
+        ));
         if messages.unusual == Answer::Yes {
             let text = format!(
                 "the scheduler logs show unusual replica messages ({}): they are old, or the schedulers use other \
@@ -706,7 +680,7 @@ impl<'e> Weighing<'e> {
     }
 
     /// Describes the leadership.
-    pub(super) fn leading(&self) -> &'e str {
+    pub fn leading(&self) -> &'e str {
         match self.evidence.leadership {
             _ if !self.evidence.leading.is_empty() => &self.evidence.leading,
             Leadership::Stable => "logs and ZooKeeper show one stable leader",
@@ -754,8 +728,7 @@ impl<'e> Weighing<'e> {
         };
         let mut evidence = Vec::new();
         for replica in &self.evidence.replicas {
-            let findings = replica.summary.iter().flat_map(|summary| &summary.findings);
-            let damage = findings.filter(|finding| finding.severity == Severity::Damage);
+            let damage = replica.findings().filter(|finding| finding.is_damage());
             evidence.extend(
                 damage
                     .take(2)
@@ -763,23 +736,19 @@ impl<'e> Weighing<'e> {
             );
         }
         self.add_reason(text, evidence);
-        let with_entries = self
+        let with_entries: Vec<&Replica> = self
             .evidence
             .replicas
             .iter()
-            .filter(|replica| replica.has_entries());
-        let hosts: Vec<String> = with_entries.map(|replica| replica.host.clone()).collect();
-        if !hosts.is_empty() {
-            let evidence = hosts
-                .iter()
-                .map(|host| Pointer::on(host, "salvage", &[]))
-                .collect();
-            let on = hosts.join(", ");
-            self.add_reason(
-                format!("keep the logs on {on}: they may have newer data than the backup"),
-                evidence,
+            .filter(|replica| replica.has_entries())
+            .collect();
+        if !with_entries.is_empty() {
+            let text = format!(
+                "keep the logs on {}: they may have newer data than the backup",
+                host_list(&with_entries)
             );
-            hosts.iter().for_each(|host| self.back_up(host));
+            self.add_reason(text, pointers(&with_entries, "salvage", &[]));
+            self.back_up(&with_entries);
         }
         Decision::Reinitialize
     }
