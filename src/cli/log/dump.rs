@@ -4,8 +4,12 @@
 use std::path::Path;
 
 use clap::Args;
+use serde_json::json;
 
-use super::inspect::{Library, without_end_slashes};
+use super::{
+    inspect::{Library, without_end_slashes},
+    text::wrapped,
+};
 use crate::{
     cli::{
         args::{EndsWith, bad_input},
@@ -48,13 +52,8 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
     let dir = without_end_slashes(&args.dir);
     let source = Disk::new(Path::new(&dir));
     let inspection = inspect_as(&source, args.leveldb.profile());
-    let view = &inspection.summary.mesos_view;
-    if let Some(finding) = inspection
-        .summary
-        .findings
-        .iter()
-        .find(|finding| finding.code == "directory-unreadable")
-    {
+    let view = &inspection.mesos_view;
+    if let Some(finding) = inspection.finding("directory-unreadable") {
         return Err(EndsWith::new(Exit::Unreadable, format!("{dir}: {}", finding.message)).into());
     }
     if !inspection.summary.exists {
@@ -67,10 +66,10 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
         .flatten()
         .map(|at| at.action.position);
     let (first, last) = (held.clone().min(), held.max());
-    let whole = Span {
-        first: args.from.or(view.begin).or(first).unwrap_or(0),
-        last: args.to.or(view.end.max(last)).unwrap_or(0),
-    };
+    let whole = Span::new(
+        args.from.or(view.begin).or(first).unwrap_or(0),
+        args.to.or(view.end.max(last)).unwrap_or(0),
+    );
     if whole.first > whole.last {
         let why = format!(
             "there are no positions from {} to {}",
@@ -94,26 +93,19 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
 
 /// Prints positions in the files that no replica would see.
 fn hidden(source: &Disk, inspection: &Inspection, whole: Span, json: bool) -> anyhow::Result<()> {
-    let range = whole.first..=whole.last;
     let mut hidden = inspection.hidden().iter();
-    if !hidden.any(|at| range.contains(&at.action.position)) {
+    if !hidden.any(|at| whole.contains(at.action.position)) {
         return Ok(());
     }
-    if !json && inspection.summary.mesos_view.opens {
-        let mut page = Page::default();
-        page.words(
+    if !json && inspection.mesos_view.opens {
+        print(&wrapped(
             "",
             "Also in the files, but hidden from a replica that opens this directory:",
-        );
-        print(page.text())?;
+        ))?;
     }
     let mut rows = Rows::default();
     inspection.hidden_lines(source, whole, &mut |line| {
-        rows.add(&if json {
-            held_json(&line, true)
-        } else {
-            held_text(&line)
-        });
+        rows.add(&held_row(&line, json, true));
     });
     rows.end()
 }
@@ -159,36 +151,26 @@ fn heading(summary: &Summary) -> anyhow::Result<()> {
 
 /// Prints the positions in a range, with the gaps between them. There are no gaps after the end of the log.
 fn rows(source: &Disk, inspection: &Inspection, whole: Span, json: bool) -> anyhow::Result<()> {
-    let view = &inspection.summary.mesos_view;
+    let view = &inspection.mesos_view;
     let held = spans_of(inspection.actions().iter().map(|at| at.action.position));
     let end = view
         .end
         .or_else(|| held.last().map(|span| span.last))
         .unwrap_or(0);
-    let known = Span {
-        first: whole.first.max(view.begin.unwrap_or(0)),
-        last: whole.last.min(end),
-    };
+    let known = Span::new(
+        whole.first.max(view.begin.unwrap_or(0)),
+        whole.last.min(end),
+    );
     let mut gaps = subtract(known, &held).into_iter().peekable();
-    let gap = |span: Span| {
-        if json {
-            gap_json(span, view.certain)
-        } else {
-            gap_text(span, view.certain)
-        }
-    };
+
     let mut rows = Rows::default();
     inspection.lines(source, whole, &mut |line| {
         while let Some(span) = gaps.next_if(|span| span.first < line.position) {
-            rows.add(&gap(span));
+            rows.add(&gap_row(span, json, view.certain));
         }
-        rows.add(&if json {
-            held_json(&line, false)
-        } else {
-            held_text(&line)
-        });
+        rows.add(&held_row(&line, json, false));
     });
-    gaps.for_each(|span| rows.add(&gap(span)));
+    gaps.for_each(|span| rows.add(&gap_row(span, json, view.certain)));
     rows.end()
 }
 
@@ -197,54 +179,46 @@ fn columns(position: &str, state: &str, kind: &str, bytes: &str) -> String {
     format!("{position:>10}  {state:<8}  {kind:<8}  {bytes:>8}  ")
 }
 
-fn held_text(line: &Line) -> String {
+/// Formats a position. `hidden` means that no replica would see it.
+fn held_row(line: &Line, json: bool, hidden: bool) -> String {
+    if json {
+        let value = json!({
+            "position": line.position,
+            "state": state(line),
+            "promised": line.promised,
+            "performed": line.performed,
+            "kind": line.kind,
+            "bytes": line.bytes,
+            "holds": contents(line),
+            "hidden": hidden,
+        });
+        return format!("{value}\n");
+    }
     let bytes = line
         .bytes
         .map(|bytes| bytes.to_string())
         .unwrap_or_default();
     let kind = line.kind.as_deref().unwrap_or_default().to_lowercase();
-    let mut page = Page::default();
-    page.words(
+    wrapped(
         &columns(&line.position.to_string(), state(line), &kind, &bytes),
         &contents(line),
-    );
-    page.text().to_owned()
+    )
 }
 
-fn gap_text(span: Span, certain: bool) -> String {
-    let (state, what) = if certain {
-        ("HOLE", "missing")
+fn gap_row(span: Span, json: bool, certain: bool) -> String {
+    let (code, state, what) = if certain {
+        ("hole", "HOLE", "missing")
     } else {
-        ("?", "unknown: not everything could be read")
+        ("unknown", "?", "unknown: not everything could be read")
     };
-    let mut page = Page::default();
+    if json {
+        let value = json!({ "position": span.first, "last": span.last, "state": code });
+        return format!("{value}\n");
+    }
     let count = words::count(span.count(), "position");
-    page.words(
+    wrapped(
         &columns(&span.first.to_string(), state, "", ""),
         &format!("{count} {what}"),
-    );
-    page.text().to_owned()
-}
-
-fn held_json(line: &Line, hidden: bool) -> String {
-    let value = serde_json::json!({
-        "position": line.position,
-        "state": state(line),
-        "promised": line.promised,
-        "performed": line.performed,
-        "kind": line.kind,
-        "bytes": line.bytes,
-        "holds": contents(line),
-        "hidden": hidden,
-    });
-    format!("{value}\n")
-}
-
-fn gap_json(span: Span, certain: bool) -> String {
-    let state = if certain { "hole" } else { "unknown" };
-    format!(
-        "{}\n",
-        serde_json::json!({ "position": span.first, "last": span.last, "state": state })
     )
 }
 

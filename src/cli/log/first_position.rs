@@ -36,7 +36,7 @@ struct Printed {
 
 impl BeginArgs {
     /// Returns the first position, if an option sets it.
-    pub(super) fn position(&self) -> anyhow::Result<Option<Begin>> {
+    pub fn position(&self) -> anyhow::Result<Option<Begin>> {
         let begin = self.begin.map(Begin::at).transpose().map_err(too_far)?;
         if self.beyond.is_empty() {
             return Ok(begin);

@@ -1,25 +1,21 @@
 //! `log init`: writes an empty log, as `mesos-log initialize` does, or one that begins beyond an old log.
 
-use std::path::Path;
-
 use clap::Args;
 use serde_json::json;
 
 use super::{
     first_position::BeginArgs,
-    new_log::{OwnerArgs, Planned, make, plan},
+    new_log::{OwnerArgs, Planned, files_json, heading, make, plan},
 };
 use crate::{
     cli::{
-        args::EndsWith,
         output::{print, print_json},
         page::Page,
     },
     exit::Exit,
 };
 use ::text::words;
-use hosts::Disk;
-use logs::replog::{Begin, Finding, Severity, Status, begun_files, initialized_files, inspect};
+use logs::replog::{Begin, Status, Summary, begun_files, initialized_files};
 use text::digest::sha256_hex;
 
 #[derive(Debug, Args)]
@@ -45,30 +41,19 @@ pub(super) fn init(args: &InitArgs) -> anyhow::Result<Exit> {
     let planned = plan(&args.dir, &args.owner)?;
     let files = begin.map_or_else(initialized_files, begun_files);
     if !args.dry_run {
-        make(&planned, &files, &|path| verify(path, begin))?;
+        make(&planned, &files, &|found| is_new(found, begin))?;
     }
     report(args, &planned, begin, &files)?;
     Ok(Exit::Done)
 }
 
-/// Reads the new log back, and checks that it is as intended.
-fn verify(path: &Path, begin: Option<Begin>) -> anyhow::Result<()> {
-    let found = inspect(&Disk::new(path)).summary;
+/// Returns whether a log votes, begins at the right position, and has no entries.
+fn is_new(found: &Summary, begin: Option<Begin>) -> bool {
     let view = &found.mesos_view;
-    let damage = found
-        .findings
-        .iter()
-        .find(|finding: &&Finding| finding.severity == Severity::Damage);
-    let begins = view.begun_at == begin.map(Begin::position);
-    if view.status == Some(Status::Voting) && view.written() == 0 && begins && damage.is_none() {
-        return Ok(());
-    }
-    let said = logs::replog::verdict::one_line(&found);
-    let why = format!(
-        "{} was written, but is wrong: {said}. Do not start a scheduler with it",
-        path.display()
-    );
-    Err(EndsWith::new(Exit::Failed, why).into())
+    view.status == Some(Status::Voting)
+        && view.written() == 0
+        && view.begun_at == begin.map(Begin::position)
+        && found.damage().is_none()
 }
 
 fn report(
@@ -79,29 +64,20 @@ fn report(
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
     if args.json {
-        let files: Vec<_> = files
-            .iter()
-            .map(|(name, bytes)| json!({ "name": name, "bytes": bytes.len(), "sha256": sha256_hex(bytes) }))
-            .collect();
         let owner = planned
             .owner
             .map(|(uid, gid)| json!({ "uid": uid, "gid": gid }));
         let value = json!({
             "path": path, "written": !args.dry_run, "status": "VOTING", "actions": u8::from(begin.is_some()),
             "begin": begin,
-            "mode": format!("{:04o}", planned.mode), "owner": owner, "files": files,
+            "mode": format!("{:04o}", planned.mode), "owner": owner, "files": files_json(files),
         });
         return print_json(&value);
     }
-    let mut page = Page::default();
-    page.words("", &path);
-    page.words(
-        "",
-        if args.dry_run {
-            "nothing was written (--dry-run). This would be written:"
-        } else {
-            "initialized and checked: VOTING, no positions"
-        },
+    let mut page = heading(
+        &path,
+        args.dry_run,
+        "initialized and checked: VOTING, no positions",
     );
     if let Some(begin) = begin {
         page.field(
@@ -130,13 +106,13 @@ fn report(
             "",
             "Initialize all replicas or none: two empty ones outvote one that still has data.",
         );
-        elsewhere(&mut page, planned, begin);
+        elsewhere(&mut page, &path, begin);
     }
     print(page.text())
 }
 
 /// Adds what to do on the other hosts.
-fn elsewhere(page: &mut Page, planned: &Planned, begin: Option<Begin>) {
+fn elsewhere(page: &mut Page, path: &str, begin: Option<Begin>) {
     let Some(begin) = begin else {
         let text = "Is a host dead? When it comes back, its old log can undo the new one. Prevent that: begin the new log \
                     beyond the old one (--beyond, --begin).";
@@ -144,9 +120,6 @@ fn elsewhere(page: &mut Page, planned: &Planned, begin: Option<Begin>) {
         return;
     };
     page.words("", "Begin it at the same position on every other host:");
-    let (path, at) = (
-        planned.target.display().to_string(),
-        begin.position().to_string(),
-    );
-    page.command(&["firstlight", "log", "init", &path, "--begin", &at]);
+    let at = begin.position().to_string();
+    page.command(&["firstlight", "log", "init", path, "--begin", &at]);
 }

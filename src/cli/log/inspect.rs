@@ -86,7 +86,7 @@ pub(super) enum Library {
 }
 
 impl Library {
-    pub(super) fn profile(self) -> Profile {
+    pub fn profile(self) -> Profile {
         match self {
             Self::Old => Profile::Leveldb14,
             Self::Bundled => Profile::Leveldb119,
@@ -94,7 +94,7 @@ impl Library {
         }
     }
 
-    fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Old => "1.4, bundled with Mesos up to 1.2",
             Self::Bundled => "1.19, bundled with Mesos since 1.3",
@@ -133,7 +133,7 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
     }
     if dirs.len() > 1 && !dirs.iter().any(|dir| Path::new(dir).exists()) {
         let why = "none of these directories exists. Check the paths (-native_log_file_path) and the host";
-        return Err(EndsWith::new(Exit::Unreadable, why.to_owned()).into());
+        return Err(EndsWith::new(Exit::Unreadable, why).into());
     }
     let copies = if args.alike {
         Vec::new()
@@ -150,15 +150,14 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
             "firstlight: {file} is a file, but a replica's log is a directory. Unpack an archive first"
         );
     }
-    let logs = super::scan::said(&args.logs, args.zone.as_deref())?;
+    let logs = super::scan::summaries(&args.logs, args.zone.as_deref())?;
     let found: Report = report(&InspectOptions {
         logs: &logs,
         dirs: &dirs,
         copies: &copies,
         quorum: args.quorum,
         user: args.user.as_deref(),
-        profile: args.leveldb.profile(),
-        leveldb: args.leveldb.name(),
+        library: args.leveldb,
         answers: Answers {
             failing_over: args.failing_over.into(),
             unusual_messages: args.unusual_messages.into(),
@@ -247,9 +246,5 @@ fn have_same_contents(one: &str, other: &str, files: &BTreeMap<OsString, u64>) -
 /// Removes slashes at the end, as Mesos does.
 pub(super) fn without_end_slashes(dir: &str) -> String {
     let cut = dir.trim_end_matches('/');
-    if cut.is_empty() {
-        dir.to_owned()
-    } else {
-        cut.to_owned()
-    }
+    if cut.is_empty() { dir } else { cut }.to_owned()
 }

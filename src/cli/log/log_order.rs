@@ -4,9 +4,11 @@
 //! by their first and last bytes.
 
 use std::{
+    cmp::Reverse,
     collections::BTreeMap,
     fs::File,
     io::{Read as _, Seek as _, SeekFrom},
+    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
 };
 
@@ -42,12 +44,8 @@ impl Begin {
     /// Returns false if the other log, which has the same beginning, differs at the end of this one.
     fn may_be_in(&self, other: &Path) -> bool {
         let mut there = vec![0; self.end.len()];
-        let read = File::open(other).and_then(|mut file| {
-            file.seek(SeekFrom::Start(
-                self.bytes.saturating_sub(self.end.len() as u64),
-            ))?;
-            file.read_exact(&mut there)
-        });
+        let at = self.bytes.saturating_sub(self.end.len() as u64);
+        let read = File::open(other).and_then(|file| file.read_exact_at(&mut there, at));
         self.end.is_empty() || read.is_ok_and(|()| there == self.end)
     }
 }
@@ -73,22 +71,22 @@ pub(super) fn begin(path: &Path) -> Begin {
     unpack.finish(&mut |log| text.extend_from_slice(log));
     let is_packed = Packed::told(&bytes).is_some();
     let first_ms = scan(path, &text).first_ms;
-    let last_ms = if is_packed {
-        None
-    } else {
-        scan(path, &end).last_ms
-    };
     text.truncate(BEGIN_BYTES);
-    end.drain(..end.len().saturating_sub(BEGIN_BYTES));
     if is_packed {
-        end.clear();
+        // Of a plain and a compressed file, the compressed one is the copy: its size counts as 0.
+        return Begin {
+            text,
+            first_ms,
+            ..Begin::default()
+        };
     }
-    // Of a plain and a compressed file, the compressed one is the copy.
+    let last_ms = scan(path, &end).last_ms;
+    end.drain(..end.len().saturating_sub(BEGIN_BYTES));
     Begin {
         text,
         first_ms,
         last_ms,
-        bytes: if is_packed { 0 } else { len },
+        bytes: len,
         end,
     }
 }
@@ -99,10 +97,7 @@ pub(super) fn side_by_side<'b>(logs: impl Iterator<Item = &'b Begin>) -> bool {
         .filter_map(|log| Some((log.first_ms?, log.last_ms?)))
         .collect();
     spans.sort_unstable();
-    spans.windows(2).any(|two| {
-        let [(from, end), (next, last)] = two else {
-            return false;
-        };
+    spans.array_windows().any(|[(from, end), (next, last)]| {
         let (both, shorter) = (end.min(last) - next, (end - from).min(last - next));
         both > BESIDE_MS || both > 0 && both * 2 > shorter
     })
@@ -149,10 +144,7 @@ pub(super) fn copies(files: &BTreeMap<PathBuf, Begin>) -> BTreeMap<PathBuf, Path
             longest.insert(&begin.text, (file, begin));
             continue;
         };
-        // Of two equal files, the one with the shorter name is kept.
-        let rank = |(file, begin): (&PathBuf, &Begin)| {
-            (begin.bytes, std::cmp::Reverse(file.as_os_str().len()))
-        };
+
         let (whole, copy) = if rank(*known) >= rank((file, begin)) {
             (*known, (file, begin))
         } else {
@@ -165,6 +157,11 @@ pub(super) fn copies(files: &BTreeMap<PathBuf, Begin>) -> BTreeMap<PathBuf, Path
         }
     }
     found
+}
+
+/// Ranks files with the same beginning: the longer one is kept, or else the one with the shorter name.
+fn rank((file, begin): (&PathBuf, &Begin)) -> (u64, Reverse<usize>) {
+    (begin.bytes, Reverse(file.as_os_str().len()))
 }
 
 #[cfg(test)]

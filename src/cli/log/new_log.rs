@@ -15,18 +15,20 @@ use std::{
 };
 
 use clap::Args;
+use serde_json::{Value, json};
 
 use super::inspect::without_end_slashes;
 use super::surroundings::user_and_group;
 use crate::{
     cli::{
         args::{EndsWith, bad_input},
-        page::command,
+        page::{Page, command},
     },
     exit::Exit,
 };
-use ::text::words;
-use logs::replog::LOST;
+use ::text::{digest::sha256_hex, words};
+use hosts::Disk;
+use logs::replog::{LOST, Summary, inspect, verdict::one_line};
 
 /// Mode of the files, as a replica creates them.
 const FILE_MODE: u32 = 0o644;
@@ -70,6 +72,7 @@ impl Planned {
     }
 }
 
+/// Describes an error of the file system, and how to solve it.
 fn failed(doing: &str, path: &Path, error: &io::Error) -> anyhow::Error {
     let next = match error.kind() {
         io::ErrorKind::PermissionDenied => "; run as the scheduler's user or with sudo",
@@ -92,11 +95,7 @@ pub(super) fn plan(dir: &str, owned: &OwnerArgs) -> anyhow::Result<Planned> {
             target.display()
         )));
     };
-    let parent = if parent.as_os_str().is_empty() {
-        Path::new(".")
-    } else {
-        parent
-    };
+    let parent = or_current(parent);
     let there = match fs::symlink_metadata(&target) {
         Ok(found) => Some(found),
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
@@ -183,14 +182,17 @@ fn account(user: &str) -> anyhow::Result<(u32, u32)> {
     })
 }
 
-/// Writes the log, and checks it with `verify` before and after it gets its name. Removes it again if that fails.
+/// Decides whether a log that was read back is as intended.
+type IsRight<'f> = dyn Fn(&Summary) -> bool + 'f;
+
+/// Writes the log, and checks it before and after it gets its name. Removes it again if that fails.
 pub(super) fn make(
     planned: &Planned,
     files: &[(&'static str, Vec<u8>)],
-    verify: &dyn Fn(&Path) -> anyhow::Result<()>,
+    is_right: &IsRight<'_>,
 ) -> anyhow::Result<()> {
     let mut made = Vec::new();
-    if let Err(error) = write(planned, files, verify, &mut made).and_then(|()| place(planned)) {
+    if let Err(error) = write(planned, files, is_right, &mut made).and_then(|()| place(planned)) {
         // Only files of this process. The directory is removed only if it is empty.
         made.iter().for_each(|path| drop(fs::remove_file(path)));
         if planned.fresh() {
@@ -198,7 +200,7 @@ pub(super) fn make(
         }
         return Err(error);
     }
-    verify(&planned.target)
+    verify(&planned.target, is_right)
 }
 
 fn write_file(path: &Path, bytes: &[u8], made: &mut Vec<PathBuf>) -> io::Result<()> {
@@ -217,7 +219,7 @@ fn write_file(path: &Path, bytes: &[u8], made: &mut Vec<PathBuf>) -> io::Result<
 fn write(
     planned: &Planned,
     files: &[(&'static str, Vec<u8>)],
-    verify: &dyn Fn(&Path) -> anyhow::Result<()>,
+    is_right: &IsRight<'_>,
     made: &mut Vec<PathBuf>,
 ) -> anyhow::Result<()> {
     let at = planned.at.as_path();
@@ -233,7 +235,7 @@ fn write(
         write_file(&path, bytes, made).map_err(|error| failed("writing", &path, &error))?;
         give(&path, planned.owner)?;
     }
-    verify(at)?;
+    verify(at, is_right)?;
     give(at, planned.owner)?;
     let mode = fs::metadata(at)
         .map_err(|error| failed("reading", at, &error))?
@@ -269,9 +271,48 @@ fn place(planned: &Planned) -> anyhow::Result<()> {
     }
     fs::rename(&planned.at, &planned.target)
         .map_err(|error| failed("renaming to", &planned.target, &error))?;
-    let parent = planned
-        .target
-        .parent()
-        .filter(|parent| !parent.as_os_str().is_empty());
-    sync(parent.unwrap_or_else(|| Path::new(".")))
+    sync(or_current(planned.target.parent().unwrap_or(Path::new(""))))
+}
+
+/// Returns `.` for an empty path.
+fn or_current(dir: &Path) -> &Path {
+    if dir.as_os_str().is_empty() {
+        Path::new(".")
+    } else {
+        dir
+    }
+}
+
+/// Reads a new log back, and fails unless `is_right` accepts it.
+fn verify(path: &Path, is_right: &IsRight<'_>) -> anyhow::Result<()> {
+    let found = inspect(&Disk::new(path)).summary;
+    if is_right(&found) {
+        return Ok(());
+    }
+    let why = format!(
+        "{} was written, but is wrong: {}. Do not start a scheduler with it",
+        path.display(),
+        one_line(&found)
+    );
+    Err(EndsWith::new(Exit::Failed, why).into())
+}
+
+/// Describes the files of a new log for the JSON output.
+pub(super) fn files_json(files: &[(&'static str, Vec<u8>)]) -> Vec<Value> {
+    files.iter().map(|(name, bytes)| json!({ "name": name, "bytes": bytes.len(), "sha256": sha256_hex(bytes) })).collect()
+}
+
+/// Begins the text about a new log. `done` says what happened, unless this is a dry run.
+pub(super) fn heading(path: &str, dry_run: bool, done: &str) -> Page {
+    let mut page = Page::default();
+    page.words("", path);
+    page.words(
+        "",
+        if dry_run {
+            "nothing was written (--dry-run). This would be written:"
+        } else {
+            done
+        },
+    );
+    page
 }

@@ -14,7 +14,6 @@ const EVERY: Duration = Duration::from_secs(1);
 const NAME: usize = 40;
 
 /// A line on the terminal that is overwritten, and removed at the end.
-#[derive(Debug)]
 pub(super) struct Progress {
     name: String,
     len: u64,
@@ -24,7 +23,7 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Prints nothing if standard error is not a terminal.
-    pub(super) fn of(path: &Path, len: u64) -> Self {
+    pub fn of(path: &Path, len: u64) -> Self {
         let name = path
             .file_name()
             .unwrap_or(path.as_os_str())
@@ -39,7 +38,7 @@ impl Progress {
     }
 
     /// Updates the line. `read` is the number of bytes so far.
-    pub(super) fn at(&mut self, read: u64) {
+    pub fn at(&mut self, read: u64) {
         let Some(told) = self.told.filter(|told| told.elapsed() >= EVERY) else {
             return;
         };

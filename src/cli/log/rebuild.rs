@@ -11,23 +11,21 @@ use super::surroundings::surround;
 use super::{
     first_position::BeginArgs,
     inspect::without_end_slashes,
-    new_log::{OwnerArgs, Planned, make, plan},
+    new_log::{OwnerArgs, Planned, files_json, heading, make, plan},
 };
 use crate::{
     cli::{
         args::{EndsWith, bad_input},
         output::{print, print_json},
-        page::Page,
     },
     exit::Exit,
 };
 use ::text::words;
 use hosts::Disk;
 use logs::replog::{
-    Lock, Part, RebuildError, Rebuilt, Span, Summary, describe, inspect, positions, recover,
+    Lock, Part, RebuildError, Rebuilt, Span, Summary, describe, positions, recover,
     verdict::one_line,
 };
-use text::digest::sha256_hex;
 
 #[derive(Debug, Args)]
 pub struct RebuildArgs {
@@ -80,7 +78,9 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
     })?;
     one_log(&built)?;
     if !args.dry_run {
-        make(&planned, &built.files, &|path| verify(path, &found))?;
+        make(&planned, &built.files, &|written| {
+            written.mesos_view == found.mesos_view && written.content == found.content
+        })?;
     }
     report(args, &planned, &built, &found)?;
     Ok(Exit::Done)
@@ -101,20 +101,6 @@ fn one_log(built: &Rebuilt) -> anyhow::Result<()> {
     )))
 }
 
-/// Reads the new log back, and compares it with what was built.
-fn verify(path: &Path, wanted: &Summary) -> anyhow::Result<()> {
-    let found = inspect(&Disk::new(path)).summary;
-    if found.mesos_view == wanted.mesos_view && found.content == wanted.content {
-        return Ok(());
-    }
-    let why = format!(
-        "{} was written, but is wrong: {}. Do not start a scheduler with it",
-        path.display(),
-        one_line(&found)
-    );
-    Err(EndsWith::new(Exit::Failed, why).into())
-}
-
 fn report(
     args: &RebuildArgs,
     planned: &Planned,
@@ -123,29 +109,15 @@ fn report(
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
     if args.json {
-        let files = built.files.iter();
-        let files =
-            files.map(|(name, bytes)| json!({ "name": name, "bytes": bytes.len(), "sha256": sha256_hex(bytes) }));
         let value = json!({
-            "path": path, "written": !args.dry_run, "log": found, "rebuilt": built.report, "files": files.collect::<Vec<_>>(),
+            "path": path, "written": !args.dry_run, "log": found, "rebuilt": built.report, "files": files_json(&built.files),
         });
         return print_json(&value);
     }
-    let (report, mut page) = (&built.report, Page::default());
-    page.words("", &path);
-    page.words(
-        "",
-        if args.dry_run {
-            "nothing was written (--dry-run). This would be written:"
-        } else {
-            "written and checked"
-        },
-    );
+    let report = &built.report;
+    let mut page = heading(&path, args.dry_run, "written and checked");
     page.field("log", &one_line(found));
-    let whole = Span {
-        first: report.begin,
-        last: report.end,
-    };
+    let whole = Span::new(report.begin, report.end);
     page.field("built from", &format!("positions {whole} of the old log"));
     let missing = if report.missing_count == 0 {
         "nothing".to_owned()

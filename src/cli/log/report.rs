@@ -5,13 +5,13 @@ use std::{collections::BTreeMap, path::Path};
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
 
-use super::surroundings::surround;
+use super::{inspect::Library, surroundings::surround};
 use crate::exit::Exit;
 use hosts::Disk;
 use logs::logscan::{HostLogSummary, leadership, messages};
 use logs::replog::{
-    ComparedReplica, Comparison, Inspection, Lock, NOT_A_LOG, Profile, ReplicaGroup, Severity,
-    Status, Summary, Surroundings, compare, inspect_as,
+    ComparedReplica, Comparison, Finding, Inspection, Lock, NOT_A_LOG, ReplicaGroup, Status,
+    Summary, Surroundings, compare, inspect_as,
     verdict::{AnswerCheck, Answers, Decision, Evidence, Reason, Replica, Values, Verdict, judge},
 };
 
@@ -21,7 +21,7 @@ const MOMENT_MS: i64 = 5_000;
 const COPIED_WITHIN_MS: i64 = 15 * 60_000;
 
 /// One directory: what a replica would find in it, Aurora's contents, and its surroundings.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Directory {
     /// The contents.
     #[serde(flatten)]
@@ -34,7 +34,7 @@ pub(super) struct Directory {
 }
 
 /// The assumptions of the verdict.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Assumed {
     /// The quorum (`-native_log_quorum_size`).
     pub quorum: u32,
@@ -47,7 +47,7 @@ pub(super) struct Assumed {
 }
 
 /// The verdict over several directories.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Judged {
     /// `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`.
     pub decision: String,
@@ -66,7 +66,7 @@ pub(super) struct Judged {
 }
 
 /// The output of `log inspect --json`.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Report {
     /// The directories, in the order in which they were named.
     pub directories: Vec<Directory>,
@@ -87,15 +87,13 @@ pub fn schema() -> Schema {
     schema_for!(Report)
 }
 
-#[derive(Debug)]
 pub(super) struct InspectOptions<'a> {
     pub dirs: &'a [String],
     /// Pairs of equal directories, in the order of `dirs`.
     pub copies: &'a [(&'a str, &'a str)],
     pub quorum: Option<u32>,
     pub user: Option<&'a str>,
-    pub profile: Profile,
-    pub leveldb: &'a str,
+    pub library: Library,
     pub answers: Answers,
     pub logs: &'a [HostLogSummary],
 }
@@ -105,110 +103,56 @@ pub(super) fn report(asked: &InspectOptions<'_>) -> Report {
     let mut read: Vec<(Inspection, Surroundings)> = Vec::new();
     for dir in asked.dirs {
         let path = Path::new(dir);
-        let inspection = inspect_as(&Disk::new(path), asked.profile);
+        let inspection = inspect_as(&Disk::new(path), asked.library.profile());
         read.push((inspection, surround(path, asked.user)));
     }
     let majority = u32::try_from(read.len() / 2 + 1).unwrap_or(u32::MAX);
     let quorum = asked.quorum.unwrap_or(majority);
-    let assumed = Assumed {
-        quorum,
-        quorum_given: asked.quorum.is_some(),
-        leveldb: asked.leveldb.to_owned(),
-        user: asked.user.map(str::to_owned),
-    };
-    let several = read.len() > 1;
-    let comparison = several.then(|| {
-        let all: Vec<ComparedReplica<'_>> = read
+    let (comparison, evidence) = (read.len() > 1)
+        .then(|| (comparison(&read, quorum), evidence(&read, quorum, asked)))
+        .unzip();
+    let mut report = Report {
+        hindered: read
             .iter()
-            .map(|(inspection, _)| ComparedReplica {
-                name: &inspection.summary.path,
-                inspection: looked_at(inspection).then_some(inspection),
-            })
-            .collect();
-        compare(
-            &all,
-            ReplicaGroup {
-                quorum: Some(quorum),
-                auto_initialize: false,
-            },
-        )
-    });
-    let mut evidence = several.then(|| evidence(&read, quorum, asked));
-    let verdict = evidence
-        .as_mut()
-        .map(|evidence| judge_without_copies(evidence, asked.copies));
-    // Replicas that were not named may have the data that these lost.
-    let others = evidence.as_ref().map_or(0, Evidence::unnamed);
-    let unnamed = others
-        * usize::from(
-            verdict
-                .as_ref()
-                .is_some_and(|one| one.decision == Decision::Reinitialize),
-        );
-    let verdict = verdict.map(|mut verdict| {
-        if unnamed > 0 {
-            verdict.decision = Decision::CannotTell;
-        }
-        verdict
-    });
-    let decision = verdict.as_ref().map(|verdict| verdict.decision.clone());
-    let hindered = read
-        .iter()
-        .flat_map(|(_, around)| &around.findings)
-        .any(|finding| finding.severity == Severity::Damage);
-    let directories: Vec<Directory> = read
-        .into_iter()
-        .map(|(inspection, around)| directory(inspection.summary, around))
-        .collect();
-    let mut verdict = verdict.map(judged);
-    if let Some(verdict) = verdict
-        .as_mut()
-        .filter(|_| decision == Some(Decision::Healthy))
-        && let Some(headline) = healthy_headline(&directories, hindered)
-    {
-        verdict.headline = headline;
-    }
-    if let Some(verdict) = verdict.as_mut().filter(|_| unnamed > 0) {
-        verdict.headline = format!(
-            "cannot tell: these replicas have lost the log, but {unnamed} more may have it. Name every replica, and do not initialize any"
-        );
-    }
-    if let Some(verdict) = verdict
-        .as_mut()
-        .filter(|_| matches!(decision, Some(Decision::DoNotTouchSurvivor { .. })))
-    {
-        if others > 0 {
-            verdict.headline = format!(
-                "name every replica before you rename any log, because {others} more may have the same data. Of these: {}",
-                verdict.headline
-            );
-        } else if are_from_different_times(&directories) {
-            verdict.headline = format!(
-                "if these are not copies from different times (the later one would have more): {}",
-                verdict.headline
-            );
-        }
-    }
-    // A mistyped path looks like a lost log.
-    let gone = directories
-        .iter()
-        .filter(|one| !one.summary.exists)
-        .map(|one| one.summary.path.as_str());
-    let gone = gone.collect::<Vec<_>>().join(" or ");
-    if let Some(verdict) = verdict.as_mut().filter(|_| !gone.is_empty()) {
-        verdict.headline = format!(
-            "{gone} does not exist. If this path is right: {}",
-            verdict.headline
-        );
-    }
-    Report {
-        directories,
+            .flat_map(|(_, around)| &around.findings)
+            .any(Finding::is_damage),
+        directories: read
+            .into_iter()
+            .map(|(inspection, around)| directory(inspection.summary, around))
+            .collect(),
         comparison,
-        verdict,
-        assumed,
-        decision,
-        hindered,
+        verdict: None,
+        decision: None,
+        assumed: Assumed {
+            quorum,
+            quorum_given: asked.quorum.is_some(),
+            leveldb: asked.library.name().to_owned(),
+            user: asked.user.map(str::to_owned),
+        },
+    };
+    if let Some(mut evidence) = evidence {
+        let verdict = judge_without_copies(&mut evidence, asked.copies);
+        report.add_verdict(verdict, evidence.unnamed());
     }
+    report
+}
+
+fn comparison(read: &[(Inspection, Surroundings)], quorum: u32) -> Comparison {
+    let all: Vec<ComparedReplica<'_>> = read
+        .iter()
+        .map(|(inspection, _)| ComparedReplica {
+            name: &inspection.path,
+            // A missing directory is known to be empty.
+            inspection: inspection.mesos_view.certain.then_some(inspection),
+        })
+        .collect();
+    compare(
+        &all,
+        ReplicaGroup {
+            quorum: Some(quorum),
+            auto_initialize: false,
+        },
+    )
 }
 
 /// Returns the verdict. A backup copy is not a second vote: if the verdict would give up a replica because the others
@@ -278,11 +222,6 @@ fn healthy_headline(directories: &[Directory], hindered: bool) -> Option<String>
     }
 }
 
-/// Returns whether the contents are known. A missing directory is known to be empty.
-fn looked_at(inspection: &Inspection) -> bool {
-    inspection.summary.mesos_view.certain
-}
-
 fn evidence(
     read: &[(Inspection, Surroundings)],
     quorum: u32,
@@ -308,28 +247,14 @@ fn evidence(
 
 /// Merges the findings in a directory and those around it into one list, worst first.
 fn directory(mut summary: Summary, mut surroundings: Surroundings) -> Directory {
-    let known: Vec<String> = summary
-        .findings
-        .iter()
-        .map(|finding| finding.code.clone())
-        .collect();
-    let around = std::mem::take(&mut surroundings.findings);
-    let only_hindered = summary.worst() != Some(Severity::Damage)
-        && around
-            .iter()
-            .any(|finding| finding.severity == Severity::Damage);
+    let mut around = std::mem::take(&mut surroundings.findings);
+    let only_hindered = summary.damage().is_none() && around.iter().any(Finding::is_damage);
     // Reports an unreadable directory only once.
-    let unlisted = known
-        .iter()
-        .any(|code| code == "directory-missing" || code == "directory-unreadable");
-    summary.findings.extend(
-        around
-            .into_iter()
-            .filter(|finding| !(unlisted && finding.code == "directory-problem")),
-    );
-    summary
-        .findings
-        .sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+    if summary.has("directory-missing") || summary.has("directory-unreadable") {
+        around.retain(|finding| finding.code != "directory-problem");
+    }
+    summary.findings.extend(around);
+    Finding::sort(&mut summary.findings);
     Directory {
         summary,
         surroundings,
@@ -337,21 +262,9 @@ fn directory(mut summary: Summary, mut surroundings: Surroundings) -> Directory 
     }
 }
 
-fn judged(verdict: Verdict) -> Judged {
-    Judged {
-        decision: verdict.decision.word().to_owned(),
-        directory: verdict.decision.host().map(str::to_owned),
-        headline: verdict.headline(),
-        reasons: verdict.reasons,
-        missing: verdict.missing,
-        answers: verdict.answers,
-        copy_first: verdict.copy_first,
-    }
-}
-
 impl Directory {
     /// Returns whether nothing could be read.
-    pub(super) fn unread(&self) -> bool {
+    pub fn unread(&self) -> bool {
         self.summary.has("directory-unreadable")
     }
 
@@ -362,20 +275,67 @@ impl Directory {
     }
 
     /// Returns whether the scheduler's user may not use it.
-    pub(super) fn foreign_owner(&self) -> bool {
+    pub fn foreign_owner(&self) -> bool {
         self.summary.has("owner-directory") || self.summary.has("owner-files")
     }
 
     /// Returns whether the replica votes, and nothing is or would be lost.
-    pub(super) fn sound(&self) -> bool {
-        self.summary.mesos_view.status == Some(Status::Voting)
-            && self.summary.worst() != Some(Severity::Damage)
+    pub fn sound(&self) -> bool {
+        self.summary.mesos_view.status == Some(Status::Voting) && self.summary.damage().is_none()
     }
 }
 
 impl Report {
+    /// Adds the verdict, with the doubts that only this command knows. `unnamed` replicas of the group were not given.
+    fn add_verdict(&mut self, mut verdict: Verdict, unnamed: usize) {
+        let mut headline = verdict.headline();
+        match verdict.decision {
+            Decision::Healthy => {
+                headline = healthy_headline(&self.directories, self.hindered).unwrap_or(headline);
+            }
+            // Replicas that were not named may have the data that these lost.
+            Decision::Reinitialize if unnamed > 0 => {
+                verdict.decision = Decision::CannotTell;
+                headline = format!(
+                    "cannot tell: these replicas have lost the log, but {unnamed} more may have it. Name every replica, and do not initialize any"
+                );
+            }
+            Decision::DoNotTouchSurvivor { .. } if unnamed > 0 => {
+                headline = format!(
+                    "name every replica before you rename any log, because {unnamed} more may have the same data. Of these: {headline}"
+                );
+            }
+            Decision::DoNotTouchSurvivor { .. } if are_from_different_times(&self.directories) => {
+                headline = format!(
+                    "if these are not copies from different times (the later one would have more): {headline}"
+                );
+            }
+            _ => {}
+        }
+        // A mistyped path looks like a lost log.
+        let gone = self
+            .directories
+            .iter()
+            .filter(|one| !one.summary.exists)
+            .map(|one| one.summary.path.as_str());
+        let gone = gone.collect::<Vec<_>>().join(" or ");
+        if !gone.is_empty() {
+            headline = format!("{gone} does not exist. If this path is right: {headline}");
+        }
+        self.verdict = Some(Judged {
+            decision: verdict.decision.word().to_owned(),
+            directory: verdict.decision.host().map(str::to_owned),
+            headline,
+            reasons: verdict.reasons,
+            missing: verdict.missing,
+            answers: verdict.answers,
+            copy_first: verdict.copy_first,
+        });
+        self.decision = Some(verdict.decision);
+    }
+
     /// Returns the exit code.
-    pub(super) fn exit(&self) -> Exit {
+    pub fn exit(&self) -> Exit {
         match (&self.decision, self.directories.as_slice()) {
             // The logs are good, but the user may not use them, or the disk is full.
             (Some(Decision::Healthy), _) if self.hindered => Exit::NotSound,

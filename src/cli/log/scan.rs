@@ -16,23 +16,23 @@ use serde::Serialize;
 
 use super::{
     scan_text,
-    source::{Hosts, NotRead, Place, Turn, follow, read, sources, written_ms},
+    source::{Hosts, NotRead, Place, follow, read, sources, written_ms},
+    text::wrapped,
 };
 use crate::{
     cli::{
         args::{EndsWith, bad_input},
         locate,
         output::{print, print_json},
-        page::Page,
     },
     exit::Exit,
 };
+use ::text::units::{duration, zone};
 use ::text::{decode, words};
 use logs::logscan::{
     Clock, Diagnosis, Election, End, Health, HostLogSummary, KnownLine, NOT_TOLD, Scan, Scanner,
     Table, across, is_obstacle, on_one_clock,
 };
-use text::units::{duration, zone};
 
 /// Largest file with patterns.
 const PATTERNS_BYTES_MAX: u64 = 4 << 20;
@@ -90,7 +90,7 @@ pub struct ScanArgs {
 }
 
 /// The logs of one host.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct HostLog {
     /// The files that were read, oldest first.
     pub sources: Vec<String>,
@@ -106,6 +106,16 @@ pub(super) struct HostLog {
 }
 
 impl HostLog {
+    fn of(scan: Scan, sources: Vec<String>, notes: Vec<String>) -> Self {
+        Self {
+            diagnoses: scan.diagnoses(),
+            sources,
+            notes,
+            incomplete: false,
+            scan,
+        }
+    }
+
     /// Returns whether every line was read, and has a certain time.
     fn is_whole(&self) -> bool {
         let scan = &self.scan;
@@ -117,7 +127,7 @@ impl HostLog {
 }
 
 /// A leadership.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Led {
     /// The leader.
     pub host: String,
@@ -129,7 +139,7 @@ pub(super) struct Led {
 }
 
 /// The output of `log scan --json`.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Report {
     /// The logs of each host.
     pub hosts: BTreeMap<String, HostLog>,
@@ -186,7 +196,7 @@ impl Report {
     }
 
     /// Returns the exit code for the worst conclusion.
-    pub(super) fn exit(&self) -> Exit {
+    pub fn exit(&self) -> Exit {
         // A line that only the user's own patterns know does not show a scheduler's log.
         let mut hosts = self.hosts.values().filter(|host| !host.scan.only_notes);
         let worst = self
@@ -204,7 +214,7 @@ impl Report {
     }
 
     /// Returns whether the lines are missing that would prove a healthy log.
-    pub(super) fn is_not_told(&self) -> bool {
+    pub fn is_not_told(&self) -> bool {
         self.is_across(NOT_TOLD) || self.is_across("extract")
     }
 
@@ -214,7 +224,7 @@ impl Report {
     }
 
     /// Returns whether the only problem is that leaders do not register with Mesos.
-    pub(super) fn is_mesos_side(&self) -> bool {
+    pub fn is_mesos_side(&self) -> bool {
         self.diagnoses()
             .filter(|found| found.bad)
             .all(|found| ["mesos-side", "not-registering"].contains(&found.code.as_str()))
@@ -247,15 +257,10 @@ impl Report {
 fn leaderships(scans: &BTreeMap<String, Scan>) -> Vec<Led> {
     let mut all = Vec::new();
     for (host, scan) in scans {
-        all.extend(scan.elections.iter().map(|election| {
-            Led {
-                host: host.clone(),
-                lasted_ms: election
-                    .ended_ms
-                    .zip(election.started_ms)
-                    .map(|(end, start)| end - start),
-                election: election.clone(),
-            }
+        all.extend(scan.elections.iter().map(|election| Led {
+            host: host.clone(),
+            lasted_ms: election.lasted_ms(),
+            election: election.clone(),
         }));
     }
     all.sort_by_key(|led| led.election.started_ms);
@@ -293,7 +298,14 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
         now_ms: now.as_millisecond(),
         zone,
     };
-    let scanner = || scanner(args, &clock, &table, (from, to));
+    let scanner = ScannerOptions {
+        clock,
+        table: &table,
+        from,
+        to,
+        // With a named host, all lines are from that host.
+        by_host: args.host.is_none() && !args.files.iter().any(|file| file.contains('=')),
+    };
     let hosts = if args.follow {
         let mut all = found.into_iter();
         let (Some((host, places)), None) = (all.next(), all.next()) else {
@@ -302,9 +314,9 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
         let [Place::File(path)] = places.as_slice() else {
             return Err(one_file());
         };
-        BTreeMap::from([(host, followed(args, path, scanner())?)])
+        BTreeMap::from([(host, followed(args, path, scanner.start())?)])
     } else {
-        all_hosts(&found, scanner, args.zone.is_none(), &mut not_read)?
+        all_hosts(&found, &scanner, args.zone.is_none(), &mut not_read)?
     };
     if let Some(first) = not_read.first().filter(|_| hosts.is_empty()) {
         return Err(unreadable(format!("{}: {}", first.place, first.why)));
@@ -340,19 +352,24 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
     Ok(report.exit())
 }
 
-fn scanner(
-    args: &ScanArgs,
-    clock: &Clock,
-    table: &Arc<Table>,
-    (from, to): (Option<i64>, Option<i64>),
-) -> Scanner {
-    let mut scanner = Scanner::with(clock.clone(), table.clone());
-    scanner.within(from, to);
-    // With a named host, all lines are from that host.
-    if args.host.is_none() && !args.files.iter().any(|file| file.contains('=')) {
-        scanner.by_host();
+/// The settings that the scanners of all hosts share.
+struct ScannerOptions<'t> {
+    clock: Clock,
+    table: &'t Arc<Table>,
+    from: Option<i64>,
+    to: Option<i64>,
+    by_host: bool,
+}
+
+impl ScannerOptions<'_> {
+    fn start(&self) -> Scanner {
+        let mut scanner = Scanner::with(self.clock.clone(), self.table.clone());
+        scanner.within(self.from, self.to);
+        if self.by_host {
+            scanner.by_host();
+        }
+        scanner
     }
-    scanner
 }
 
 fn unreadable(why: String) -> anyhow::Error {
@@ -366,13 +383,13 @@ fn one_file() -> anyhow::Error {
 /// Reads the logs of all hosts. `guesses_zone` is true if the user named no time zone.
 fn all_hosts(
     found: &Hosts,
-    scanner: impl Fn() -> Scanner,
+    scanner: &ScannerOptions<'_>,
     guesses_zone: bool,
     not_read: &mut Vec<NotRead>,
 ) -> anyhow::Result<BTreeMap<String, HostLog>> {
     let mut hosts = BTreeMap::new();
     for (name, places) in found {
-        for (host, mut log) in whole(places, scanner(), not_read).map_err(unreadable)? {
+        for (host, mut log) in whole(places, scanner.start(), not_read).map_err(unreadable)? {
             if let Some(zone) = &log.scan.zone_word
                 && zone.settled
                 && guesses_zone
@@ -396,20 +413,19 @@ fn all_hosts(
 }
 
 /// Reads the log files of several hosts for the verdict on their replicas.
-pub(super) fn said(
+pub(super) fn summaries(
     logs: &[String],
     named_zone: Option<&str>,
 ) -> anyhow::Result<Vec<HostLogSummary>> {
-    let zone = zone(named_zone)?;
-    let now_ms = Timestamp::now().as_millisecond();
+    let clock = Clock {
+        zone: zone(named_zone)?,
+        now_ms: Timestamp::now().as_millisecond(),
+    };
     let (found, mut not_read) = sources(logs, None, &[]).map_err(unreadable)?;
     let mut scans = BTreeMap::new();
     for (name, places) in found {
-        let scanner = Scanner::new(Clock {
-            now_ms,
-            zone: zone.clone(),
-        });
-        let logs = whole(&places, scanner, &mut not_read).map_err(unreadable)?;
+        let logs =
+            whole(&places, Scanner::new(clock.clone()), &mut not_read).map_err(unreadable)?;
         scans.extend(
             logs.into_iter()
                 .map(|(host, log)| (format!("{name} {}", host.unwrap_or_default()), log.scan)),
@@ -439,12 +455,7 @@ fn whole(
     let (mut notes, mut names) = (Vec::new(), Vec::new());
     for place in places {
         let name = name(place);
-        let written = if let Place::File(path) = place {
-            written_ms(path)
-        } else {
-            None
-        };
-        scanner.file(&name, written);
+        scanner.file(&name, place.file().and_then(written_ms));
         match (read(place, &mut scanner), place) {
             (Ok(note), _) => notes.extend(note.map(|note| format!("{name}: {note}"))),
             // The other files are still useful.
@@ -459,26 +470,12 @@ fn whole(
     if names.is_empty() {
         return Ok(Vec::new());
     }
-    let incomplete = !notes.is_empty();
-    let mut logs = Vec::new();
-    for (host, scan) in scanner.finish_each() {
-        let log = HostLog {
-            incomplete,
-            ..done(scan, names.clone(), notes.clone())
-        };
-        logs.push((host, log));
-    }
-    Ok(logs)
-}
-
-fn done(scan: Scan, sources: Vec<String>, notes: Vec<String>) -> HostLog {
-    HostLog {
-        diagnoses: scan.diagnoses(),
-        sources,
-        notes,
-        incomplete: false,
-        scan,
-    }
+    let logs = scanner.finish_each().into_iter().map(|(host, scan)| {
+        let mut log = HostLog::of(scan, names.clone(), notes.clone());
+        log.incomplete = !notes.is_empty();
+        (host, log)
+    });
+    Ok(logs.collect())
 }
 
 fn followed(
@@ -489,21 +486,17 @@ fn followed(
     let name = path.display().to_string();
     scanner.as_it_comes();
     scanner.file(&name, None);
-    let (mut known, mut notes) = (0, Vec::new());
+    let mut known = 0;
     let mut failed = None;
     let lasts = words::span(args.lasts);
     if !args.json {
-        let mut page = Page::default();
-        page.words(
-            "",
-            &format!(
-                "Following {name} for {lasts}, or until {} known lines.",
-                args.lines
-            ),
+        let text = format!(
+            "Following {name} for {lasts}, or until {} known lines.",
+            args.lines
         );
-        print(page.text())?;
+        print(&wrapped("", &text))?;
     }
-    let mut take = |bytes: &[u8]| {
+    let mut notes = follow(path, args.lasts, &mut |bytes| {
         let mut out = String::new();
         scanner.feed_to(bytes, &mut |line: KnownLine<'_>| {
             known += 1;
@@ -513,13 +506,6 @@ fn followed(
         });
         failed = print(&out).err();
         failed.is_none() && known < args.lines
-    };
-    follow(path, args.lasts, &mut take, &mut |turn| {
-        let turned = match turn {
-            Turn::Rotated => "rotated while it was followed",
-            Turn::Truncated => "truncated while it was followed; read from the beginning again",
-        };
-        notes.push(turned.to_owned());
     })
     .with_context(|| format!("following {name}"))?;
     if let Some(error) = failed {
@@ -530,7 +516,7 @@ fn followed(
     } else {
         format!("followed until {known} known lines (--lines)")
     });
-    Ok(done(scanner.finish(), vec![name], notes))
+    Ok(HostLog::of(scanner.finish(), vec![name], notes))
 }
 
 fn table(args: &ScanArgs) -> anyhow::Result<Arc<Table>> {

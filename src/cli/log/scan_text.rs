@@ -2,7 +2,10 @@
 
 use std::cmp::Reverse;
 
-use super::scan::{HostLog, Led, Report};
+use super::{
+    scan::{HostLog, Led, Report},
+    text::wrapped,
+};
 use crate::{
     cli::page::{Page, Side},
     exit::Exit,
@@ -105,42 +108,39 @@ fn diagnosis(page: &mut Page, found: &Diagnosis, named: bool) {
         };
         page.words(
             "        ",
-            &cut(
-                &format!("{file}{} {}", sample.line, told(sample)),
-                EVIDENCE_COLUMNS,
-                '…',
-            ),
+            &cut(&(file + &numbered(sample)), EVIDENCE_COLUMNS, '…'),
         );
     }
 }
 
 /// Formats a new line of a followed log, with its meaning.
 pub(super) fn live(known: &KnownLine<'_>) -> String {
-    let mut page = Page::default();
-    let text = clean::line(known.bytes);
-    let sample = Sample {
-        file: String::new(),
-        line: known.line,
-        time_ms: known.time_ms,
-        text,
-    };
-    page.words(
+    let text = time_and_message(known.time_ms, &clean::line(known.bytes));
+    wrapped(
         &format!("{:<8}", sign(known.pattern.health)),
-        &cut(&told(&sample), EVIDENCE_COLUMNS, '…'),
-    );
-    page.text().to_owned()
+        &cut(&text, EVIDENCE_COLUMNS, '…'),
+    )
 }
 
 /// Returns the time and the message of a line, without the other prefixes, which are too long for 80 columns.
-fn told(sample: &Sample) -> String {
+fn time_and_message(time_ms: Option<i64>, line: &str) -> String {
     // The clock does not matter, because the time is known already.
-    let clock = Clock::fixed(0, 0);
-    let (_, text) = timed(&sample.text, &clock);
-    let at = sample
-        .time_ms
-        .map(|ms| format!("{} ", brief(ms)))
-        .unwrap_or_default();
-    format!("{at}{}", parse(&text, &clock).message)
+    let clock = Clock::default();
+    let (_, text) = timed(line, &clock);
+    let message = parse(&text, &clock).message;
+    match time_ms {
+        Some(ms) => format!("{} {message}", brief(ms)),
+        None => message.to_owned(),
+    }
+}
+
+/// Returns the number of a line, its time and its message.
+fn numbered(sample: &Sample) -> String {
+    format!(
+        "{} {}",
+        sample.line,
+        time_and_message(sample.time_ms, &sample.text)
+    )
 }
 
 /// Formats a time in UTC without the year.
@@ -266,10 +266,9 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
         page.field(
             "not read",
             &format!(
-                "{unread} {what}: {}:{} {}",
+                "{unread} {what}: {}:{}",
                 short(&first.file),
-                first.line,
-                told(first)
+                numbered(first)
             ),
         );
     }

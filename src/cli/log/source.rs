@@ -9,7 +9,7 @@ use std::{
     io::{self, Read, Seek as _, SeekFrom},
     os::unix::fs::{FileExt as _, MetadataExt as _},
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::{Child, Command, ExitStatus, Stdio},
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
@@ -49,8 +49,11 @@ const BACKUP: [u8; 6] = [10, 0, 1, 0, 0, 1];
 /// Time between two reads of a growing file.
 const POLL: Duration = Duration::from_millis(200);
 
+/// The beginning and the end of each file.
+type Begins = BTreeMap<PathBuf, Begin>;
+
 /// A source of log lines.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(PartialEq)]
 pub(super) enum Place {
     File(PathBuf),
     Stdin,
@@ -58,11 +61,20 @@ pub(super) enum Place {
     Journal(String),
 }
 
+impl Place {
+    pub fn file(&self) -> Option<&Path> {
+        match self {
+            Self::File(path) => Some(path),
+            _ => None,
+        }
+    }
+}
+
 /// The sources of each host, oldest first.
 pub(super) type Hosts = BTreeMap<String, Vec<Place>>;
 
 /// A file that could not be read.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct NotRead {
     /// The file or directory.
     pub place: String,
@@ -127,16 +139,9 @@ impl Source {
         }
     }
 
-    fn file(&self) -> Option<&Path> {
-        match &self.place {
-            Place::File(path) => Some(path),
-            Place::Stdin | Place::Journal(_) => None,
-        }
-    }
-
     /// Files with the same key belong to one rotated set.
     fn set(&self) -> (&str, Option<&Path>) {
-        (&self.base, self.file().and_then(Path::parent))
+        (&self.base, self.place.file().and_then(Path::parent))
     }
 }
 
@@ -228,25 +233,26 @@ impl HostNames {
 }
 
 /// Returns the sources of one host, oldest first.
-fn in_order(mut sources: Vec<Source>, begins: &BTreeMap<PathBuf, Begin>) -> Vec<Place> {
+fn in_order(mut sources: Vec<Source>, begins: &Begins) -> Vec<Place> {
     sources.sort_by(|a, b| (&a.dir, a.set(), &a.age).cmp(&(&b.dir, b.set(), &b.age)));
     sources.dedup_by(|a, b| a.place == b.place);
     // The names of one rotated set are in order. Other names and directories are not.
     let is_one_set = sources
-        .windows(2)
-        .all(|two| matches!(two, [a, b] if a.set() == b.set() && a.age != b.age));
-    if !is_one_set {
-        let mut known = sources.iter().map(|source| first_ms(source, begins));
-        if known.all(|first| first.is_some()) {
-            sources.sort_by_key(|source| first_ms(source, begins));
-        }
+        .array_windows()
+        .all(|[a, b]| a.set() == b.set() && a.age != b.age);
+    if !is_one_set
+        && sources
+            .iter()
+            .all(|source| first_ms(source, begins).is_some())
+    {
+        sources.sort_by_key(|source| first_ms(source, begins));
     }
     sources.into_iter().map(|source| source.place).collect()
 }
 
 /// Returns the time of the first line, if it is known. An empty file comes first, because its place does not matter.
-fn first_ms(source: &Source, begins: &BTreeMap<PathBuf, Begin>) -> Option<i64> {
-    let file = source.file()?;
+fn first_ms(source: &Source, begins: &Begins) -> Option<i64> {
+    let file = source.place.file()?;
     let first = begins.get(file).and_then(|begin| begin.first_ms);
     let is_empty = fs::metadata(file).is_ok_and(|found| found.len() == 0);
     first.or(is_empty.then_some(i64::MIN))
@@ -254,18 +260,16 @@ fn first_ms(source: &Source, begins: &BTreeMap<PathBuf, Begin>) -> Option<i64> {
 
 /// Removes dates from the directories' names. An ambiguous name counts as a date only if no two of its logs were
 /// written at the same time.
-fn remove_dates(sources: &mut [Source], begins: &BTreeMap<PathBuf, Begin>) {
+fn remove_dates(sources: &mut [Source], begins: &Begins) {
     let mut together: BTreeMap<(PathBuf, &str), Vec<&Path>> = BTreeMap::new();
     for source in sources.iter() {
         let dir = without_days(&source.dir, Days::Perhaps);
         let files = together.entry((dir, &source.base)).or_default();
-        files.extend(source.file());
+        files.extend(source.place.file());
     }
-    let is_ambiguous = together.values().any(|files| {
-        files
-            .windows(2)
-            .any(|two| matches!(two, [a, b] if a.parent() != b.parent()))
-    });
+    let is_ambiguous = together
+        .values()
+        .any(|files| files.array_windows().any(|[a, b]| a.parent() != b.parent()));
     let are_all_in_turn = together
         .values()
         .all(|files| in_turn(files.iter().filter_map(|file| begins.get(*file))));
@@ -281,16 +285,21 @@ fn remove_dates(sources: &mut [Source], begins: &BTreeMap<PathBuf, Begin>) {
 
 /// Removes copies of other files, and reports them. Returns the beginning of each file if there are several. Refuses
 /// one log for two hosts, because it would count twice.
-fn without_copies(sources: &mut Vec<Source>) -> Result<BTreeMap<PathBuf, Begin>, String> {
-    let mut by_host: BTreeMap<Option<String>, BTreeMap<PathBuf, Begin>> = BTreeMap::new();
+fn without_copies(sources: &mut Vec<Source>) -> Result<Begins, String> {
+    let mut by_host: BTreeMap<Option<String>, Begins> = BTreeMap::new();
     if sources.len() > 1 {
         for source in sources.iter() {
             let files = by_host.entry(source.host.clone()).or_default();
-            files.extend(source.file().map(|file| (file.to_owned(), begin(file))));
+            files.extend(
+                source
+                    .place
+                    .file()
+                    .map(|file| (file.to_owned(), begin(file))),
+            );
         }
     }
     let copied: BTreeMap<PathBuf, PathBuf> = by_host.values().flat_map(copies).collect();
-    let all: BTreeMap<PathBuf, Begin> = by_host
+    let all: Begins = by_host
         .values()
         .flatten()
         .map(|(file, begin)| (file.clone(), begin.clone()))
@@ -305,15 +314,17 @@ fn without_copies(sources: &mut Vec<Source>) -> Result<BTreeMap<PathBuf, Begin>,
             other.display()
         );
     }
-    sources.retain(|source| !source.file().is_some_and(|file| copied.contains_key(file)));
+    sources.retain(|source| {
+        !source
+            .place
+            .file()
+            .is_some_and(|file| copied.contains_key(file))
+    });
     Ok(all)
 }
 
 /// Finds two hosts with the same log. A single common old file does not count.
-fn given_twice(
-    by_host: &BTreeMap<Option<String>, BTreeMap<PathBuf, Begin>>,
-    all: &BTreeMap<PathBuf, Begin>,
-) -> Option<String> {
+fn given_twice(by_host: &BTreeMap<Option<String>, Begins>, all: &Begins) -> Option<String> {
     let hosts = by_host.iter().filter(|(host, _)| host.is_some());
     if hosts.clone().count() < 2 {
         return None;
@@ -339,19 +350,19 @@ fn given_twice(
 }
 
 /// Assigns numbered files to several hosts if they were written at the same time: `scheduler.1.log`, `scheduler.2.log`.
-fn part_hosts(sources: &mut [Source], begins: &BTreeMap<PathBuf, Begin>) {
+fn part_hosts(sources: &mut [Source], begins: &Begins) {
     let mut together: BTreeMap<(PathBuf, String), Vec<&Begin>> = BTreeMap::new();
     for source in sources.iter().filter(|source| source.host.is_none()) {
         let logs = together
             .entry((source.dir.clone(), source.base.clone()))
             .or_default();
-        logs.extend(source.file().and_then(|file| begins.get(file)));
+        logs.extend(source.place.file().and_then(|file| begins.get(file)));
     }
     // Files of svlogd have no such numbers.
     together.retain(|(_, base), logs| base != CURRENT && side_by_side(logs.iter().copied()));
     for source in sources.iter_mut().filter(|source| source.host.is_none()) {
         if together.contains_key(&(source.dir.clone(), source.base.clone()))
-            && let Some(name) = source.file().map(file_name)
+            && let Some(name) = source.place.file().map(file_name)
         {
             (source.base, source.age) = (name, Age::Live);
         }
@@ -360,13 +371,11 @@ fn part_hosts(sources: &mut [Source], begins: &BTreeMap<PathBuf, Begin>) {
 
 /// Returns the service's name from a directory of svlogd: `aurora1/log`, `sv/aurora/log/main`.
 fn service(directory: &Path) -> Option<String> {
-    let names = directory
-        .components()
+    let mut names = directory
+        .iter()
         .rev()
-        .map(|part| part.as_os_str().to_string_lossy().into_owned());
-    let mut own =
-        names.filter(|name| !matches!(name.as_str(), "log" | "logs" | "main" | "." | ".." | "/"));
-    own.next()
+        .map(|name| name.to_string_lossy().into_owned());
+    names.find(|name| !matches!(name.as_str(), "log" | "logs" | "main" | "." | ".." | "/"))
 }
 
 /// Returns the file, or the log files in a directory.
@@ -529,7 +538,11 @@ pub(super) fn read(place: &Place, to: &mut Scanner) -> Result<Option<String>, St
             read.map_err(|error| error.to_string())?;
             Ok(unpack.finish(&mut |log| to.feed(log)))
         }
-        Place::Journal(unit) => journal(unit, to),
+        Place::Journal(unit) => match journal(unit, to) {
+            Ok(ended) if ended.success() => Ok(None),
+            Ok(ended) => Err(format!("journalctl ended with {ended}")),
+            Err(error) => Err(format!("journalctl: {error}")),
+        },
         Place::File(path) => file(path, to).map_err(|error| why(path, &error)),
     }
 }
@@ -590,28 +603,35 @@ fn by_program(program: &Program, path: &Path, to: &mut Scanner) -> io::Result<Op
     let [name, args @ ..] = argv.as_slice() else {
         return Ok(None);
     };
-    let mut command = Command::new(name);
-    command
+    let mut child = Command::new(name)
         .args(args)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
-    let mut child = command.spawn()?;
-    let (mut given, mut said) = (0, Vec::new());
-    let read = child.stdout.take().map_or(Ok(()), |mut out| {
-        pump(&mut out, &mut |bytes| {
-            given += bytes.len() as u64;
-            to.feed(bytes);
-            true
-        })
-    });
+        .stderr(Stdio::piped())
+        .spawn()?;
+    let given = read_output(&mut child, to);
+    let mut said = Vec::new();
     // Its messages are short, so they wait in the pipe.
     let heard = child
         .stderr
         .take()
         .map_or(Ok(0), |err| err.take(SAID_BYTES).read_to_end(&mut said));
     child.wait()?;
-    read.and(heard.map(|_| program.finish(given, &said)))
+    let given = given?;
+    heard.map(|_| program.finish(given, &said))
+}
+
+/// Reads the output of a program into the scanner. Returns the number of bytes.
+fn read_output(child: &mut Child, to: &mut Scanner) -> io::Result<u64> {
+    let mut given = 0;
+    if let Some(mut out) = child.stdout.take() {
+        pump(&mut out, &mut |bytes| {
+            given += bytes.len() as u64;
+            to.feed(bytes);
+            true
+        })?;
+    }
+    Ok(given)
 }
 
 /// Reads to the end, or until `take` returns false.
@@ -619,54 +639,28 @@ fn pump(from: &mut dyn Read, take: &mut dyn FnMut(&[u8]) -> bool) -> io::Result<
     let mut bytes = vec![0; READ_BYTES];
     loop {
         match from.read(&mut bytes) {
-            Ok(0) => return Ok(()),
-            Ok(count) => {
-                if !take(bytes.get(..count).unwrap_or_default()) {
-                    return Ok(());
-                }
-            }
+            Ok(count) if count > 0 && take(bytes.split_at(count).0) => {}
+            Ok(_) => return Ok(()),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
         }
     }
 }
 
-fn journal(unit: &str, to: &mut Scanner) -> Result<Option<String>, String> {
+fn journal(unit: &str, to: &mut Scanner) -> io::Result<ExitStatus> {
     let mut child = Command::new("journalctl")
         .args(JOURNAL_ARGS)
         .arg(unit)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
-        .spawn()
-        .map_err(|error| format!("journalctl: {error}"))?;
-    let read = match child.stdout.take() {
-        Some(mut out) => pump(&mut out, &mut |bytes| {
-            to.feed(bytes);
-            true
-        }),
-        None => Ok(()),
-    };
-    let ended = child
-        .wait()
-        .map_err(|error| format!("journalctl: {error}"))?;
-    read.map_err(|error| format!("journalctl: {error}"))?;
-    if ended.success() {
-        Ok(None)
-    } else {
-        Err(format!("journalctl ended with {ended}"))
-    }
+        .spawn()?;
+    let read = read_output(&mut child, to);
+    let ended = child.wait()?;
+    read.and(Ok(ended))
 }
 
-/// A change of a file that is followed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
-    /// Another file has its name now.
-    Rotated,
-    /// It became shorter, and is read from the beginning again.
-    Truncated,
-}
-
-/// Reads a file and everything that is added to it, until the time is over or `take` returns false.
+/// Reads a file and everything that is added to it, until the time is over or `take` returns false. Returns a note
+/// for each rotation and truncation.
 ///
 /// A rotation loses no lines, because the old file is read to its end first. A file that was truncated and has grown
 /// beyond its old end is recognised by the bytes before that end.
@@ -674,8 +668,8 @@ pub(super) fn follow(
     path: &Path,
     lasts: Duration,
     take: &mut dyn FnMut(&[u8]) -> bool,
-    turned: &mut dyn FnMut(Turn),
-) -> io::Result<()> {
+) -> io::Result<Vec<String>> {
+    let mut notes = Vec::new();
     let until = Instant::now() + lasts;
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("only a regular file can be followed"));
@@ -694,7 +688,9 @@ pub(super) fn follow(
             if !still_before(&file, at, &last)? {
                 file.rewind()?;
                 (at, last) = (0, Vec::new());
-                turned(Turn::Truncated);
+                notes.push(
+                    "truncated while it was followed; read from the beginning again".to_owned(),
+                );
                 continue;
             }
             if count == 0 {
@@ -708,18 +704,18 @@ pub(super) fn follow(
             );
             last.drain(..last.len().saturating_sub(LAST_BYTES));
             if !take(new) || Instant::now() >= until {
-                return Ok(());
+                return Ok(notes);
             }
         }
         if over {
-            return Ok(());
+            return Ok(notes);
         }
         let own = file.metadata()?;
         if named.is_some_and(|named| (named.dev(), named.ino()) != (own.dev(), own.ino())) {
             // The new file may be gone already.
             if let Ok(next) = File::open(path) {
                 (file, at, last) = (next, 0, Vec::new());
-                turned(Turn::Rotated);
+                notes.push("rotated while it was followed".to_owned());
                 continue;
             }
         }

@@ -24,19 +24,16 @@ pub fn surround(path: &Path, expected_user: Option<&str>) -> Surroundings {
     let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
     // Follows a link to the directory, as a replica does.
     match statat(CWD, path, AtFlags::empty()) {
-        Ok(found) => around.directory = Some(facts(".", &found, &passwd)),
+        Ok(found) => {
+            around.directory = Some(facts(".", &found, &passwd));
+            around.problem =
+                (sort(&found) != FileSort::Directory).then(|| "not a directory".to_owned());
+        }
         Err(error) => {
             around.problem = Some(format!("cannot be read: {}", std::io::Error::from(error)));
-            around.judge(None);
-            return around;
         }
     }
-    if around
-        .directory
-        .as_ref()
-        .is_some_and(|directory| directory.sort != FileSort::Directory)
-    {
-        around.problem = Some("not a directory".to_owned());
+    if around.problem.is_some() {
         around.judge(None);
         return around;
     }
@@ -46,6 +43,7 @@ pub fn surround(path: &Path, expected_user: Option<&str>) -> Surroundings {
     }
     match fs::read_dir(path) {
         Ok(entries) => {
+            around.lock = Lock::NoFile;
             for entry in entries.flatten().take(NAMES_MAX) {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 let Ok(own) = statat(CWD, entry.path(), AtFlags::SYMLINK_NOFOLLOW) else {
@@ -65,9 +63,6 @@ pub fn surround(path: &Path, expected_user: Option<&str>) -> Surroundings {
                     leads_to,
                     ..facts(&name, found, &passwd)
                 });
-            }
-            if !around.files.iter().any(|file| file.name == "LOCK") {
-                around.lock = Lock::NoFile;
             }
         }
         Err(error) => around.problem = Some(format!("cannot be listed: {error}")),
@@ -100,19 +95,15 @@ fn facts(name: &str, found: &Stat, passwd: &str) -> FileFacts {
             .saturating_mul(512),
         uid: found.st_uid,
         gid: found.st_gid,
-        owner: user_name(found.st_uid, passwd).unwrap_or_else(|| found.st_uid.to_string()),
+        owner: users(passwd)
+            .find(|user| user.uid == found.st_uid)
+            .map_or_else(|| found.st_uid.to_string(), |user| user.name.to_owned()),
         mode: found.st_mode & 0o7777,
         modified_ms: found
             .st_mtime
             .saturating_mul(1000)
             .saturating_add(i64::try_from(found.st_mtime_nsec).unwrap_or(0) / 1_000_000),
     }
-}
-
-fn user_name(uid: u32, passwd: &str) -> Option<String> {
-    users(passwd)
-        .find(|user| user.uid == uid)
-        .map(|user| user.name.to_owned())
 }
 
 /// Returns a user by name or id, with the groups in `/etc/group` (name, password, id, members).

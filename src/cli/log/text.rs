@@ -15,8 +15,18 @@ const FINDINGS_SHOWN: usize = 8;
 /// Columns of a directory's name in the comparison.
 const NAME_WIDTH: usize = 26;
 
-fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
+/// Describes how long ago a time was.
+fn age(ms: i64) -> String {
+    words::age(Some(
+        jiff::Timestamp::now().as_millisecond().saturating_sub(ms),
+    ))
+}
+
+/// Returns one paragraph, wrapped below its lead.
+pub(super) fn wrapped(lead: &str, text: &str) -> String {
+    let mut page = Page::default();
+    page.words(lead, text);
+    page.text().to_owned()
 }
 
 pub(super) fn page(report: &Report, all: bool) -> String {
@@ -24,11 +34,11 @@ pub(super) fn page(report: &Report, all: bool) -> String {
     let shown = if all { usize::MAX } else { FINDINGS_SHOWN };
     if let Some(verdict) = &report.verdict {
         page.words("", &verdict.headline);
-        why(&mut page, verdict);
+        add_reasons(&mut page, verdict);
     }
     for directory in &report.directories {
         page.blank();
-        one(&mut page, directory, shown);
+        add_directory(&mut page, directory, shown);
     }
     if let Some(comparison) = &report.comparison {
         page.blank();
@@ -65,7 +75,7 @@ fn headline(directory: &Directory) -> &'static str {
         "UNKNOWN, because not everything could be read"
     } else if directory.only_hindered {
         "GOOD, but a replica cannot use it"
-    } else if directory.summary.worst() == Some(Severity::Damage) {
+    } else if directory.summary.damage().is_some() {
         "DAMAGED, or a replica would lose data by opening it"
     } else if directory.sound() && directory.summary.has("wal-torn") {
         "GOOD, except for an incomplete last write"
@@ -76,7 +86,7 @@ fn headline(directory: &Directory) -> &'static str {
     }
 }
 
-fn one(page: &mut Page, directory: &Directory, shown: usize) {
+fn add_directory(page: &mut Page, directory: &Directory, shown: usize) {
     let summary = &directory.summary;
     let view = &summary.mesos_view;
     page.words("", &summary.path);
@@ -127,16 +137,16 @@ fn one(page: &mut Page, directory: &Directory, shown: usize) {
     }
     surroundings(page, summary.files, &directory.surroundings);
     for finding in summary.findings.iter().take(shown) {
-        said(page, finding);
+        add_finding(page, finding);
     }
     let more = summary.findings.len().saturating_sub(shown);
     if more > 0 {
         page.line(&format!("  … {more} more findings; --all shows them"));
     }
-    next(page, directory);
+    add_advice(page, directory);
 }
 
-fn said(page: &mut Page, finding: &Finding) {
+fn add_finding(page: &mut Page, finding: &Finding) {
     let sign = match finding.severity {
         Severity::Damage => "✗",
         Severity::Warning => "!",
@@ -146,44 +156,41 @@ fn said(page: &mut Page, finding: &Finding) {
 }
 
 /// Adds what to do about a directory with a problem.
-fn next(page: &mut Page, directory: &Directory) {
-    let path = &directory.summary.path;
-    if !directory.summary.exists {
-        page.words(
-            "  → ",
-            "check the path (-native_log_file_path) and the host",
-        );
-    } else if directory.unread() {
-        page.words(
-            "  → ",
-            "name the directory itself, and run as the scheduler's user or with sudo",
-        );
-    } else if directory.summary.has("directory-changing") {
-        page.words(
-            "  → ",
-            "a replica keeps writing to it: try again, or stop its scheduler first",
-        );
-    } else if !directory.summary.mesos_view.certain {
-        page.words("  → ", "run as the scheduler's user or with sudo");
+fn add_advice(page: &mut Page, directory: &Directory) {
+    let summary = &directory.summary;
+    let path = &summary.path;
+    if let Some(advice) = how_to_read(directory) {
+        page.words("  → ", advice);
     } else if directory.only_hindered {
-        if let Some(user) = directory
-            .surroundings
-            .expected_user
-            .as_deref()
-            .filter(|_| directory.foreign_owner())
+        if let Some(user) = &directory.surroundings.expected_user
+            && directory.foreign_owner()
         {
             page.words("  → ", "change its owner:");
             page.command(&["chown", "-R", user, path]);
         }
-    } else if directory.summary.worst() == Some(Severity::Damage)
-        && directory.summary.salvage.learned > 0
-    {
+    } else if summary.damage().is_some() && summary.salvage.learned > 0 {
         // `cp` would copy a link, not its target.
         let whole = std::fs::canonicalize(path)
             .map_or_else(|_| path.clone(), |path| path.display().to_string());
         page.words("  → ", "back it up before anything opens it:");
         page.command(&["cp", "-a", &whole, &format!("{whole}.copy")]);
     }
+}
+
+/// Returns what to do if a directory could not be read completely.
+fn how_to_read(directory: &Directory) -> Option<&'static str> {
+    let summary = &directory.summary;
+    Some(if !summary.exists {
+        "check the path (-native_log_file_path) and the host"
+    } else if directory.unread() {
+        "name the directory itself, and run as the scheduler's user or with sudo"
+    } else if summary.has("directory-changing") {
+        "a replica keeps writing to it: try again, or stop its scheduler first"
+    } else if !summary.mesos_view.certain {
+        "run as the scheduler's user or with sudo"
+    } else {
+        return None;
+    })
 }
 
 fn content(content: &Content) -> String {
@@ -195,16 +202,10 @@ fn content(content: &Content) -> String {
         (Replay::Blank, _) => "no data of Aurora".to_owned(),
         (Replay::NoopsOnly, _) => format!("only {}", words::count(content.noops, "noop")),
         (Replay::FromSnapshot, Some(snapshot)) => {
-            let taken = snapshot.timestamp_ms.map_or_else(
-                || "of an unknown time".to_owned(),
-                |ms| {
-                    format!(
-                        "of {} ({} ago)",
-                        words::moment(ms),
-                        words::age(Some(now_ms().saturating_sub(ms)))
-                    )
-                },
-            );
+            let taken = match snapshot.timestamp_ms {
+                Some(ms) => format!("of {} ({} ago)", words::moment(ms), age(ms)),
+                None => "of an unknown time".to_owned(),
+            };
             format!(
                 "a snapshot {taken}, {}, {since}",
                 words::count(snapshot.tasks, "task")
@@ -218,13 +219,10 @@ fn content(content: &Content) -> String {
         (Replay::EmptyByLoss, _) => {
             "a scheduler would start EMPTY, because the only snapshot is incomplete".to_owned()
         }
-        (Replay::Fatal, _) => {
-            let at = content
-                .fatal_at
-                .map(|position| format!(" at position {position}"))
-                .unwrap_or_default();
-            format!("every scheduler crashes on it{at}")
-        }
+        (Replay::Fatal, _) => match content.fatal_at {
+            Some(position) => format!("every scheduler crashes on it at position {position}"),
+            None => "every scheduler crashes on it".to_owned(),
+        },
     }
 }
 
@@ -232,10 +230,10 @@ fn surroundings(page: &mut Page, files: u64, around: &Surroundings) {
     let Some(directory) = &around.directory else {
         return;
     };
-    let written = around.newest_write.as_ref().map(|(name, ms)| {
-        let age = now_ms().saturating_sub(*ms);
-        format!("; {name} written {} ago", words::age(Some(age)))
-    });
+    let written = around
+        .newest_write
+        .as_ref()
+        .map(|(name, ms)| format!("; {name} written {} ago", age(*ms)));
     page.field(
         "files",
         &format!(
@@ -258,14 +256,9 @@ fn surroundings(page: &mut Page, files: u64, around: &Surroundings) {
     let lock = match &around.lock {
         Lock::Held {
             pid: Some(pid),
-            program,
-        } => {
-            let program = program
-                .as_ref()
-                .map(|name| format!(" ({name})"))
-                .unwrap_or_default();
-            format!("in use by process {pid}{program}")
-        }
+            program: Some(name),
+        } => format!("in use by process {pid} ({name})"),
+        Lock::Held { pid: Some(pid), .. } => format!("in use by process {pid}"),
         Lock::Held { .. } => "in use by a process that cannot be seen from here".to_owned(),
         Lock::Free => "not in use".to_owned(),
         Lock::NoFile => "no such file".to_owned(),
@@ -321,7 +314,7 @@ fn comparison_table(page: &mut Page, comparison: &Comparison) {
         &table,
     );
     for finding in &comparison.findings {
-        said(page, finding);
+        add_finding(page, finding);
     }
 }
 
@@ -337,7 +330,7 @@ fn restart(restart: Restart) -> &'static str {
     }
 }
 
-fn why(page: &mut Page, verdict: &Judged) {
+fn add_reasons(page: &mut Page, verdict: &Judged) {
     for reason in &verdict.reasons {
         let places: Vec<String> = reason.evidence.iter().filter_map(place).collect();
         let places = if places.is_empty() {
@@ -347,19 +340,19 @@ fn why(page: &mut Page, verdict: &Judged) {
         };
         page.words("  - ", &format!("{}{places}", reason.text));
     }
-    for beside in &verdict.answers {
-        let sign = if beside.contradicts {
+    for answer in &verdict.answers {
+        let sign = if answer.contradicts {
             " CONTRADICTS THE EVIDENCE"
         } else {
             ""
         };
         let text = format!(
             "{:?} {}? you: {}{sign}; evidence: {} ({})",
-            beside.question,
-            beside.asked,
-            beside.answered.word(),
-            beside.evidence.word(),
-            beside.says
+            answer.question,
+            answer.asked,
+            answer.answered.word(),
+            answer.evidence.word(),
+            answer.says
         );
         page.words("  ? ", &text);
     }
