@@ -1,17 +1,16 @@
 //! The result of `firstlight doctor`: one row for each check.
 
 use schemars::{JsonSchema, Schema, schema_for};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use ::text::words;
+use session::Finding;
 
 /// The version of this shape.
 const FORMAT: u32 = 1;
 
 /// The result of a check. Unknown never counts as good or bad.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
     /// Good.
@@ -22,10 +21,18 @@ pub enum State {
     NotWell,
 }
 
+impl From<Finding> for State {
+    fn from(finding: Finding) -> Self {
+        match finding {
+            Finding::Holds => Self::Well,
+            Finding::Unknown => Self::Unknown,
+            Finding::Fails => Self::NotWell,
+        }
+    }
+}
+
 /// The checks.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Checked {
     /// The host answers, and is the expected machine and user.
@@ -75,6 +82,37 @@ pub enum Checked {
 }
 
 impl Checked {
+    /// Creates its row, without a host and without advice.
+    pub fn row(self, state: State, seen: String) -> Row {
+        Row {
+            check: self,
+            host: None,
+            state,
+            seen,
+            mend: None,
+        }
+    }
+
+    pub fn good(self, seen: impl Into<String>) -> Row {
+        self.row(State::Well, seen.into())
+    }
+
+    pub fn unknown(self, seen: impl Into<String>) -> Row {
+        self.row(State::Unknown, seen.into())
+    }
+
+    pub fn bad(self, seen: impl Into<String>) -> Row {
+        self.row(State::NotWell, seen.into())
+    }
+
+    pub fn good_if(self, is_good: bool, seen: String) -> Row {
+        if is_good {
+            self.good(seen)
+        } else {
+            self.bad(seen)
+        }
+    }
+
     /// Its name in a table.
     pub const fn words(self) -> &'static str {
         match self {
@@ -105,7 +143,7 @@ impl Checked {
 }
 
 /// One check.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct Row {
     /// What.
     pub check: Checked,
@@ -122,14 +160,24 @@ pub struct Row {
 impl Row {
     /// Adds how to fix it, unless the check is good.
     #[must_use]
-    pub fn mending(mut self, how: &str) -> Self {
-        self.mend = (self.state != State::Well).then(|| how.to_owned());
+    pub fn mending(mut self, how: impl Into<String>) -> Self {
+        self.mend = (self.state != State::Well).then(|| how.into());
         self
+    }
+
+    #[must_use]
+    pub fn on(mut self, host: &str) -> Self {
+        self.host = Some(host.to_owned());
+        self
+    }
+
+    pub fn is_on(&self, host: &str) -> bool {
+        self.host.as_deref() == Some(host)
     }
 }
 
 /// The cost of losing the replicated log now, and the length of a restore.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub struct Readiness {
     /// The newest backup that is safe to restore; none if none was found.
     pub backup: Option<UsableBackup>,
@@ -142,7 +190,7 @@ pub struct Readiness {
 }
 
 /// A backup that is safe to restore.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct UsableBackup {
     /// The host that has it.
     pub host: String,
@@ -153,7 +201,7 @@ pub struct UsableBackup {
 }
 
 /// The effect of restoring a backup on the running tasks.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct Loss {
     /// Running tasks that Aurora would kill, because the backup does not have them.
     pub kills: u64,
@@ -166,7 +214,7 @@ pub struct Loss {
 }
 
 /// The jobs of one owner that lose tasks.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct OwnerLoss {
     /// The owner.
     pub owner: String,
@@ -175,7 +223,7 @@ pub struct OwnerLoss {
 }
 
 /// The length of earlier outages.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub struct Restores {
     /// The number of sessions.
     pub sessions: u64,
@@ -221,7 +269,7 @@ impl Restores {
 }
 
 /// The result of all checks.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct CheckUp {
     /// The version of this shape: 1.
     pub format: u32,

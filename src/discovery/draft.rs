@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::{
-    fact::{ChosenValue, Fact, Facts, settle},
+    GROUP, SERVICE,
+    fact::{ChosenValue, EARLIER, Facts, settle},
     findings,
-    service::{Service, ServiceControl},
-    variables::{Scope, VARIABLES, Variable},
-    yaml::{Lines, scalar},
+    service::{Service, ServiceControl, VERBS},
+    variables::{OF_CLUSTER, OF_HOST, Variable, is_needed},
+    yaml::Lines,
 };
 use aurora::flags::Flags;
-use runbook::inventory::{Manager, Reach, Ssh, SshReach, UNSEEN, scalar_text};
+use runbook::inventory::{Api, Inventory, Manager, Reach, Ssh, UNSEEN, scalar_text};
 
 /// The inventory's key for the name of a service.
 const UNIT: &str = "unit";
@@ -20,19 +21,15 @@ const UNIT: &str = "unit";
 const WHAT_UNIT: &str = "the scheduler's name in its service manager";
 /// The fact about a host's firewall manager. It is no variable: the inventory has a separate part for it.
 pub const FIREWALL: &str = "firewall";
-/// The group that the shipped runbooks use.
-const GROUP: &str = "schedulers";
 
 /// A scheduler, with everything that was found out about it.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Scheduler {
     /// Its host's name in the inventory.
     pub name: String,
-    /// How the host is reached.
     pub reach: Reach,
-    /// The source of that.
+    /// How its host was found, in words.
     pub from: String,
-    /// Facts about it.
     pub facts: Facts,
     /// Its flags, while it runs.
     pub flags: Option<Flags>,
@@ -41,14 +38,19 @@ pub struct Scheduler {
     pub ahead_secs: Option<i64>,
 }
 
+impl Scheduler {
+    fn unit(&self) -> Option<&str> {
+        Some(self.service.as_ref()?.managed()?.1)
+    }
+}
+
 /// Everything that was found out about a cluster.
-#[derive(Debug, Clone, Default)]
+#[derive(Default)]
 pub struct ClusterSurvey {
     /// The name that the user gave.
     pub asked: String,
     /// True for a practice cluster.
     pub practice: bool,
-    /// How ssh is used.
     pub ssh: Ssh,
     /// Facts about the cluster that do not come from its schedulers.
     pub facts: Facts,
@@ -59,12 +61,14 @@ pub struct ClusterSurvey {
     pub restarted: BTreeSet<String>,
     /// Problems during the discovery, in words.
     pub notes: Vec<String>,
-    /// Parts of an earlier inventory that cannot be discovered, unchanged. `cluster` has those of the cluster.
-    pub kept: serde_json::Map<String, Value>,
+    /// An earlier inventory, or an empty one. Its parts that only a person can know are kept.
+    pub earlier: Inventory,
+    /// The schedulers' service in the earlier inventory, if it is kept.
+    pub kept_service: Option<Value>,
 }
 
 /// A value that was not found.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub struct MissingValue {
     /// Its host; none for a value of the cluster.
     pub host: Option<String>,
@@ -74,10 +78,15 @@ pub struct MissingValue {
     pub what: &'static str,
 }
 
+impl MissingValue {
+    pub(super) fn new(host: Option<&str>, (name, what): Variable) -> Self {
+        let host = host.map(str::to_owned);
+        Self { host, name, what }
+    }
+}
+
 /// An inventory with its problems.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Draft {
-    /// Its text.
     pub yaml: String,
     /// Contradictions, in words.
     pub findings: Vec<String>,
@@ -85,162 +94,118 @@ pub struct Draft {
     pub open: Vec<MissingValue>,
 }
 
-/// Lists the missing values that a runbook needs.
-pub fn open(seen: &ClusterSurvey) -> Vec<MissingValue> {
-    let mut found = Vec::new();
-    for Variable { name, of, what, .. } in
-        VARIABLES.iter().copied().filter(|variable| variable.needed)
-    {
-        match of {
-            Scope::Cluster if seen.said(name).is_empty() => found.push(MissingValue {
-                host: None,
-                name,
-                what,
-            }),
-            Scope::Cluster => {}
-            Scope::Host => {
-                let without = seen
-                    .schedulers
-                    .iter()
-                    .filter(|scheduler| scheduler.facts.of(name).is_empty());
-                found.extend(without.map(|scheduler| MissingValue {
-                    host: Some(scheduler.name.clone()),
-                    name,
-                    what,
-                }));
+impl ClusterSurvey {
+    /// Chooses the value of a variable among the facts of the cluster and of all hosts.
+    pub(super) fn chosen(&self, name: &str) -> Option<ChosenValue> {
+        let mut said: Vec<_> = self
+            .facts
+            .of(name)
+            .iter()
+            .map(|fact| (None, fact))
+            .collect();
+        for scheduler in &self.schedulers {
+            for fact in scheduler.facts.of(name) {
+                said.push((Some(scheduler.name.as_str()), fact));
             }
         }
-    }
-    if seen
-        .service()
-        .is_none_or(|(_, service)| service.is_nameless())
-        && seen.facts.of(UNIT).is_empty()
-    {
-        found.push(MissingValue {
-            host: None,
-            name: UNIT,
-            what: WHAT_UNIT,
-        });
-    }
-    found
-}
-
-/// Writes the inventory.
-pub fn draft(seen: &ClusterSurvey) -> Draft {
-    let mut lines = Lines::default();
-    let open = open(seen);
-    let name = seen.name();
-    lines.comment(
-        0,
-        &format!(
-            "The inventory of {}, written by `firstlight discover`. The comment at each value says where it was found.",
-            name.0
-        ),
-    );
-    if !open.is_empty() {
-        lines.comment(
-            0,
-            &format!("{UNSEEN} stands for a value that was not found. Write the value there."),
-        );
-    }
-    lines.line("format: 1");
-    cluster(&mut lines, seen, &name);
-    if seen.ssh != Ssh::default() {
-        lines.block(0, "ssh", &json!(seen.ssh), "");
-    }
-    services(&mut lines, seen);
-    kept(&mut lines, 0, &seen.kept);
-    firewall(&mut lines, seen);
-    groups(&mut lines, seen);
-    Draft {
-        yaml: lines.0,
-        findings: findings::all(seen),
-        open,
-    }
-}
-
-impl ClusterSurvey {
-    /// Returns all facts about a variable, each with its host.
-    pub(super) fn said(&self, name: &str) -> Vec<(Option<&str>, &Fact)> {
-        let own = self.facts.of(name).iter().map(|fact| (None, fact));
-        let hosts = self.schedulers.iter().flat_map(|scheduler| {
-            scheduler
-                .facts
-                .of(name)
-                .iter()
-                .map(|fact| (Some(scheduler.name.as_str()), fact))
-        });
-        own.chain(hosts).collect()
+        settle(&said)
     }
 
     /// Returns the most credible value of a cluster variable, as text.
     pub fn value(&self, name: &str) -> Option<String> {
-        settle(&self.said(name)).map(|settled| scalar_text(&settled.value))
+        Some(scalar_text(&self.chosen(name)?.value))
+    }
+
+    /// Lists the missing values that a runbook needs, variable by variable.
+    pub fn missing(&self) -> Vec<MissingValue> {
+        let mut found = Vec::new();
+        for variable in OF_CLUSTER {
+            if self.chosen(variable.0).is_none() {
+                found.push(MissingValue::new(None, variable));
+            }
+        }
+        for variable in OF_HOST {
+            for scheduler in &self.schedulers {
+                if scheduler.facts.of(variable.0).is_empty() {
+                    found.push(MissingValue::new(Some(&scheduler.name), variable));
+                }
+            }
+        }
+        let is_named = self
+            .service()
+            .is_some_and(|(_, service)| !matches!(service.managed(), Some((_, ""))));
+        if !is_named && self.kept_service.is_none() && self.facts.of(UNIT).is_empty() {
+            found.push(MissingValue::new(None, (UNIT, WHAT_UNIT)));
+        }
+        found.retain(|missing| is_needed(missing.name));
+        found
+    }
+
+    /// Returns the names and flags of the running schedulers.
+    pub fn running(&self) -> Vec<(&str, &Flags)> {
+        self.schedulers
+            .iter()
+            .filter_map(|scheduler| Some((scheduler.name.as_str(), scheduler.flags.as_ref()?)))
+            .collect()
     }
 
     /// Returns the cluster's name according to its schedulers, and the source.
-    pub(super) fn name(&self) -> (String, String) {
-        let running = self.schedulers.iter().filter_map(|scheduler| {
-            let name = scheduler.flags.as_ref()?.get("cluster_name")?;
-            Some((scheduler.name.as_str(), name))
-        });
-        let running: Vec<(&str, &str)> = running.collect();
-        match running.first() {
-            Some((_, name)) => {
-                let hosts: Vec<&str> = running
-                    .iter()
-                    .filter(|(_, other)| other == name)
-                    .map(|(host, _)| *host)
-                    .collect();
-                (
-                    (*name).to_owned(),
-                    format!("{}: -cluster_name, running command line", hosts.join(", ")),
-                )
-            }
-            None => (
-                self.asked.clone(),
+    pub(super) fn name(&self) -> (&str, String) {
+        let running = self.running();
+        let Some(name) = running
+            .iter()
+            .find_map(|(_, flags)| flags.get("cluster_name"))
+        else {
+            return (
+                &self.asked,
                 "the name that you gave; no scheduler confirmed it".to_owned(),
-            ),
-        }
+            );
+        };
+        let hosts: Vec<_> = running
+            .iter()
+            .filter_map(|(host, flags)| (flags.get("cluster_name")? == name).then_some(*host))
+            .collect();
+        (
+            name,
+            format!("{}: -cluster_name, running command line", hosts.join(", ")),
+        )
     }
 
     /// Explains that the user gave another name than the schedulers have, if no scheduler belongs to this cluster.
     pub fn wrong_name(&self) -> Option<String> {
-        let names: Vec<&str> = self.others.iter().map(String::as_str).collect();
-        let first = names.first()?;
-        if self
+        let first = self.others.first().filter(|_| self.running().is_empty())?;
+        let hosts: Vec<_> = self
             .schedulers
             .iter()
-            .any(|scheduler| scheduler.flags.is_some())
-        {
-            return None;
-        }
-        let hosts: Vec<&str> = self
-            .schedulers
-            .iter()
-            .map(|scheduler| scheduler.name.as_str())
+            .map(|one| one.name.as_str())
             .collect();
         Some(format!(
             "NO SCHEDULER on {} belongs to the cluster {}. The schedulers there have `-cluster_name={}`, and `discover` needs \
              that name: run `firstlight discover {first}` with the same options",
             hosts.join(", "),
             self.asked,
-            names.join("` and `-cluster_name=")
+            Vec::from_iter(self.others.clone()).join("` and `-cluster_name=")
         ))
     }
 
     /// Explains that schedulers restarted while they were read.
     pub fn restart(&self) -> Option<String> {
-        let names: Vec<&str> = self.restarted.iter().map(String::as_str).collect();
-        (!names.is_empty()).then(|| {
-            format!(
-                "{} restarted while Firstlight read it. Run the same command again",
-                names.join(", ")
-            )
-        })
+        self.restarted.first()?;
+        let names = Vec::from_iter(self.restarted.clone()).join(", ");
+        Some(format!(
+            "{names} restarted while Firstlight read it. Run the same command again"
+        ))
     }
 
-    /// Returns the schedulers' service: the first one that is known.
+    /// Returns all problems during the discovery, in words.
+    pub fn problems(&self) -> Vec<String> {
+        self.restart()
+            .into_iter()
+            .chain(self.notes.clone())
+            .collect()
+    }
+
+    /// Returns the schedulers' service: the first one that is known, with its host.
     pub(super) fn service(&self) -> Option<(&str, &Service)> {
         self.schedulers
             .iter()
@@ -249,257 +214,200 @@ impl ClusterSurvey {
 
     /// Returns the service's name if it is the same on all hosts.
     fn unit(&self) -> Option<&str> {
-        let mut units = self
-            .schedulers
-            .iter()
-            .filter_map(|scheduler| scheduler.unit());
+        let mut units = self.schedulers.iter().filter_map(Scheduler::unit);
         let first = units.next()?;
         units.all(|unit| unit == first).then_some(first)
     }
-}
 
-impl Scheduler {
-    fn unit(&self) -> Option<&str> {
-        match &self.service.as_ref()?.told {
-            ServiceControl::Managed { unit, .. } => Some(unit),
-            ServiceControl::Commands { .. } | ServiceControl::Kept(_) => None,
-        }
+    /// Returns whether a host variable has the same value on all hosts, and on at least two.
+    fn is_common(&self, name: &str) -> bool {
+        let values: Option<BTreeSet<String>> = self
+            .schedulers
+            .iter()
+            .map(|scheduler| {
+                let chosen = scheduler.facts.chosen(name)?;
+                chosen
+                    .against
+                    .is_empty()
+                    .then(|| scalar_text(&chosen.value))
+            })
+            .collect();
+        self.schedulers.len() > 1 && values.is_some_and(|values| values.len() == 1)
     }
 }
 
-fn cluster(lines: &mut Lines, seen: &ClusterSurvey, (name, from): &(String, String)) {
-    lines.line("cluster:");
-    lines.value(2, "name", &json!(name), from);
+/// Writes the inventory.
+pub fn draft(seen: &ClusterSurvey) -> Draft {
+    let mut lines = Lines::default();
+    let open = seen.missing();
+    let (name, from) = seen.name();
+    let title = format!(
+        "The inventory of {name}, written by `firstlight discover`. The comment at each value says where it was found."
+    );
+    lines.comment(0, &title);
+    if !open.is_empty() {
+        let hint =
+            format!("{UNSEEN} stands for a value that was not found. Write the value there.");
+        lines.comment(0, &hint);
+    }
+    lines.line("format: 1\ncluster:");
+    lines.value(2, "name", name, &from);
     if seen.practice {
         lines.line("  practice: true");
     }
-    if let Some(Value::Object(own)) = seen.kept.get("cluster") {
-        kept(lines, 2, own);
+    if seen.earlier.api != Api::default() {
+        lines.block(2, "api", &seen.earlier.api, EARLIER);
+    }
+    if let Some(auth) = &seen.earlier.zookeeper_auth {
+        lines.block(2, "zookeeper_auth", auth, EARLIER);
     }
     lines.line("  vars:");
-    for variable in VARIABLES
-        .iter()
-        .filter(|variable| variable.of == Scope::Cluster)
-    {
-        one(lines, 4, variable, settle(&seen.said(variable.name)));
+    for variable in OF_CLUSTER {
+        write_variable(&mut lines, 4, variable, seen.chosen(variable.0));
     }
-    others(lines, 4, &seen.facts);
+    write_other_variables(&mut lines, 4, &seen.facts);
+    lines.ssh(&seen.ssh);
+    write_services(&mut lines, seen);
+    write_firewall(&mut lines, seen);
+    write_groups(&mut lines, seen);
+    Draft {
+        yaml: lines.0,
+        findings: findings::all(seen),
+        open,
+    }
 }
 
 /// Writes a variable with its value and source, or marks it as missing.
-fn one(lines: &mut Lines, indent: usize, variable: &Variable, settled: Option<ChosenValue>) {
-    match settled {
-        Some(settled) => {
-            for other in &settled.against {
-                lines.comment(indent, &format!("LOOK: {other}"));
-            }
-            lines.value(indent, variable.name, &settled.value, &settled.from);
+fn write_variable(
+    lines: &mut Lines,
+    indent: usize,
+    (name, what): Variable,
+    chosen: Option<ChosenValue>,
+) {
+    if let Some(chosen) = chosen {
+        for other in &chosen.against {
+            lines.comment(indent, &format!("LOOK: {other}"));
         }
-        None if variable.needed => {
-            lines.value(indent, variable.name, &json!(UNSEEN), variable.what);
-        }
-        None => {}
+        lines.value(indent, name, chosen.value, &chosen.from);
+    } else if is_needed(name) {
+        lines.value(indent, name, UNSEEN, what);
     }
 }
 
 /// Writes variables that only an earlier inventory has.
-fn others(lines: &mut Lines, indent: usize, facts: &Facts) {
-    let known =
-        |name: &str| name == FIREWALL || VARIABLES.iter().any(|variable| variable.name == name);
-    for (name, said) in facts.all().filter(|(name, _)| !known(name)) {
-        let said: Vec<(Option<&str>, &Fact)> = said.iter().map(|fact| (None, fact)).collect();
-        if let Some(settled) = settle(&said) {
-            lines.value(indent, name, &settled.value, &settled.from);
+fn write_other_variables(lines: &mut Lines, indent: usize, facts: &Facts) {
+    for name in facts.by_name.keys() {
+        if name != FIREWALL
+            && OF_CLUSTER
+                .iter()
+                .chain(&OF_HOST)
+                .all(|(known, _)| known != name)
+            && let Some(chosen) = facts.chosen(name)
+        {
+            lines.value(indent, name, chosen.value, &chosen.from);
         }
     }
 }
 
-/// Writes parts of an earlier inventory.
-fn kept(lines: &mut Lines, indent: usize, parts: &serde_json::Map<String, Value>) {
-    for (name, value) in parts
-        .iter()
-        .filter(|(name, _)| !matches!(name.as_str(), "cluster" | "groups" | "services"))
-    {
-        lines.block(indent, name, value, "as in the earlier inventory");
+/// Keeps the earlier firewall, or offers to block users. The offer is a comment, because it changes the hosts' firewall.
+fn write_firewall(lines: &mut Lines, seen: &ClusterSurvey) {
+    if let Some(firewall) = &seen.earlier.firewall {
+        lines.block(0, FIREWALL, firewall.to_value(), EARLIER);
+    } else if !seen.practice {
+        let manager = seen.value(FIREWALL);
+        let manager = manager
+            .as_deref()
+            .unwrap_or("nftables, iptables, firewalld or custom");
+        lines.line("# To block users during a restore, uncomment the next line. See `firstlight manual hosts`.");
+        lines.comment(0, &format!("firewall: {{ manager: {manager} }}"));
     }
 }
 
-/// Offers to block users. It is a comment, because it changes the hosts' firewall.
-fn firewall(lines: &mut Lines, seen: &ClusterSurvey) {
-    if seen.practice || seen.kept.contains_key(FIREWALL) {
-        return;
-    }
-    let manager = seen
-        .value(FIREWALL)
-        .unwrap_or_else(|| "nftables, iptables, firewalld or custom".to_owned());
-    let text =
-        "To block users during a restore, uncomment the next line. See `firstlight manual hosts`.";
-    lines.comment(0, text);
-    lines.comment(0, &format!("firewall: {{ manager: {manager} }}"));
-}
-
-fn services(lines: &mut Lines, seen: &ClusterSurvey) {
+fn write_services(lines: &mut Lines, seen: &ClusterSurvey) {
     lines.line("services:");
-    if let Some(Value::Object(others)) = seen.kept.get("services") {
-        others.iter().for_each(|(name, service)| {
-            lines.block(2, name, service, "as in the earlier inventory");
-        });
+    for (name, service) in &seen.earlier.services {
+        if name != SERVICE {
+            lines.block(2, name, service.written(), EARLIER);
+        }
     }
     lines.line("  scheduler:");
+    if let Some(Value::Object(kept)) = &seen.kept_service {
+        for (key, value) in kept {
+            lines.block(4, key, value, "");
+        }
+        return;
+    }
     let Some((host, service)) = seen.service() else {
         lines.value(
             4,
             "manager",
-            &json!(Manager::Systemd.name()),
+            Manager::Systemd.name(),
             "or upstart, sysv, runit, supervisor",
         );
-        unseen_unit(lines, seen);
-        lines.value(
-            4,
-            "matches",
-            &json!("org.apache.aurora.scheduler.app.SchedulerMain"),
-            "in every scheduler's command line",
-        );
-        return;
+        write_unseen_unit(lines, seen);
+        let class = "org.apache.aurora.scheduler.app.SchedulerMain";
+        return lines.value(4, "matches", class, "in every scheduler's command line");
     };
     let from = format!("{host}: {}", service.from);
-    if let ServiceControl::Kept(Value::Object(earlier)) = &service.told {
-        return earlier
-            .iter()
-            .for_each(|(key, value)| lines.block(4, key, value, ""));
-    }
-    match &service.told {
+    match &service.control {
         ServiceControl::Managed {
-            manager,
-            unit: _,
-            program,
+            manager, program, ..
         } => {
-            lines.value(4, "manager", &json!(manager.name()), &from);
+            lines.value(4, "manager", manager.name(), &from);
             match seen.unit() {
-                Some("") => unseen_unit(lines, seen),
-                Some(unit) => lines.value(4, "unit", &json!(unit), ""),
-                None => lines.value(
-                    4,
-                    "unit",
-                    &json!("{{ host.unit }}"),
-                    "the name differs between hosts",
-                ),
+                Some("") => write_unseen_unit(lines, seen),
+                Some(unit) => lines.value(4, UNIT, unit, ""),
+                None => lines.value(4, UNIT, "{{ host.unit }}", "the name differs between hosts"),
             }
             if !program.is_empty() {
-                lines.lead(4, &format!("program: {}", json!(program)), "");
+                lines.line(&format!("    program: {}", json!(program)));
             }
         }
-        ServiceControl::Commands {
-            start,
-            stop,
-            status,
-        } => {
-            for (verb, command) in [("start", start), ("stop", stop), ("status", status)] {
-                lines.lead(
-                    4,
-                    &format!("{verb}: {}", json!(command)),
-                    if verb == "start" { &from } else { "" },
-                );
+        ServiceControl::Commands(commands) => {
+            for (verb, command) in VERBS.into_iter().zip(commands) {
+                let from = if verb == "start" { &from } else { "" };
+                lines.lead(4, &format!("{verb}: {}", json!(command)), from);
             }
         }
-        ServiceControl::Kept(_) => {}
     }
-    lines.value(4, "matches", &json!(service.matches), "");
+    lines.value(4, "matches", &service.matches, "");
 }
 
 /// Writes the service's name that a person gave, or marks it as missing.
-fn unseen_unit(lines: &mut Lines, seen: &ClusterSurvey) {
+fn write_unseen_unit(lines: &mut Lines, seen: &ClusterSurvey) {
     match seen.facts.of(UNIT).first() {
         Some(told) => lines.value(4, UNIT, &told.value, &told.from),
-        None => lines.value(4, UNIT, &json!(UNSEEN), WHAT_UNIT),
+        None => lines.value(4, UNIT, UNSEEN, WHAT_UNIT),
     }
 }
 
-fn groups(lines: &mut Lines, seen: &ClusterSurvey) {
+fn write_groups(lines: &mut Lines, seen: &ClusterSurvey) {
     lines.line("groups:");
-    if let Some(Value::Object(groups)) = seen.kept.get("groups") {
-        for (name, group) in groups {
-            lines.block(2, name, group, "as in the earlier inventory");
+    for (name, group) in &seen.earlier.groups {
+        if name.0 != GROUP {
+            lines.block(2, &name.0, group, EARLIER);
         }
     }
     lines.line(&format!("  {GROUP}:"));
-    let (common, own): (Vec<&Variable>, Vec<&Variable>) = VARIABLES
-        .iter()
-        .filter(|variable| variable.of == Scope::Host)
-        .partition(|variable| seen.is_common(variable.name));
+    let (common, own): (Vec<_>, Vec<_>) = OF_HOST
+        .into_iter()
+        .partition(|(name, _)| seen.is_common(name));
     if !common.is_empty() {
         lines.line("    vars:");
-        for variable in &common {
-            one(lines, 6, variable, settle(&seen.said(variable.name)));
-        }
+    }
+    for variable in common {
+        write_variable(lines, 6, variable, seen.chosen(variable.0));
     }
     lines.line("    hosts:");
-    let one_unit = seen.unit().is_some();
     for scheduler in &seen.schedulers {
-        lines.lead(
-            6,
-            &format!("- name: {}", scalar(&json!(scheduler.name))),
-            &scheduler.from,
-        );
-        reach(lines, &scheduler.reach);
-        lines.line("        vars:");
-        for variable in &own {
-            let said: Vec<(Option<&str>, &Fact)> = scheduler
-                .facts
-                .of(variable.name)
-                .iter()
-                .map(|fact| (None, fact))
-                .collect();
-            one(lines, 10, variable, settle(&said));
+        lines.host(&scheduler.name, &scheduler.reach, &scheduler.from);
+        for &variable in &own {
+            write_variable(lines, 10, variable, scheduler.facts.chosen(variable.0));
         }
-        if let (false, Some(unit)) = (one_unit, scheduler.unit()) {
-            lines.value(10, "unit", &json!(unit), WHAT_UNIT);
+        if let (None, Some(unit)) = (seen.unit(), scheduler.unit()) {
+            lines.value(10, UNIT, unit, WHAT_UNIT);
         }
-        others(lines, 10, &scheduler.facts);
-    }
-}
-
-impl ClusterSurvey {
-    /// Returns whether a host variable has the same value on all hosts.
-    fn is_common(&self, name: &str) -> bool {
-        let values = self.schedulers.iter().map(|scheduler| {
-            let said: Vec<(Option<&str>, &Fact)> = scheduler
-                .facts
-                .of(name)
-                .iter()
-                .map(|fact| (None, fact))
-                .collect();
-            settle(&said)
-                .filter(|settled| settled.against.is_empty())
-                .map(|settled| scalar_text(&settled.value))
-        });
-        let values: Vec<Option<String>> = values.collect();
-        let first = values.first().cloned().flatten();
-        values.len() > 1 && first.is_some() && values.iter().all(|value| *value == first)
-    }
-}
-
-pub(super) fn reach(lines: &mut Lines, reach: &Reach) {
-    let Reach::Ssh(SshReach {
-        to,
-        port,
-        sudo,
-        same_machine,
-    }) = reach
-    else {
-        return lines.line("        reach: local");
-    };
-    lines.line("        reach:");
-    lines.line("          ssh:");
-    lines.value(12, "to", &json!(to), "");
-    if let Some(port) = port {
-        lines.value(12, "port", &json!(port), "");
-    }
-    if let Some(sudo) = sudo {
-        lines.value(12, "sudo", &json!(sudo), "sudo needs no password");
-    }
-    if *same_machine {
-        lines.lead(12, "same_machine: true", "several schedulers share it");
+        write_other_variables(lines, 10, &scheduler.facts);
     }
 }
 
@@ -507,7 +415,10 @@ pub(super) fn reach(lines: &mut Lines, reach: &Reach) {
 mod tests {
     use super::*;
     use crate::discovery::{Rank, of_flags};
-    use runbook::{inventory::load_inventory, model::HostName};
+    use runbook::{
+        inventory::{SshReach, load_inventory},
+        model::HostName,
+    };
 
     fn scheduler(name: &str, more: &str, version: &str) -> Scheduler {
         let line = format!(
@@ -529,13 +440,13 @@ mod tests {
         ] {
             facts.add(name, value, "seen", Rank::Running);
         }
-        let told = ServiceControl::Managed {
+        let control = ServiceControl::Managed {
             manager: Manager::Systemd,
             unit: "aurora-scheduler".to_owned(),
             program: Vec::new(),
         };
         let service = Some(Service {
-            told,
+            control,
             matches: "x".to_owned(),
             from: "its control group".to_owned(),
         });

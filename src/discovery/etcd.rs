@@ -1,11 +1,13 @@
 //! An etcd cluster: from what each member is started with to an inventory for `etcd-restore`.
 
-use std::collections::BTreeSet;
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use serde_json::json;
 
 use super::{
-    draft::{Draft, MissingValue, reach},
+    draft::{Draft, MissingValue},
+    service::VERBS,
+    variables::Variable,
     yaml::Lines,
 };
 use runbook::inventory::{Reach, Ssh, UNSEEN};
@@ -78,27 +80,25 @@ for file in /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env; do
 done
 "#;
 
-/// Explanations of the values that Firstlight could not see.
-const WHAT: [(&str, &str); 6] = [
-    (
-        "member",
-        "its --name and its peer address, as in --initial-cluster",
-    ),
-    ("client", "its client URL"),
-    ("data_dir", "its --data-dir"),
-    (
-        "snapshots",
-        "the directory of its snapshots; an empty one if there are none",
-    ),
-    (
-        "unit",
-        "what starts and stops it; for scripts write `start`, `stop` and `status` in place of `manager` and `unit`",
-    ),
-    (
-        "matches",
-        "a text that only its command line has, or `pid_file`; {{ host.NAME }} is a variable of its host",
-    ),
-];
+/// The values that Firstlight may not see.
+const MEMBER: Variable = (
+    "member",
+    "its --name and its peer address, as in --initial-cluster",
+);
+const CLIENT_URL: Variable = ("client", "its client URL");
+const DATA_DIR: Variable = ("data_dir", "its --data-dir");
+const SNAPSHOTS: Variable = (
+    "snapshots",
+    "the directory of its snapshots; an empty one if there are none",
+);
+const UNIT: Variable = (
+    "unit",
+    "what starts and stops it; for scripts write `start`, `stop` and `status` in place of `manager` and `unit`",
+);
+const MATCHES: Variable = (
+    "matches",
+    "a text that only its command line has, or `pid_file`; {{ host.NAME }} is a variable of its host",
+);
 
 /// The certificates with which etcdctl asks a member, each with the flag that names it.
 const CERTIFICATES: [(&str, &str); 3] = [
@@ -110,8 +110,14 @@ const CERTIFICATES: [(&str, &str); 3] = [
 /// The flags that contain a member's client URL.
 const CLIENT: [&str; 2] = ["advertise-client-urls", "listen-client-urls"];
 
+/// The commands for a static pod, in the order of [`VERBS`].
+const POD_COMMANDS: [&str; 3] = [
+    "cd /etc/kubernetes && find manifests.stopped -type f -exec mv -t manifests {} +",
+    "cd /etc/kubernetes && mkdir -p manifests.stopped && find manifests -type f -exec mv -t manifests.stopped {} +",
+    "pgrep -x etcd >/dev/null || exit 3",
+];
+
 /// How a member is started and stopped.
-#[derive(Debug, Clone, PartialEq, Eq)]
 enum Starts {
     /// By systemd.
     Unit(String),
@@ -120,7 +126,6 @@ enum Starts {
 }
 
 /// One member.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EtcdMember {
     reach: Reach,
     from: String,
@@ -131,8 +136,8 @@ pub struct EtcdMember {
     names_itself: bool,
     settings: Vec<(String, String)>,
     file: Option<String>,
-    /// Directories of its container, each with its path on the host.
-    mounts: Vec<(String, String)>,
+    /// Directories of its container, each followed by a blank and its path on the host.
+    mounts: Vec<String>,
     starts: Option<Starts>,
 }
 
@@ -143,10 +148,9 @@ impl EtcdMember {
         for line in printed.lines() {
             let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
             if word == "MEMBER" {
-                let (reach, from) = (reach.clone(), rest.to_owned());
                 members.push(Self {
-                    reach,
-                    from,
+                    reach: reach.clone(),
+                    from: rest.to_owned(),
                     program: None,
                     names_directory: false,
                     names_itself: false,
@@ -155,40 +159,36 @@ impl EtcdMember {
                     mounts: Vec::new(),
                     starts: None,
                 });
-                continue;
-            }
-            let Some(member) = members.last_mut() else {
-                continue;
-            };
-            match word {
-                "ARG" => member.argument(rest),
-                "ENV" => {
-                    let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
-                    let name = name
-                        .trim_start_matches("ETCD_")
-                        .to_ascii_lowercase()
-                        .replace('_', "-");
-                    // The command line comes first, and wins.
-                    if member.setting(&name).is_none() {
-                        member.settings.push((name, value.to_owned()));
-                    }
-                }
-                "PROGRAM" => {
-                    member.program =
-                        Some(rest.to_owned()).filter(|program| program.starts_with('/'));
-                }
-                "UNIT" => member.starts = Some(Starts::Unit(rest.to_owned())),
-                // The member reads the first one.
-                "FILE" => drop(member.file.get_or_insert_with(|| rest.to_owned())),
-                "MOUNT" => member.mounts.extend(
-                    rest.split_once(' ')
-                        .map(|(at, of)| (at.to_owned(), of.to_owned())),
-                ),
-                "POD" => member.starts = Some(Starts::Pod),
-                _ => {}
+            } else if let Some(member) = members.last_mut() {
+                member.add(word, rest.to_owned());
             }
         }
         members
+    }
+
+    /// Adds a line of the script's output.
+    fn add(&mut self, word: &str, rest: String) {
+        match word {
+            "ARG" => self.argument(&rest),
+            "ENV" => {
+                let (name, value) = rest.split_once('=').unwrap_or((&rest, ""));
+                let name = name
+                    .trim_start_matches("ETCD_")
+                    .to_ascii_lowercase()
+                    .replace('_', "-");
+                // The command line comes first, and wins.
+                if self.setting(&name).is_none() {
+                    self.settings.push((name, value.to_owned()));
+                }
+            }
+            "PROGRAM" => self.program = rest.starts_with('/').then_some(rest),
+            "UNIT" => self.starts = Some(Starts::Unit(rest)),
+            // The member reads the first one.
+            "FILE" if self.file.is_none() => self.file = Some(rest),
+            "MOUNT" => self.mounts.push(rest),
+            "POD" => self.starts = Some(Starts::Pod),
+            _ => {}
+        }
     }
 
     /// `--name=m1`, or `--name` with its value as the next word.
@@ -207,22 +207,25 @@ impl EtcdMember {
     }
 
     fn setting(&self, name: &str) -> Option<&str> {
-        let found = self.settings.iter().find(|(known, _)| known == name);
-        found
-            .map(|(_, value)| value.as_str())
-            .filter(|value| !value.is_empty())
+        let (_, value) = self.settings.iter().find(|(known, _)| known == name)?;
+        (!value.is_empty()).then_some(value)
     }
 
     /// A setting that is a path, as its host sees it.
     fn path(&self, name: &str) -> Option<String> {
         let path = self.setting(name)?;
-        let mounts = self
+        let (outside, rest) = self
             .mounts
             .iter()
-            .filter_map(|(at, of)| Some((at, of, path.strip_prefix(at.as_str())?)));
-        let within = mounts.filter(|(_, _, rest)| rest.is_empty() || rest.starts_with('/'));
-        let nearest = within.max_by_key(|(at, ..)| at.len());
-        Some(nearest.map_or_else(|| path.to_owned(), |(_, of, rest)| format!("{of}{rest}")))
+            .filter_map(|mount| {
+                let (inside, outside) = mount.split_once(' ')?;
+                Some((outside, path.strip_prefix(inside)?))
+            })
+            .filter(|(_, rest)| rest.is_empty() || rest.starts_with('/'))
+            // The nearest mount counts.
+            .max_by_key(|(_, rest)| Reverse(rest.len()))
+            .unwrap_or(("", path));
+        Some(format!("{outside}{rest}"))
     }
 
     /// Its name, `default` where nobody gave it one.
@@ -259,98 +262,70 @@ pub fn etcd_draft(
     snapshots: Option<&str>,
 ) -> Draft {
     let mut lines = Lines::default();
-    let mut open: Vec<MissingValue> = Vec::new();
-    let mut miss = |host: Option<&str>, name: &'static str| {
-        let what = WHAT
-            .iter()
-            .find(|(known, _)| *known == name)
-            .map_or("", |(_, what)| what);
-        open.push(MissingValue {
-            host: host.map(str::to_owned),
-            name,
-            what,
-        });
-        UNSEEN
-    };
+    let mut open = Vec::new();
     lines.comment(
         0,
         &format!("The etcd cluster {cluster}, as `firstlight discover` found it."),
     );
     lines.line("format: 1\ncluster:");
-    lines.value(2, "name", &json!(cluster), "");
-    certificates(&mut lines, members);
-    if *ssh != Ssh::default() {
-        lines.block(0, "ssh", &json!(ssh), "");
+    lines.value(2, "name", cluster, "");
+    let (shared, own): (Vec<_>, Vec<_>) = CERTIFICATES
+        .into_iter()
+        .partition(|(_, flag)| is_shared(members, flag));
+    if !shared.is_empty() {
+        lines.line("  vars:");
     }
-    if !starts(&mut lines, members) {
-        lines.value(4, "unit", &json!(miss(None, "unit")), "");
+    for (key, flag) in shared {
+        match members
+            .iter()
+            .find_map(|member| Some((member.name(), member.path(flag)?)))
+        {
+            Some((name, path)) => lines.value(4, key, path, &format!("{name}: --{flag}")),
+            None => lines.value(4, key, "", "none: plain HTTP"),
+        }
     }
-    let matches = mark(members).unwrap_or_else(|| miss(None, "matches").to_owned());
-    lines.value(
-        4,
-        "matches",
-        &json!(matches),
-        "its process, as the host sees it",
-    );
+    lines.ssh(ssh);
+    write_service(&mut lines, members, &mut open);
     lines.line("groups:\n  members:\n    hosts:");
     for member in members {
         let name = member.name();
-        lines.lead(
-            6,
-            &format!("- name: {}", super::yaml::scalar(&json!(name))),
-            &member.from,
-        );
-        reach(&mut lines, &member.reach);
-        lines.line("        vars:");
-        let peer = member.address(["initial-advertise-peer-urls", "listen-peer-urls"]);
-        let peer = peer.map_or_else(
-            || miss(Some(name), "member").to_owned(),
-            |peer| format!("{name}={peer}"),
-        );
-        let client = member.address(CLIENT);
-        let client = client.unwrap_or_else(|| miss(Some(name), "client"));
+        lines.host(name, &member.reach, &member.from);
+        let peer = member
+            .address(["initial-advertise-peer-urls", "listen-peer-urls"])
+            .map(|peer| format!("{name}={peer}"));
         let data = member.path("data-dir").filter(|path| path.starts_with('/'));
-        let data = data.unwrap_or_else(|| miss(Some(name), "data_dir").to_owned());
-        let snapshots = snapshots.unwrap_or_else(|| miss(Some(name), "snapshots"));
-        for (key, value) in [
-            ("member", peer.as_str()),
-            ("client", client),
-            ("data_dir", data.as_str()),
-            ("snapshots", snapshots),
+        for (variable, value) in [
+            (MEMBER, peer.as_deref()),
+            (CLIENT_URL, member.address(CLIENT)),
+            (DATA_DIR, data.as_deref()),
+            (SNAPSHOTS, snapshots),
         ] {
-            lines.value(10, key, &json!(value), "");
+            lines.value(10, variable.0, value.unwrap_or(UNSEEN), "");
+            if value.is_none() {
+                open.push(MissingValue::new(Some(name), variable));
+            }
         }
-        let own = CERTIFICATES
-            .iter()
-            .filter(|(_, flag)| !is_shared(members, flag));
-        for (key, flag) in own {
+        for (key, flag) in &own {
             lines.value(
                 10,
                 key,
-                &json!(member.path(flag).unwrap_or_default()),
+                member.path(flag).unwrap_or_default(),
                 &format!("--{flag}"),
             );
         }
-        if let Some(log) = member
-            .path("wal-dir")
-            .filter(|log| log.trim_end_matches('/') != format!("{data}/member/wal"))
+        let data = data.as_deref().unwrap_or(UNSEEN);
+        if let Some(log) = member.path("wal-dir")
+            && log.trim_end_matches('/') != format!("{data}/member/wal")
         {
-            lines.value(10, "wal_dir", &json!(log), "its write-ahead log: --wal-dir");
+            lines.value(10, "wal_dir", log, "its write-ahead log: --wal-dir");
         }
         if let Some(file) = &member.file {
-            lines.value(10, "settings_file", &json!(file), "its settings");
+            lines.value(10, "settings_file", file, "its settings");
         }
-        if let Some((above, _)) = data
-            .trim_end_matches('/')
-            .rsplit_once('/')
-            .filter(|(above, _)| !above.is_empty())
+        if let Some((above, _)) = data.trim_end_matches('/').rsplit_once('/')
+            && !above.is_empty()
         {
-            lines.value(
-                10,
-                "session_dir",
-                &json!(above),
-                "for the lock of a session",
-            );
+            lines.value(10, "session_dir", above, "for the lock of a session");
         }
     }
     Draft {
@@ -360,114 +335,77 @@ pub fn etcd_draft(
     }
 }
 
-/// Writes the certificates that are the same on every host.
-fn certificates(lines: &mut Lines, members: &[EtcdMember]) {
-    let mut shared = CERTIFICATES
-        .iter()
-        .filter(|(_, flag)| is_shared(members, flag))
-        .peekable();
-    if shared.peek().is_some() {
-        lines.line("  vars:");
-    }
-    for (name, flag) in shared {
-        let found = members
-            .iter()
-            .find_map(|member| Some((member, member.path(flag)?)));
-        let (from, path) = found.map_or_else(
-            || ("none: plain HTTP".to_owned(), String::new()),
-            |(member, path)| (format!("{}: --{flag}", member.name()), path),
-        );
-        lines.value(4, name, &json!(path), &from);
-    }
-}
-
 /// True if no two members have different values of a flag.
 fn is_shared(members: &[EtcdMember], flag: &str) -> bool {
-    let mut values = members.iter().filter_map(|member| member.path(flag));
-    let first = values.next();
-    values.all(|value| Some(value) == first)
+    let values: BTreeSet<_> = members
+        .iter()
+        .filter_map(|member| member.path(flag))
+        .collect();
+    values.len() <= 1
 }
 
-/// Writes how members are started and stopped; false if its unit is still to be named.
-fn starts(lines: &mut Lines, members: &[EtcdMember]) -> bool {
+/// Writes how members are started, stopped and recognised.
+fn write_service(lines: &mut Lines, members: &[EtcdMember], open: &mut Vec<MissingValue>) {
     lines.line("services:\n  etcd:");
-    let starts = members
+    match members
         .iter()
-        .find_map(|member| Some((member, member.starts.as_ref()?)));
-    match starts {
-        Some((member, Starts::Unit(unit))) => {
+        .find_map(|member| Some((&member.from, member.starts.as_ref()?)))
+    {
+        Some((from, Starts::Unit(unit))) => {
             lines.line("    manager: systemd");
-            lines.value(4, "unit", &json!(unit), &member.from);
-            lines.comment(
-                4,
-                "Without --no-block, systemd waits until a member is ready, which needs most of the others.",
-            );
+            lines.value(4, "unit", unit, from);
+            lines.line("    # Without --no-block, systemd waits until a member is ready, which needs most of the others.");
             lines.line("    program: [systemctl, --no-block]");
         }
         Some((_, Starts::Pod)) => {
-            lines.comment(
-                4,
-                "A static pod runs while its manifest is there. The API server must not run during a restore, so all manifests are moved.",
-            );
-            for (verb, shell) in [
-                (
-                    "start",
-                    "cd /etc/kubernetes && find manifests.stopped -type f -exec mv -t manifests {} +",
-                ),
-                (
-                    "stop",
-                    "cd /etc/kubernetes && mkdir -p manifests.stopped && find manifests -type f -exec mv -t manifests.stopped {} +",
-                ),
-                ("status", "pgrep -x etcd >/dev/null || exit 3"),
-            ] {
+            lines.line("    # A static pod runs while its manifest is there. The API server must not run during a restore, so all manifests are moved.");
+            for (verb, shell) in VERBS.into_iter().zip(POD_COMMANDS) {
                 lines.line(&format!("    {verb}: [sh, -c, {}]", json!(shell)));
             }
         }
         None => {
             lines.line("    manager: systemd");
-            return false;
+            lines.value(4, "unit", UNSEEN, "");
+            open.push(MissingValue::new(None, UNIT));
         }
     }
-    true
+    let matches = mark(members).unwrap_or_else(|| {
+        open.push(MissingValue::new(None, MATCHES));
+        UNSEEN
+    });
+    lines.value(4, "matches", matches, "its process, as the host sees it");
 }
 
 /// Returns a text that only a member's command line has: its directory, its name, or the path of its program.
-fn mark(members: &[EtcdMember]) -> Option<String> {
+fn mark(members: &[EtcdMember]) -> Option<&str> {
     if members.iter().all(|member| {
         member.names_directory && member.setting("data-dir") == member.path("data-dir").as_deref()
     }) {
-        return Some("--data-dir={{ host.data_dir }}".to_owned());
+        return Some("--data-dir={{ host.data_dir }}");
     }
     if members.iter().all(|member| member.names_itself) {
-        return Some("--name={{ host.name }}".to_owned());
+        return Some("--name={{ host.name }}");
     }
+    let program = members.first()?.program.as_deref()?;
     // If several members run on one host, they have the same program.
-    if members.iter().any(|one| {
+    let is_distinct = members.iter().all(|one| {
         let there = members.iter().filter(|other| other.reach == one.reach);
-        there.count() > 1
-    }) {
-        return None;
-    }
-    let program = members.first()?.program.clone()?;
-    members
-        .iter()
-        .all(|member| member.program.as_ref() == Some(&program))
-        .then_some(program)
+        there.count() == 1 && one.program.as_deref() == Some(program)
+    });
+    is_distinct.then_some(program)
 }
 
 /// Names the members whose hosts are missing.
 fn findings(members: &[EtcdMember]) -> Vec<String> {
-    let known = members
+    let missing: BTreeSet<&str> = members
         .iter()
         .filter_map(|member| member.setting("initial-cluster"))
-        .flat_map(|list| list.split(','));
-    let named: BTreeSet<&str> = known
+        .flat_map(|list| list.split(','))
         .filter_map(|one| one.split('=').next())
-        .filter(|name| !name.is_empty())
+        .filter(|name| !name.is_empty() && members.iter().all(|member| member.name() != *name))
         .collect();
-    let named = named.into_iter();
-    let missing = named.filter(|name| members.iter().all(|member| member.name() != *name));
     missing
+        .iter()
         .map(|name| format!("the member {name} was not found: name its host with --etcd as well"))
         .collect()
 }

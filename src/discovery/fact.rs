@@ -1,12 +1,14 @@
 //! Facts about a cluster, and how credible their sources are.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use runbook::inventory::scalar_text;
 use serde_json::Value;
 
 /// Longest value, in bytes; a path has 4096 at most.
 const VALUE_BYTES_MAX: usize = 4096;
+/// The source of values that are kept.
+pub const EARLIER: &str = "as in the earlier inventory";
 
 /// The credibility of a source, the best first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,9 +17,7 @@ pub enum Rank {
     Running,
     /// A file that the scheduler is started with.
     File,
-    /// ZooKeeper and `clusters.json`.
-    Registry,
-    /// An earlier inventory.
+    /// An earlier inventory. This and all later sources may be old or general, so they contradict nothing.
     Earlier,
     /// The usual place of the packages, if it exists.
     Package,
@@ -25,52 +25,52 @@ pub enum Rank {
     Told,
 }
 
-impl Rank {
-    /// Returns whether a contradiction of this source is a problem. Other sources may only be old or general.
-    pub(super) const fn counts(self) -> bool {
-        matches!(self, Self::Running | Self::File)
-    }
-}
-
 /// A value and where it comes from.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Fact {
-    /// The value: a text, a number, or yes or no.
+    /// A text, a number, or yes or no.
     pub value: Value,
     /// The source in words, without the host.
     pub from: String,
-    /// The credibility of the source.
-    pub rank: Rank,
+    rank: Rank,
+}
+
+impl Fact {
+    fn agrees(&self, other: &Self) -> bool {
+        plain(&self.value) == plain(&other.value)
+    }
 }
 
 /// Facts about one host, or about the cluster, by variable.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Facts {
-    by_name: BTreeMap<String, Vec<Fact>>,
-    refused: Vec<String>,
+    pub(super) by_name: BTreeMap<String, Vec<Fact>>,
+    /// The refused facts, in words.
+    pub(super) refused: Vec<String>,
 }
 
 impl Facts {
+    /// Returns the values of an earlier inventory.
+    pub fn earlier(vars: BTreeMap<String, Value>) -> Self {
+        let mut facts = Self::default();
+        for (name, value) in vars {
+            facts.add(&name, value, EARLIER, Rank::Earlier);
+        }
+        facts
+    }
+
     /// Adds a fact. Refuses a value that cannot be a variable's, and reports it.
-    pub fn add(
-        &mut self,
-        name: &str,
-        value: impl Into<Value>,
-        from: impl Into<String>,
-        rank: Rank,
-    ) {
-        let (value, from) = (value.into(), from.into());
-        let fit = match &value {
-            Value::String(text) => {
-                if text.is_empty() {
-                    return;
-                }
+    pub fn add(&mut self, name: &str, value: impl Into<Value>, from: &str, rank: Rank) {
+        let value = value.into();
+        let is_plain = match value.as_str() {
+            Some("") => return,
+            Some(text) => {
                 text.len() <= VALUE_BYTES_MAX && !text.contains(is_odd) && !text.contains("{{")
             }
-            Value::Number(_) | Value::Bool(_) => true,
-            _ => false,
+            None => value.is_number() || value.is_boolean(),
         };
-        if fit {
+        if is_plain {
+            let from = from.to_owned();
             self.by_name
                 .entry(name.to_owned())
                 .or_default()
@@ -81,19 +81,22 @@ impl Facts {
         }
     }
 
-    /// Replaces all facts about a variable by this one.
-    pub fn only(
-        &mut self,
-        name: &str,
-        value: impl Into<Value>,
-        from: impl Into<String>,
-        rank: Rank,
-    ) {
-        self.by_name.remove(name);
-        self.add(name, value, from, rank);
+    /// Adds a fact of the running scheduler or of its machine.
+    pub fn observe(&mut self, name: &str, value: impl Into<Value>, from: &str) {
+        self.add(name, value, from, Rank::Running);
     }
 
-    /// Adds all of these.
+    /// Adds a value that is usual, but not confirmed.
+    pub fn assume(&mut self, name: &str, value: impl Into<Value>, from: &str) {
+        self.add(name, value, from, Rank::Package);
+    }
+
+    /// Replaces all facts about a variable by this observation.
+    pub fn replace(&mut self, name: &str, value: impl Into<Value>, from: &str) {
+        self.by_name.remove(name);
+        self.observe(name, value, from);
+    }
+
     pub fn extend(&mut self, other: Self) {
         for (name, facts) in other.by_name {
             self.by_name.entry(name).or_default().extend(facts);
@@ -106,22 +109,16 @@ impl Facts {
         self.by_name.get(name).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns all variables with their facts.
-    pub(super) fn all(&self) -> impl Iterator<Item = (&str, &[Fact])> {
-        self.by_name
-            .iter()
-            .map(|(name, facts)| (name.as_str(), facts.as_slice()))
-    }
-
     /// Returns the most credible value as text.
     pub fn text(&self, name: &str) -> Option<String> {
         let best = self.of(name).iter().min_by_key(|fact| fact.rank)?;
         Some(scalar_text(&best.value))
     }
 
-    /// Returns the refused facts, in words.
-    pub(super) fn refused(&self) -> &[String] {
-        &self.refused
+    /// Chooses the value of a variable.
+    pub(super) fn chosen(&self, name: &str) -> Option<ChosenValue> {
+        let said: Vec<_> = self.of(name).iter().map(|fact| (None, fact)).collect();
+        settle(&said)
     }
 }
 
@@ -144,62 +141,53 @@ fn plain(value: &Value) -> String {
 }
 
 /// The value that was chosen among all facts.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, PartialEq)]
 pub(super) struct ChosenValue {
     pub value: Value,
-    /// Its hosts and sources.
+    /// Its hosts and sources: `s1, s2: command line; s3: /vars`.
     pub from: String,
     /// Contradicting facts, in words.
     pub against: Vec<String>,
 }
 
-/// Chooses a value: the best source counts, then the majority of hosts.
+/// Chooses a value among facts with their hosts: the best source counts, then the majority of hosts, then the first.
 pub(super) fn settle(said: &[(Option<&str>, &Fact)]) -> Option<ChosenValue> {
-    let best = said.iter().map(|(_, fact)| fact.rank).min()?;
-    let best: Vec<&(Option<&str>, &Fact)> =
-        said.iter().filter(|(_, fact)| fact.rank == best).collect();
-    // The first of equals: `max_by_key` would give the last.
-    let (_, chosen) = best.iter().rev().max_by_key(|(_, fact)| {
-        let value = plain(&fact.value);
-        let same = best
-            .iter()
-            .filter(|(_, other)| plain(&other.value) == value);
-        same.count()
+    let facts = said.iter().map(|(_, fact)| *fact);
+    let chosen = facts.clone().min_by_key(|fact| {
+        let same = facts
+            .clone()
+            .filter(|other| other.rank == fact.rank && other.agrees(fact));
+        (fact.rank, Reverse(same.count()))
     })?;
-    let value = plain(&chosen.value);
-    let so = best.iter().filter(|(_, fact)| plain(&fact.value) == value);
-    let against = said
-        .iter()
-        .filter(|(_, fact)| fact.rank.counts() && plain(&fact.value) != value);
-    let against = against.map(|(who, fact)| {
-        let who = who.map_or_else(String::new, |who| format!("{who} "));
-        format!("{who}says {} ({})", scalar_text(&fact.value), fact.from)
+    let (mut sources, mut against) = (Vec::<(&str, Vec<&str>)>::new(), Vec::new());
+    for &(host, fact) in said {
+        if fact.rank == chosen.rank && fact.agrees(chosen) {
+            match sources.iter_mut().find(|(from, _)| *from == fact.from) {
+                Some((_, hosts)) => hosts.extend(host),
+                None => sources.push((&fact.from, Vec::from_iter(host))),
+            }
+        } else if fact.rank < Rank::Earlier && !fact.agrees(chosen) {
+            let host = host.map(|host| format!("{host} ")).unwrap_or_default();
+            against.push(format!(
+                "{host}says {} ({})",
+                scalar_text(&fact.value),
+                fact.from
+            ));
+        }
+    }
+    let sources = sources.into_iter().map(|(from, mut hosts)| {
+        hosts.dedup();
+        if hosts.is_empty() {
+            from.to_owned()
+        } else {
+            format!("{}: {from}", hosts.join(", "))
+        }
     });
     Some(ChosenValue {
         value: chosen.value.clone(),
-        from: told_by(so.map(|(who, fact)| (*who, *fact))),
-        against: against.collect(),
+        from: sources.collect::<Vec<_>>().join("; "),
+        against,
     })
-}
-
-/// `s1, s2: command line; s3: /vars`.
-fn told_by<'a>(said: impl Iterator<Item = (Option<&'a str>, &'a Fact)>) -> String {
-    let mut sources: Vec<(&str, Vec<&str>)> = Vec::new();
-    for (who, fact) in said {
-        match sources.iter_mut().find(|(from, _)| *from == fact.from) {
-            Some((_, names)) => names.extend(who),
-            None => sources.push((&fact.from, who.into_iter().collect())),
-        }
-    }
-    let words = sources.into_iter().map(|(from, mut names)| {
-        names.dedup();
-        if names.is_empty() {
-            from.to_owned()
-        } else {
-            format!("{}: {from}", names.join(", "))
-        }
-    });
-    words.collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]
@@ -284,8 +272,8 @@ mod tests {
         ] {
             facts.add("log_dir", odd, "command line", Rank::Running);
         }
-        assert_eq!((facts.of("log_dir").len(), facts.refused().len()), (0, 5));
+        assert_eq!((facts.of("log_dir").len(), facts.refused.len()), (0, 5));
         facts.add("log_dir", "", "command line", Rank::Running);
-        assert_eq!(facts.refused().len(), 5, "nothing is nothing");
+        assert_eq!(facts.refused.len(), 5, "nothing is nothing");
     }
 }

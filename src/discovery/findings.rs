@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{
     draft::ClusterSurvey,
-    fact::settle,
+    fact::ChosenValue,
     flags::{differences, is_prepared},
-    service::ServiceControl,
-    variables::{Scope, VARIABLES},
+    variables::{OF_CLUSTER, OF_HOST},
 };
 use runbook::inventory::scalar_text;
 
@@ -25,9 +24,8 @@ const ALIKE: [&str; 5] = [
 
 /// Returns all problems.
 pub(super) fn all(seen: &ClusterSurvey) -> Vec<String> {
-    let mut found: Vec<String> = seen.wrong_name().into_iter().collect();
-    found.extend(seen.restart());
-    found.extend(seen.notes.iter().cloned());
+    let mut found = Vec::from_iter(seen.wrong_name());
+    found.extend(seen.problems());
     let (name, _) = seen.name();
     if name != seen.asked {
         found.push(format!(
@@ -35,45 +33,61 @@ pub(super) fn all(seen: &ClusterSurvey) -> Vec<String> {
             seen.asked
         ));
     }
-    disagreements(seen, &mut found);
-    let flags: Vec<_> = seen
-        .schedulers
-        .iter()
-        .filter_map(|scheduler| Some((scheduler.name.as_str(), scheduler.flags.as_ref()?)))
-        .collect();
-    found.extend(differences(&flags));
-    for scheduler in &seen.schedulers {
-        let name = &scheduler.name;
-        let flags = scheduler.flags.as_ref();
-        if flags.is_some_and(is_prepared) {
-            found
-                .push(format!("{name} is isolated from Mesos: its master address is not the real one, and is ignored"));
-        }
-        if flags
-            .and_then(|flags| flags.get("mesos_master_address"))
-            .is_some_and(|address| address.contains('@'))
-        {
-            found.push(format!(
-                "the master address of {name} contains a password, and is not copied"
+    for (name, _) in OF_CLUSTER {
+        found.extend(disagreement(name, seen.chosen(name), "but"));
+    }
+    for (name, _) in OF_HOST {
+        for scheduler in &seen.schedulers {
+            let subject = format!("{}: {name}", scheduler.name);
+            found.extend(disagreement(
+                &subject,
+                scheduler.facts.chosen(name),
+                "but it",
             ));
         }
-        if let Some(ahead) = scheduler
-            .ahead_secs
-            .filter(|ahead| ahead.abs() > CLOCK_SECS_MAX)
-        {
+    }
+    found.extend(differences(&seen.running()));
+    for scheduler in &seen.schedulers {
+        let name = &scheduler.name;
+        if let Some(flags) = &scheduler.flags {
+            if is_prepared(flags) {
+                found.push(format!("{name} is isolated from Mesos: its master address is not the real one, and is ignored"));
+            }
+            if flags
+                .get("mesos_master_address")
+                .unwrap_or_default()
+                .contains('@')
+            {
+                found.push(format!(
+                    "the master address of {name} contains a password, and is not copied"
+                ));
+            }
+        }
+        let ahead = scheduler.ahead_secs.unwrap_or(0);
+        if ahead.abs() > CLOCK_SECS_MAX {
             found.push(format!("the clock of {name} is {}", clock(ahead)));
         }
-        found.extend(
-            scheduler
-                .facts
-                .refused()
-                .iter()
-                .map(|said| format!("{name}: {said}")),
-        );
+        for said in &scheduler.facts.refused {
+            found.push(format!("{name}: {said}"));
+        }
     }
-    found.extend(seen.facts.refused().iter().cloned());
-    places(seen, &mut found);
-    services(seen, &mut found);
+    found.extend_from_slice(&seen.facts.refused);
+    // In a practice cluster, paths always differ.
+    if !seen.practice {
+        found.extend(ALIKE.iter().filter_map(|name| unlike(seen, name)));
+    }
+    if let Some((first, service)) = seen.service() {
+        for scheduler in &seen.schedulers {
+            if scheduler
+                .service
+                .as_ref()
+                .is_some_and(|other| !service.has_manager_of(other))
+            {
+                let name = &scheduler.name;
+                found.push(format!("{name} and {first} have different service managers, and an inventory can name only one: it names that of {first}"));
+            }
+        }
+    }
     found.extend(count(seen));
     found
 }
@@ -84,114 +98,43 @@ pub fn clock(ahead_secs: i64) -> String {
     format!("{} s {side} this machine's", ahead_secs.abs())
 }
 
-fn disagreements(seen: &ClusterSurvey, found: &mut Vec<String>) {
-    for variable in VARIABLES {
-        let name = variable.name;
-        match variable.of {
-            Scope::Cluster => {
-                let Some(settled) =
-                    settle(&seen.said(name)).filter(|settled| !settled.against.is_empty())
-                else {
-                    continue;
-                };
-                let (value, others) = (scalar_text(&settled.value), settled.against.join("; "));
-                found.push(format!(
-                    "{name} is {value} by {}, but {others}",
-                    settled.from
-                ));
-            }
-            Scope::Host => {
-                for scheduler in &seen.schedulers {
-                    let said: Vec<_> = scheduler
-                        .facts
-                        .of(name)
-                        .iter()
-                        .map(|fact| (None, fact))
-                        .collect();
-                    let Some(settled) = settle(&said).filter(|settled| !settled.against.is_empty())
-                    else {
-                        continue;
-                    };
-                    let (value, others) = (scalar_text(&settled.value), settled.against.join("; "));
-                    found.push(format!(
-                        "{}: {name} is {value} by {}, but it {others}",
-                        scheduler.name, settled.from
-                    ));
-                }
-            }
-        }
-    }
+fn disagreement(subject: &str, chosen: Option<ChosenValue>, but: &str) -> Option<String> {
+    let ChosenValue {
+        value,
+        from,
+        against,
+    } = chosen?;
+    let (value, others) = (scalar_text(&value), against.join("; "));
+    (!against.is_empty()).then(|| format!("{subject} is {value} by {from}, {but} {others}"))
 }
 
-/// Reports paths that differ between hosts. In a practice cluster they always do.
-fn places(seen: &ClusterSurvey, found: &mut Vec<String>) {
-    for name in ALIKE.iter().filter(|_| !seen.practice) {
-        let mut values: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-        for scheduler in &seen.schedulers {
-            if let Some(value) = scheduler.facts.text(name) {
-                values.entry(value).or_default().push(&scheduler.name);
-            }
-        }
-        if values.len() > 1 {
-            let words = values
-                .into_iter()
-                .map(|(value, hosts)| format!("{value} on {}", hosts.join(", ")));
-            found.push(format!(
-                "{name} differs: {}",
-                words.collect::<Vec<_>>().join("; ")
-            ));
-        }
-    }
-}
-
-fn services(seen: &ClusterSurvey, found: &mut Vec<String>) {
-    let Some((first, service)) = seen.service() else {
-        return;
-    };
+/// Reports a variable that differs between hosts.
+fn unlike(seen: &ClusterSurvey, name: &str) -> Option<String> {
+    let mut values: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for scheduler in &seen.schedulers {
-        let same = match (
-            &service.told,
-            scheduler.service.as_ref().map(|other| &other.told),
-        ) {
-            (_, None) => true,
-            (
-                ServiceControl::Managed {
-                    manager, program, ..
-                },
-                Some(ServiceControl::Managed {
-                    manager: other,
-                    program: others,
-                    ..
-                }),
-            ) => (manager, program) == (other, others),
-            (own, Some(other)) => own == other,
-        };
-        if !same {
-            let name = &scheduler.name;
-            found.push(format!("{name} and {first} have different service managers, and an inventory can name only one: it names that of {first}"));
+        if let Some(value) = scheduler.facts.text(name) {
+            values.entry(value).or_default().push(&scheduler.name);
         }
     }
+    let words: Vec<_> = values
+        .iter()
+        .map(|(value, hosts)| format!("{value} on {}", hosts.join(", ")))
+        .collect();
+    (words.len() > 1).then(|| format!("{name} differs: {}", words.join("; ")))
 }
 
 /// Compares the number of schedulers with the quorum: a quorum of q belongs to 2q-1 schedulers. A missing one would
 /// keep running during a restore.
 fn count(seen: &ClusterSurvey) -> Option<String> {
-    if !seen.restarted.is_empty() {
-        return None;
-    }
-    let quorum: usize = scalar_text(&settle(&seen.said("quorum"))?.value)
-        .parse()
-        .ok()?;
-    let (belong, found) = (
-        quorum.checked_mul(2)?.checked_sub(1)?,
-        seen.schedulers.len(),
-    );
+    let quorum: usize = seen.value("quorum")?.parse().ok()?;
+    let belong = quorum.checked_mul(2)?.checked_sub(1)?;
+    let found = seen.schedulers.len();
     let way = if found < belong {
         "if one is restarting, run the same command again. Name any other one with --scheduler, because a missing one would keep running while the log is replaced"
     } else {
         "with more replicas than that, two halves of the cluster could both write"
     };
-    (found != belong).then(|| {
+    (found != belong && seen.restarted.is_empty()).then(|| {
         format!(
             "a quorum of {quorum} belongs to {belong} schedulers, and {found} were found: {way}"
         )

@@ -13,13 +13,14 @@ const CARRIED: [(&str, &str); 5] = [
     ("native_log_file_path", "log_dir"),
     ("backup_dir", "backup_dir"),
 ];
-/// Flags that may differ between hosts.
-const OWN: [&str; 7] = [
+/// Other flags that are not compared: they become variables, too, or may differ between hosts.
+const NOT_COMPARED: [&str; 8] = [
+    "native_log_quorum_size",
+    "zk_endpoints",
+    "zk_chroot_path",
     "hostname",
     "ip",
     "http_port",
-    "native_log_file_path",
-    "backup_dir",
     "thermos_executor_path",
     "shiro_ini_path",
 ];
@@ -29,7 +30,7 @@ const SECRET: [&str; 4] = ["credential", "password", "secret", "token"];
 const SHOWN_CHARS: usize = 60;
 
 /// The address of a scheduler, according to its flags.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct HttpAt {
     /// The host name that it advertises; none if no flag sets it.
     pub host: Option<String>,
@@ -52,16 +53,16 @@ pub fn http_at(flags: &Flags) -> HttpAt {
 
 /// Returns whether these flags isolate a scheduler from Mesos, so that its master address is not the real one.
 pub fn is_prepared(flags: &Flags) -> bool {
-    let delay = flags
-        .get("max_registration_delay")
-        .and_then(|delay| TimeAmount::parse(delay).ok());
-    let nowhere = match flags.get("mesos_master_address").map(MasterAddress::parse) {
-        Some(Ok(MasterAddress::ZooKeeper { hosts, .. })) => hosts
-            .iter()
-            .all(|at| matches!(at.host.as_str(), "localhost" | "127.0.0.1" | "::1")),
-        _ => false,
-    };
-    nowhere && delay.is_some_and(|delay| delay.duration() >= REGISTRATION_DELAY_MIN)
+    if let Some(Ok(delay)) = flags.get("max_registration_delay").map(TimeAmount::parse)
+        && let Some(Ok(MasterAddress::ZooKeeper { hosts, .. })) =
+            flags.get("mesos_master_address").map(MasterAddress::parse)
+    {
+        return delay.duration() >= REGISTRATION_DELAY_MIN
+            && hosts
+                .iter()
+                .all(|at| matches!(at.host.as_str(), "localhost" | "127.0.0.1" | "::1"));
+    }
+    false
 }
 
 /// Converts flags to facts. `from` names their source.
@@ -71,34 +72,27 @@ pub fn of_flags(flags: &Flags, from: &str, rank: Rank) -> Facts {
         return facts;
     }
     for (flag, variable) in CARRIED {
-        let Some(value) = flags.get(flag) else {
-            continue;
-        };
+        let value = flags.get(flag).unwrap_or_default();
         // An unset shell variable is not a value.
         let hidden = value.contains('$')
             || flag == "mesos_master_address" && (value.contains('@') || is_prepared(flags));
         if !hidden {
-            facts.add(variable, value, format!("-{flag}, {from}"), rank);
+            facts.add(variable, value, &format!("-{flag}, {from}"), rank);
         }
     }
     match flags.get("native_log_quorum_size").map(str::parse::<u64>) {
         Some(Ok(quorum)) => facts.add(
             "quorum",
             quorum,
-            format!("-native_log_quorum_size, {from}"),
+            &format!("-native_log_quorum_size, {from}"),
             rank,
         ),
-        Some(Err(_)) => {}
         // With a file, a script may add the flag.
         None if rank == Rank::Running => {
-            facts.add(
-                "quorum",
-                1,
-                format!("-native_log_quorum_size is not given and means 1, {from}"),
-                rank,
-            );
+            let from = format!("-native_log_quorum_size is not given and means 1, {from}");
+            facts.observe("quorum", 1, &from);
         }
-        None => {}
+        _ => {}
     }
     if let Some(servers) = flags
         .get("zk_endpoints")
@@ -113,53 +107,39 @@ pub fn of_flags(flags: &Flags, from: &str, rank: Rank) -> Facts {
         } else {
             "-zk_endpoints and -zk_chroot_path"
         };
-        facts.add(
-            "zookeeper",
-            format!("{servers}{chroot}"),
-            format!("{name}, {from}"),
-            rank,
-        );
+        let from = format!("{name}, {from}");
+        facts.add("zookeeper", format!("{servers}{chroot}"), &from, rank);
     }
     facts
 }
 
 /// Describes flags that differ between the schedulers of a cluster, one line for each.
 pub(super) fn differences(all: &[(&str, &Flags)]) -> Vec<String> {
-    let carried: BTreeSet<&str> = CARRIED
-        .iter()
-        .map(|(flag, _)| *flag)
-        .chain(["native_log_quorum_size", "zk_endpoints", "zk_chroot_path"])
-        .chain(OWN)
-        .collect();
     let names: BTreeSet<&str> = all
         .iter()
-        .flat_map(|(_, flags)| flags.flags.iter().map(|flag| flag.name.as_str()))
+        .flat_map(|(_, flags)| &flags.flags)
+        .map(|flag| flag.name.as_str())
+        .filter(|name| !NOT_COMPARED.contains(name) && CARRIED.iter().all(|(flag, _)| flag != name))
         .collect();
     let mut found = Vec::new();
-    for name in names.into_iter().filter(|name| !carried.contains(name)) {
-        let mut values: BTreeMap<Option<&str>, Vec<&str>> = BTreeMap::new();
+    for name in names {
+        let mut values: BTreeMap<_, Vec<&str>> = BTreeMap::new();
         for (host, flags) in all {
             values.entry(flags.get(name)).or_default().push(host);
         }
-        if values.len() < 2 {
-            continue;
+        let is_secret = SECRET.iter().any(|part| name.contains(part));
+        let mut words = Vec::new();
+        for (value, hosts) in values {
+            let value = match value {
+                None => "not given",
+                Some(_) if is_secret => "another value",
+                Some(value) => value,
+            };
+            words.push(format!("{value:.SHOWN_CHARS$} on {}", hosts.join(", ")));
         }
-        let secret = SECRET.iter().any(|part| name.contains(part));
-        let words = values.into_iter().map(|(value, hosts)| match value {
-            None => format!("not given on {}", hosts.join(", ")),
-            Some(_) if secret => format!("another value on {}", hosts.join(", ")),
-            Some(value) => {
-                format!(
-                    "{} on {}",
-                    value.chars().take(SHOWN_CHARS).collect::<String>(),
-                    hosts.join(", ")
-                )
-            }
-        });
-        found.push(format!(
-            "-{name} differs: {}",
-            words.collect::<Vec<_>>().join("; ")
-        ));
+        if words.len() > 1 {
+            found.push(format!("-{name} differs: {}", words.join("; ")));
+        }
     }
     found
 }

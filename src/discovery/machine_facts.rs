@@ -11,8 +11,31 @@ pub const FLAGS_FILES: [&str; 3] = [
     "/etc/sysconfig/aurora-scheduler",
     "/etc/sysconfig/aurora",
 ];
-/// Other traces of a scheduler that does not run: files of its service manager, directories of the packages, old logs.
-const PLACES: [&str; 22] = [
+/// The packages' directories of the replicated log.
+pub const LOG_DIRS: [&str; 3] = [
+    "/var/lib/aurora/scheduler/db",
+    "/var/lib/aurora/db",
+    "/var/db/aurora",
+];
+/// The packages' directories of backups.
+pub const BACKUP_DIRS: [&str; 2] = [
+    "/var/lib/aurora/scheduler/backups",
+    "/var/lib/aurora/backups",
+];
+/// The packages' log files.
+pub const LOGS: [&str; 3] = [
+    "/var/log/upstart/aurora-scheduler.log",
+    "/var/log/aurora/aurora.log",
+    "/var/log/aurora/scheduler.log",
+];
+/// Paths of mesos-log if it is not in `PATH`.
+pub const MESOS_LOGS: [&str; 3] = [
+    "/usr/bin/mesos-log",
+    "/usr/sbin/mesos-log",
+    "/usr/local/bin/mesos-log",
+];
+/// The packages' files for service managers.
+const SERVICE_FILES: [&str; 10] = [
     "/etc/systemd/system/aurora-scheduler.service",
     "/usr/lib/systemd/system/aurora-scheduler.service",
     "/lib/systemd/system/aurora-scheduler.service",
@@ -23,41 +46,39 @@ const PLACES: [&str; 22] = [
     "/etc/init/aurora-scheduler.conf",
     "/etc/init.d/aurora-scheduler",
     "/etc/init.d/aurora",
-    "/var/lib/aurora/scheduler/db",
-    "/var/lib/aurora/db",
-    "/var/db/aurora",
-    "/var/lib/aurora/scheduler/backups",
-    "/var/lib/aurora/backups",
-    "/var/log/upstart/aurora-scheduler.log",
-    "/var/log/aurora/aurora.log",
-    "/var/log/aurora/scheduler.log",
-    "/usr/bin/mesos-log",
-    "/usr/sbin/mesos-log",
-    "/usr/local/bin/mesos-log",
-    "/usr/share/aurora/bin/aurora-scheduler",
 ];
 /// The most lines that are read. A machine has a few dozen.
 const LINES_MAX: usize = 4_000;
 
 /// Facts about a machine by name.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Default)]
 pub struct MachineFacts(BTreeMap<String, String>);
 
 /// Returns a script that prints lines of the form `what<TAB>words`. `processes` are schedulers with their parents.
 /// `root` is put before every path of a package: it is empty, or the directory of a simulated machine.
 pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
-    let places = FLAGS_FILES.iter().chain(&PLACES).map(|place| {
-        let place = format!("{root}{place}");
-        shlex::try_quote(&place).map_or_else(|_| "''".to_owned(), std::borrow::Cow::into_owned)
+    let places = [
+        &FLAGS_FILES[..],
+        &SERVICE_FILES,
+        &LOG_DIRS,
+        &BACKUP_DIRS,
+        &LOGS,
+        &MESOS_LOGS,
+    ]
+    .concat();
+    let places = places.iter().map(|place| {
+        shlex::try_quote(&format!("{root}{place}")).map_or_else(|_| "''".to_owned(), String::from)
     });
     let places = places.collect::<Vec<_>>().join(" ");
-    let mut text = "LC_ALL=C; PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin; export LC_ALL PATH\n\
+    let mut text = "exec 2>/dev/null\n\
+         LC_ALL=C; PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin; export LC_ALL PATH\n\
          say() { [ -n \"$2\" ] && printf '%s\\t%s\\n' \"$1\" \"$(printf %s \"$2\" | tr '\\n\\t' '  ')\"; }\n"
         .to_owned();
     // Processes come before everything that takes time, because they may end.
     // The network comes first. If the process ends in the meantime, its owner is then unknown, and it is ignored.
-    let about = processes.iter().map(|(pid, parent)| {
-        format!(
+    for (pid, parent) in processes {
+        let _ = write!(
+            text,
             "say 'network {pid}' \"$(readlink /proc/{pid}/ns/net)\"\n\
              say 'owner {pid}' \"$(stat -c %U /proc/{pid})\"\n\
              say 'ids {pid}' \"$(sed -n 's/^Uid://p' /proc/{pid}/status)\"\n\
@@ -66,9 +87,8 @@ pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
              say 'cgroup {pid}' \"$(cat /proc/{pid}/cgroup)\"\n\
              say 'above {pid}' \"$(readlink /proc/{parent}/cwd)\"\n\
              say 'zone {pid}' \"$(tr '\\0' '\\n' < /proc/{pid}/environ | sed -n 's/^TZ=//p')\"\n"
-        )
-    });
-    text.extend(about);
+        );
+    }
     let _ = write!(
         text,
         "say clock \"$(date +%s)\"\n\
@@ -81,9 +101,9 @@ pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
          say mesos-log \"$(command -v mesos-log)\"\n\
          say firewall \"$(if [ \"$(firewall-cmd --state 2> /dev/null)\" = running ]; then echo firewalld\n\
          elif command -v nft > /dev/null; then echo nftables; elif command -v iptables > /dev/null; then echo iptables; fi)\"\n\
-         for place in {places}; do [ -e \"$place\" ] && say \"there $place\" \"$(stat -c %U \"$place\" || echo yes)\"; done\n"
+         for place in {places}; do [ -e \"$place\" ] && say \"there $place\" \"$(stat -c %U \"$place\" || echo yes)\"; done\n\
+         exit 0\n"
     );
-    text.push_str("exit 0\n");
     text
 }
 
@@ -103,10 +123,11 @@ impl MachineFacts {
 
     /// Adds the facts about a process that an earlier run of the script found.
     pub fn add_process(&mut self, pid: i32, earlier: &Self) {
-        let end = format!(" {pid}");
-        let own = earlier.0.iter().filter(|(what, _)| what.ends_with(&end));
-        self.0
-            .extend(own.map(|(what, words)| (what.clone(), words.clone())));
+        for (what, words) in &earlier.0 {
+            if what.ends_with(&format!(" {pid}")) {
+                self.0.insert(what.clone(), words.clone());
+            }
+        }
     }
 
     /// Adds all facts of another run of the script.
@@ -132,17 +153,15 @@ impl MachineFacts {
         matches!((self.of("network"), self.of_process("network", pid)), (Some(own), Some(its)) if own != its)
     }
 
-    /// Returns the first of these paths that exists.
-    pub fn first_there<'a>(&self, root: &str, places: &[&'a str]) -> Option<&'a str> {
-        places
-            .iter()
-            .copied()
-            .find(|place| self.is_there(root, place))
+    /// Returns those of these paths that exist below `root`.
+    pub fn existing(&self, root: &str, places: &[&str]) -> Vec<String> {
+        let paths = places.iter().map(|place| format!("{root}{place}"));
+        paths.filter(|path| self.owner_of(path).is_some()).collect()
     }
 
-    /// Returns whether this path exists.
-    pub fn is_there(&self, root: &str, place: &str) -> bool {
-        self.of(&format!("there {root}{place}")).is_some()
+    /// Returns the owner of a path of the packages: `yes` if it is unknown, none if the path does not exist.
+    pub fn owner_of(&self, path: &str) -> Option<&str> {
+        self.of(&format!("there {path}"))
     }
 
     /// Returns the time zone of the machine or the process, in the inventory's form. Returns [`UNSEEN`] if the zone is
@@ -151,8 +170,7 @@ impl MachineFacts {
         let own = pid.and_then(|pid| self.of_process("zone", pid));
         let linked = self
             .of("localtime")
-            .and_then(|link| link.split_once("zoneinfo/"))
-            .map(|(_, zone)| zone);
+            .and_then(|link| Some(link.split_once("zoneinfo/")?.1));
         let zone = own.or(linked).or_else(|| self.of("timezone"))?;
         Some(zone::of_jvm(zone).unwrap_or_else(|| UNSEEN.to_owned()))
     }

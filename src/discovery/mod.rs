@@ -21,48 +21,54 @@ pub use check_up::{
     CheckUp, Checked, Loss, OwnerLoss, Readiness, Restores, Row, State, UsableBackup,
     schema as check_up_schema,
 };
-pub use draft::{ClusterSurvey, Draft, FIREWALL, MissingValue, Scheduler, draft, open};
+pub use draft::{ClusterSurvey, Draft, FIREWALL, MissingValue, Scheduler, draft};
 pub use etcd::{EtcdMember, SCRIPT as SCRIPT_OF_ETCD, etcd_draft};
-pub use fact::{Fact, Facts, Rank};
+pub use fact::{EARLIER, Facts, Rank};
 pub use findings::{CLOCK_SECS_MAX, clock};
-pub use flags::{HttpAt, http_at, is_prepared, of_flags};
-pub use machine_facts::{FLAGS_FILES, MachineFacts, script};
-pub use owner::{Owner, has_directories, owner, unit_of_process, unit_runs_as};
-pub use service::{
-    ProcessSurroundings, Service, ServiceControl, files_of_unit, of_files, of_process,
-    supervised_as,
+pub use flags::{HttpAt, http_at, of_flags};
+pub use machine_facts::{
+    BACKUP_DIRS, FLAGS_FILES, LOG_DIRS, LOGS, MESOS_LOGS, MachineFacts, script,
 };
-pub use variables::{Scope, VARIABLES, Variable};
+pub use owner::{Owner, has_directories, owner, unit_runs_as};
+pub use service::{
+    BY_LOG, Service, ServiceControl, VERBS, files_of_unit, of_files, of_process, supervised_as,
+    unit_of_process,
+};
 
 use aurora::flags::Flags;
 
+/// The group of schedulers in an inventory.
+pub const GROUP: &str = "schedulers";
+/// The schedulers' service in an inventory.
+pub const SERVICE: &str = "scheduler";
 /// The end of the class name in every scheduler's command line, in all packages.
 const MAIN_CLASS_END: &str = ".scheduler.app.SchedulerMain";
 
 /// Returns the class name in a scheduler's command line; none for any other program.
 pub fn main_class(args: &[String]) -> Option<&str> {
-    let mut args = args.iter().map(String::as_str);
-    args.find(|arg| {
-        let mut chars = arg.chars();
-        arg.ends_with(MAIN_CLASS_END)
-            && chars.all(|char| char.is_ascii_alphanumeric() || "._$".contains(char))
-    })
+    args.iter()
+        .map(String::as_str)
+        .find(|arg| arg.ends_with(MAIN_CLASS_END) && is_made_of(arg, "._$"))
+}
+
+/// Returns whether a text has only ASCII letters, digits and these signs.
+fn is_made_of(text: &str, signs: &str) -> bool {
+    text.chars()
+        .all(|char| char.is_ascii_alphanumeric() || signs.contains(char))
 }
 
 /// Returns whether a name is safe as a host name in ssh, a URL and an inventory. Names may come from ZooKeeper nodes
 /// that anyone can write.
 pub fn is_host(name: &str) -> bool {
-    let mut chars = name.chars();
     name.len() <= 253
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
-        && chars.all(|char| char.is_ascii_alphanumeric() || ".-_:".contains(char))
+        && is_made_of(name, ".-_:")
 }
 
 /// Returns the release as runbooks compare it: `0.22.0` for `0.22.0-1.debian`.
 pub fn release(text: &str) -> Option<String> {
-    text::units::release::read(text)
-        .filter(|release| release.major == 0)
-        .map(|release| release.to_string())
+    let release = text::units::release::read(text)?;
+    (release.major == 0).then(|| release.to_string())
 }
 
 /// Returns whether a scheduler belongs to this cluster, on a machine with schedulers of several clusters. It does if it

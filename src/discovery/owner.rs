@@ -1,7 +1,7 @@
 //! Finds out who started a process that looks like a scheduler. Any user can start a program with any command line, so
 //! only a process that root vouches for counts.
 
-use super::{machine_facts::MachineFacts, service::unit_of};
+use super::machine_facts::MachineFacts;
 
 /// Directories that a scheduler's user can only have got from root.
 const PACKAGED: [&str; 4] = [
@@ -14,7 +14,7 @@ const PACKAGED: [&str; 4] = [
 const SET_USER: u32 = 0o4000;
 
 /// The owner of a process.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub enum Owner {
     /// This user, without additional rights.
     Is(String),
@@ -50,24 +50,15 @@ pub fn owner(said: &MachineFacts, pid: i32) -> Owner {
 pub fn has_directories(said: &MachineFacts, user: &str) -> bool {
     PACKAGED
         .iter()
-        .any(|place| said.of(&format!("there {place}")) == Some(user))
-}
-
-/// Returns the systemd unit of a process.
-pub fn unit_of_process(said: &MachineFacts, pid: i32) -> Option<&str> {
-    said.of_process("cgroup", pid).and_then(unit_of)
+        .any(|place| said.owner_of(place) == Some(user))
 }
 
 /// Returns whether a unit runs Aurora as this user, by the output of `systemctl show -p Id -p User -p ExecStart`.
 pub fn unit_runs_as(shown: &str, user: &str) -> bool {
-    let value = |name: &str| {
-        shown
-            .lines()
-            .find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
-    };
-    let names =
-        |name: &str| value(name).is_some_and(|value| value.to_ascii_lowercase().contains("aurora"));
-    value("User") == Some(user) && (names("Id") || names("ExecStart"))
+    let [id, start, runs_as] = ["Id=", "ExecStart=", "User="]
+        .map(|name| shown.lines().find_map(|line| line.strip_prefix(name)));
+    let mut names = id.into_iter().chain(start);
+    runs_as == Some(user) && names.any(|name| name.to_ascii_lowercase().contains("aurora"))
 }
 
 #[cfg(test)]

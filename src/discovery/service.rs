@@ -1,6 +1,6 @@
 //! Finds a scheduler's service manager: from its parent processes if it runs, otherwise from files of the managers.
 
-use super::{machine_facts::MachineFacts, main_class};
+use super::{is_made_of, machine_facts::MachineFacts, main_class};
 use runbook::{
     inventory::{Manager, ServiceTemplates},
     text::Text,
@@ -8,16 +8,29 @@ use runbook::{
 
 /// Names under which the packages install the scheduler.
 const NAMES: [&str; 2] = ["aurora-scheduler", "aurora"];
-/// Directories of systemd's units.
-const UNIT_DIRS: [&str; 3] = [
-    "/etc/systemd/system",
-    "/usr/lib/systemd/system",
-    "/lib/systemd/system",
+/// The file of a service in each manager, with `*` for its name. The first one that exists counts.
+const FILES: [(Manager, &str); 6] = [
+    (Manager::Systemd, "/etc/systemd/system/*.service"),
+    (Manager::Systemd, "/usr/lib/systemd/system/*.service"),
+    (Manager::Systemd, "/lib/systemd/system/*.service"),
+    (Manager::Runit, "/etc/service/*"),
+    (Manager::Upstart, "/etc/init/*.conf"),
+    (Manager::Sysv, "/etc/init.d/*"),
+];
+/// Units of systemd that start other programs. They are not the scheduler's own.
+const FOREIGN_UNITS: [&str; 7] = [
+    "user@",
+    "ssh",
+    "docker",
+    "containerd",
+    "cron",
+    "supervisor",
+    "runit",
 ];
 /// A text that only this scheduler's command line contains, even if several run on a machine.
-const BY_LOG: &str = "-native_log_file_path={{ host.log_dir }}";
-/// The characters that a service's name may have, because it becomes an argument of a command.
-const PLAIN: &str = "@:._-+/\\";
+pub const BY_LOG: &str = "-native_log_file_path={{ host.log_dir }}";
+/// The commands of a service without a manager.
+pub const VERBS: [&str; 3] = ["start", "stop", "status"];
 
 /// How a service is started and stopped.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,81 +38,72 @@ pub enum ServiceControl {
     /// By a service manager that Firstlight knows.
     Managed {
         manager: Manager,
-        /// Its name for the service.
+        /// Its name for the service. Empty if it is unknown.
         unit: String,
         /// Its program with the first arguments, if it is not the usual one.
         program: Vec<String>,
     },
-    /// By these commands.
-    Commands {
-        start: Vec<String>,
-        stop: Vec<String>,
-        /// Reports whether it runs.
-        status: Vec<String>,
-    },
-    /// As an earlier inventory has it.
-    Kept(serde_json::Value),
+    /// By one command for each of [`VERBS`].
+    Commands([Vec<String>; 3]),
 }
 
 /// A scheduler's service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Service {
-    /// How it is started and stopped.
-    pub told: ServiceControl,
+    pub control: ServiceControl,
     /// A text that its process's command line contains.
     pub matches: String,
-    /// The source of that.
+    /// How it was found, in words.
     pub from: String,
 }
 
 impl Service {
-    /// Returns whether the manager is a parent process of the scheduler, so that no control group is needed.
-    pub fn is_supervised(&self) -> bool {
-        matches!(
-            self.told,
-            ServiceControl::Managed {
-                manager: Manager::Runit | Manager::Supervisor,
-                ..
-            }
-        )
+    fn new(manager: Manager, unit: &str, program: Vec<String>, from: &str) -> Self {
+        let unit = unit.to_owned();
+        Self {
+            control: ServiceControl::Managed {
+                manager,
+                unit,
+                program,
+            },
+            matches: BY_LOG.to_owned(),
+            from: from.to_owned(),
+        }
     }
 
-    /// True if systemd starts it.
-    pub fn is_of_systemd(&self) -> bool {
-        matches!(
-            self.told,
-            ServiceControl::Managed {
-                manager: Manager::Systemd,
-                ..
-            }
-        )
+    /// Returns its manager, and its name there.
+    pub fn managed(&self) -> Option<(Manager, &str)> {
+        match &self.control {
+            ServiceControl::Managed { manager, unit, .. } => Some((*manager, unit)),
+            ServiceControl::Commands(_) => None,
+        }
     }
 
-    /// Returns the manager's files and directories for this service that are known from processes.
-    pub fn files(&self) -> impl Iterator<Item = &str> {
-        let (unit, program) = match &self.told {
-            ServiceControl::Managed { unit, program, .. } => (Some(unit), program.as_slice()),
-            ServiceControl::Commands { .. } | ServiceControl::Kept(_) => (None, &[][..]),
-        };
-        unit.into_iter()
-            .chain(program)
-            .map(String::as_str)
-            .filter(|word| word.starts_with('/'))
-    }
-
-    /// Returns whether the manager is known, but not the service's name.
-    pub(super) fn is_nameless(&self) -> bool {
-        matches!(&self.told, ServiceControl::Managed { unit, .. } if unit.is_empty())
+    /// Returns whether both are started in the same way, perhaps under different names.
+    pub(super) fn has_manager_of(&self, other: &Self) -> bool {
+        match (&self.control, &other.control) {
+            (
+                ServiceControl::Managed {
+                    manager, program, ..
+                },
+                ServiceControl::Managed {
+                    manager: other,
+                    program: others,
+                    ..
+                },
+            ) => manager == other && program == others,
+            (own, other) => own == other,
+        }
     }
 
     /// Returns whether an earlier inventory has the same service, perhaps with more details.
     pub fn is_as(&self, earlier: &ServiceTemplates) -> bool {
-        match (&self.told, &earlier.managed) {
+        match (&self.control, &earlier.managed) {
             (ServiceControl::Managed { manager, unit, .. }, Some(own)) => {
                 let named = own.unit.as_str();
                 *manager == own.manager && (named == unit || named.contains("{{"))
             }
-            (ServiceControl::Commands { start, .. }, None) => {
+            (ServiceControl::Commands([start, ..]), None) => {
                 earlier.start.iter().map(Text::as_str).eq(start)
             }
             _ => false,
@@ -107,102 +111,69 @@ impl Service {
     }
 }
 
-/// Facts about a scheduler's process that show its service manager.
-#[derive(Debug, Clone, Copy)]
-pub struct ProcessSurroundings<'a> {
-    /// Its command line.
-    pub args: &'a [String],
-    /// The command lines of its parents, the nearest first.
-    pub above: &'a [Vec<String>],
-    /// The working directory of its parent.
-    pub parent_dir: Option<&'a str>,
-    /// `/proc/PID/cgroup`.
-    pub cgroup: Option<&'a str>,
-}
-
-/// Finds the service manager of a running scheduler. For the name in supervisord see [`supervised_as`].
-pub fn of_process(around: &ProcessSurroundings<'_>, said: &MachineFacts) -> Option<Service> {
-    let matches = matches_of(around.args);
-    let found = |manager, unit: &str, program, from: &str| {
-        let told = ServiceControl::Managed {
-            manager,
-            unit: unit.to_owned(),
-            program,
-        };
-        Some(Service {
-            told,
-            matches: matches.clone(),
-            from: from.to_owned(),
-        })
-    };
-    let parent = around.above.first().map_or(&[][..], Vec::as_slice);
-    if parent
-        .first()
-        .is_some_and(|program| base(program) == "runsv")
+/// Finds the service manager of a running scheduler. `above` are the command lines of its parents, the nearest first.
+/// For the name in supervisord see [`supervised_as`].
+pub fn of_process(
+    pid: i32,
+    args: &[String],
+    above: &[&[String]],
+    said: &MachineFacts,
+) -> Option<Service> {
+    let mut service = if let Some([program, rest @ ..]) = above.first()
+        && base(program) == "runsv"
     {
         // `sv` accepts a path, and then does not need its directory of services.
-        let unit = around
-            .parent_dir
+        let unit = said
+            .of_process("above", pid)
             .filter(|dir| dir.starts_with('/'))
-            .or(parent.get(1).map(String::as_str))?;
-        return is_plain(unit)
-            .then(|| found(Manager::Runit, unit, Vec::new(), "its parent is runsv"))
-            .flatten();
-    }
-    if let Some(supervisord) = around
-        .above
+            .or(rest.first().map(String::as_str))
+            .filter(|unit| is_plain(unit))?;
+        Service::new(Manager::Runit, unit, Vec::new(), "its parent is runsv")
+    } else if let Some(supervisord) = above
         .iter()
         .find(|args| args.iter().take(3).any(|arg| base(arg) == "supervisord"))
     {
-        let program = config_of(supervisord).map_or_else(Vec::new, |config| {
-            ["supervisorctl", "-c", config].map(str::to_owned).to_vec()
-        });
-        return found(
+        let program = config_of(supervisord)
+            .map(|config| ["supervisorctl", "-c", config].map(str::to_owned).to_vec());
+        Service::new(
             Manager::Supervisor,
             "",
-            program,
+            program.unwrap_or_default(),
             "it runs below supervisord",
-        );
-    }
-    if let Some(unit) = around.cgroup.and_then(unit_of) {
-        return found(
+        )
+    } else if let Some(unit) = unit_of_process(said, pid) {
+        Service::new(
             Manager::Systemd,
             unit,
             Vec::new(),
             "the control group of its process",
-        );
+        )
+    } else {
+        of_files(said)?
+    };
+    if !args
+        .iter()
+        .any(|arg| arg.starts_with("-native_log_file_path="))
+    {
+        service.matches = main_class(args).unwrap_or_default().to_owned();
     }
-    of_files("", said).map(|service| Service { matches, ..service })
+    Some(service)
 }
 
 /// Finds the service manager of a stopped scheduler from the files on the machine.
-pub fn of_files(root: &str, said: &MachineFacts) -> Option<Service> {
-    let there = |dir: &str, name: &str, end: &str| {
-        let place = format!("{dir}/{name}{end}");
-        said.is_there(root, &place).then_some(place)
-    };
-    let booted_by_systemd = said.of("first").is_none_or(|first| first == "systemd");
+pub fn of_files(said: &MachineFacts) -> Option<Service> {
+    let has_systemd = said.of("first").is_none_or(|first| first == "systemd");
     for name in NAMES {
-        let unit = UNIT_DIRS
-            .iter()
-            .find_map(|dir| there(dir, name, ".service"))
-            .filter(|_| booted_by_systemd);
-        let found = unit
-            .map(|place| (Manager::Systemd, place))
-            .or_else(|| there("/etc/service", name, "").map(|place| (Manager::Runit, place)))
-            .or_else(|| there("/etc/init", name, ".conf").map(|place| (Manager::Upstart, place)))
-            .or_else(|| there("/etc/init.d", name, "").map(|place| (Manager::Sysv, place)));
-        if let Some((manager, place)) = found {
-            let told = ServiceControl::Managed {
-                manager,
-                unit: name.to_owned(),
-                program: Vec::new(),
-            };
-            return Some(Service {
-                told,
-                matches: BY_LOG.to_owned(),
-                from: format!("{place} is there"),
-            });
+        for (manager, file) in FILES {
+            let file = file.replace('*', name);
+            if said.owner_of(&file).is_some() && (has_systemd || manager != Manager::Systemd) {
+                return Some(Service::new(
+                    manager,
+                    name,
+                    Vec::new(),
+                    &format!("{file} is there"),
+                ));
+            }
         }
     }
     None
@@ -226,36 +197,22 @@ pub fn supervised_as(status: &str, pids: &[i32]) -> Option<String> {
 /// Returns the files that may contain the scheduler's flags: the unit, its drop-ins, and its environment files, from
 /// the output of `systemctl show`.
 pub fn files_of_unit(shown: &str) -> Vec<String> {
-    let values = shown
+    shown
         .lines()
-        .filter_map(|line| line.split_once('=').map(|(_, value)| value));
-    let words = values.flat_map(str::split_whitespace);
-    words
+        .filter_map(|line| line.split_once('='))
+        .flat_map(|(_, value)| value.split_whitespace())
         .filter(|word| word.starts_with('/'))
         .map(str::to_owned)
         .collect()
-}
-
-fn matches_of(args: &[String]) -> String {
-    let by_log = args
-        .iter()
-        .any(|arg| arg.starts_with("-native_log_file_path="));
-    if by_log {
-        BY_LOG.to_owned()
-    } else {
-        main_class(args).unwrap_or_default().to_owned()
-    }
 }
 
 fn base(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
+/// Returns whether a name is safe as the argument of a command.
 fn is_plain(name: &str) -> bool {
-    let mut chars = name.chars();
-    !name.is_empty()
-        && !name.starts_with('-')
-        && chars.all(|char| char.is_ascii_alphanumeric() || PLAIN.contains(char))
+    !name.is_empty() && !name.starts_with('-') && is_made_of(name, "@:._-+/\\")
 }
 
 fn config_of(supervisord: &[String]) -> Option<&str> {
@@ -271,29 +228,17 @@ fn config_of(supervisord: &[String]) -> Option<&str> {
     (config.starts_with('/') && is_plain(config)).then_some(config)
 }
 
-/// Returns the unit in a control group such as `0::/system.slice/aurora-scheduler.service`. A login session or a
-/// container is no unit.
-pub(super) fn unit_of(cgroup: &str) -> Option<&str> {
-    let paths = cgroup
+/// Returns the systemd unit of a process, from a control group such as `0::/system.slice/aurora-scheduler.service`. A
+/// login session or a container is no unit.
+pub fn unit_of_process(said: &MachineFacts, pid: i32) -> Option<&str> {
+    said.of_process("cgroup", pid)?
         .split_whitespace()
-        .filter_map(|line| line.splitn(3, ':').nth(2));
-    let mut units = paths.filter_map(|path| {
-        let own = path
-            .split('/')
-            .find_map(|part| part.strip_suffix(".service"))?;
-        let others = [
-            "user@",
-            "ssh",
-            "docker",
-            "containerd",
-            "cron",
-            "supervisor",
-            "runit",
-        ];
-        (path.starts_with("/system.slice/") && !others.iter().any(|other| own.starts_with(other)))
-            .then_some(own)
-    });
-    units.find(|unit| is_plain(unit))
+        .filter_map(|line| line.splitn(3, ':').nth(2)?.strip_prefix("/system.slice/"))
+        .filter_map(|path| {
+            path.split('/')
+                .find_map(|part| part.strip_suffix(".service"))
+        })
+        .find(|unit| is_plain(unit) && !FOREIGN_UNITS.iter().any(|other| unit.starts_with(other)))
 }
 
 #[cfg(test)]
@@ -313,21 +258,18 @@ mod tests {
         let own =
             args("java org.apache.aurora.scheduler.app.SchedulerMain -native_log_file_path=/db");
         let above: Vec<Vec<String>> = above.iter().map(|line| args(line)).collect();
-        let around = ProcessSurroundings {
-            args: &own,
-            above: &above,
-            parent_dir,
-            cgroup: Some(cgroup),
-        };
-        let found = of_process(&around, &MachineFacts::read(said))?;
+        let above: Vec<&[String]> = above.iter().map(Vec::as_slice).collect();
+        let parent_dir = parent_dir.unwrap_or_default();
+        let said = format!("above 7\t{parent_dir}\ncgroup 7\t{cgroup}\n{said}");
+        let found = of_process(7, &own, &above, &MachineFacts::read(&said))?;
         assert_eq!(found.matches, BY_LOG);
-        match found.told {
+        match found.control {
             ServiceControl::Managed {
                 manager,
                 unit,
                 program,
             } => Some((manager, unit, program)),
-            ServiceControl::Commands { .. } | ServiceControl::Kept(_) => None,
+            ServiceControl::Commands(_) => None,
         }
     }
 
@@ -422,15 +364,15 @@ mod tests {
                 "aurora-scheduler",
             ),
         ] {
-            let found = of_files("", &MachineFacts::read(said)).unwrap();
+            let found = of_files(&MachineFacts::read(said)).unwrap();
             let wanted = ServiceControl::Managed {
                 manager,
                 unit: name.to_owned(),
                 program: Vec::new(),
             };
-            assert_eq!(found.told, wanted, "{said}");
+            assert_eq!(found.control, wanted, "{said}");
         }
-        assert_eq!(of_files("", &MachineFacts::default()), None);
+        assert_eq!(of_files(&MachineFacts::default()), None);
     }
 
     #[test]

@@ -1,9 +1,13 @@
-//! Writes YAML with comments. It quotes values if necessary. A comment never contains a line break.
+//! Writes an inventory as YAML with comments. It quotes values if necessary. A comment never contains a line break.
 
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::fact::is_odd;
-use runbook::raw;
+use runbook::{
+    inventory::{Reach, Ssh},
+    raw,
+};
 
 /// A comment after a value ends at this column at the latest. A longer one goes above it.
 const WIDTH: usize = 110;
@@ -13,57 +17,83 @@ const COMMENT_CHARS: usize = 400;
 const VALUE_WIDTH: usize = 44;
 
 /// The text so far.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Lines(pub String);
 
 impl Lines {
     /// Adds a line unchanged. Never pass text from a host.
     pub fn line(&mut self, text: &str) {
-        self.0.push_str(text);
-        self.0.push('\n');
+        self.0.extend([text, "\n"]);
     }
 
     /// Adds a comment on a separate line.
     pub fn comment(&mut self, indent: usize, text: &str) {
-        let text = one_line(text);
-        self.line(&format!("{}# {text}", " ".repeat(indent)));
+        self.line(&format!("{:indent$}# {}", "", one_line(text)));
     }
 
     /// Adds `key: value`, with its source as a comment.
-    pub fn value(&mut self, indent: usize, key: &str, value: &Value, from: &str) {
-        self.lead(indent, &format!("{key}: {}", scalar(value)), from);
+    pub fn value(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
+        self.lead(indent, &format!("{key}: {}", scalar(json!(value))), from);
     }
 
-    /// Adds a value with parts, with its source as a comment.
-    pub fn block(&mut self, indent: usize, key: &str, value: &Value, from: &str) {
+    /// Adds a value that may have parts, with its source as a comment.
+    pub fn block(&mut self, indent: usize, key: &str, value: impl Serialize, from: &str) {
+        let value = json!(value);
         if !(value.is_object() || value.is_array()) {
             return self.value(indent, key, value, from);
         }
-        self.lead(indent, &format!("{}:", scalar(&Value::from(key))), from);
-        for line in raw::to_yaml(value).lines() {
-            self.line(&format!("{}{line}", " ".repeat(indent + 2)));
+        self.lead(indent, &format!("{}:", scalar(key.into())), from);
+        for line in raw::to_yaml(&value).lines() {
+            self.lead(indent + 2, line, "");
         }
     }
 
     /// Adds a line, with its source as a comment.
     pub fn lead(&mut self, indent: usize, text: &str, from: &str) {
-        let line = format!("{}{text}", " ".repeat(indent));
+        let line = " ".repeat(indent) + text;
         let from = one_line(from);
-        if from.is_empty() {
-            return self.line(&line);
+        if !from.is_empty() {
+            let behind = format!("{line:<VALUE_WIDTH$}  # {from}");
+            if behind.chars().count() <= WIDTH {
+                return self.line(&behind);
+            }
+            self.comment(indent, &from);
         }
-        let behind = format!("{line:<VALUE_WIDTH$}  # {from}");
-        if behind.chars().count() <= WIDTH {
-            return self.line(&behind);
-        }
-        self.comment(indent, &from);
         self.line(&line);
+    }
+
+    /// Adds the ssh settings, unless they are the default.
+    pub fn ssh(&mut self, ssh: &Ssh) {
+        if *ssh != Ssh::default() {
+            self.block(0, "ssh", ssh, "");
+        }
+    }
+
+    /// Begins a host. Its variables follow.
+    pub fn host(&mut self, name: &str, reach: &Reach, from: &str) {
+        self.value(6, "- name", name, from);
+        if let Reach::Ssh(ssh) = reach {
+            self.line("        reach:\n          ssh:");
+            self.value(12, "to", &ssh.to, "");
+            if let Some(port) = ssh.port {
+                self.value(12, "port", port, "");
+            }
+            if let Some(sudo) = &ssh.sudo {
+                self.value(12, "sudo", sudo, "sudo needs no password");
+            }
+            if ssh.same_machine {
+                self.lead(12, "same_machine: true", "several schedulers share it");
+            }
+        } else {
+            self.line("        reach: local");
+        }
+        self.line("        vars:");
     }
 }
 
 /// Returns a value as YAML on one line.
-pub(super) fn scalar(value: &Value) -> String {
-    let text = raw::to_yaml(value);
+fn scalar(value: Value) -> String {
+    let text = raw::to_yaml(&value);
     let text = text.trim_end_matches('\n');
     // JSON keeps a text of several lines on one line.
     if text.contains('\n') {
@@ -74,10 +104,6 @@ pub(super) fn scalar(value: &Value) -> String {
 }
 
 fn one_line(text: &str) -> String {
-    let text: String = text
-        .chars()
-        .map(|char| if is_odd(char) { ' ' } else { char })
-        .take(COMMENT_CHARS)
-        .collect();
-    text.trim().to_owned()
+    let text: String = text.chars().take(COMMENT_CHARS).collect();
+    text.replace(is_odd, " ").trim().to_owned()
 }

@@ -4,16 +4,12 @@
 use runbook::{inventory::Reach, model::HostName};
 use text::units::host;
 
-use super::{
-    machine::FoundScheduler,
-    places::{Place, split},
-};
+use super::{machine::FoundScheduler, places::Place};
 use crate::discovery::Facts;
 
 /// A scheduler that has no name yet.
 pub(super) struct Candidate {
     pub place: Place,
-    pub reach: Reach,
     pub found: FoundScheduler,
     /// Its machine, if that is known. Two names of one machine lead to the same text.
     pub machine: Option<String>,
@@ -21,7 +17,6 @@ pub(super) struct Candidate {
 
 /// Values that no other scheduler of a machine has. A scheduler that keeps crashing has a new process each time, but
 /// the same values.
-#[derive(Debug, Default, PartialEq, Eq)]
 struct Identity {
     /// The name that it advertises.
     host: Option<String>,
@@ -39,44 +34,27 @@ impl Identity {
     }
 
     fn of_place(place: &Place) -> Self {
-        let advertised = place.facts.text("http_at").unwrap_or_default();
-        let host = Some(split(&advertised).0.to_owned()).filter(|host| !host.is_empty());
         Self {
-            host,
+            host: place.advertised(),
             port: place.port,
             log_dir: place.facts.text("log_dir"),
         }
     }
 
-    /// Fills in what is unknown.
-    fn or(self, other: Self) -> Self {
-        Self {
-            host: self.host.or(other.host),
-            port: self.port.or(other.port),
-            log_dir: self.log_dir.or(other.log_dir),
-        }
-    }
-
     /// Returns whether both are the same scheduler of one machine; none if neither has a value of the other.
-    fn is_same(&self, other: &Self) -> Option<bool> {
-        let is_same_host = match (&self.host, &other.host) {
-            (Some(own), Some(other)) => host::is_same(own, other),
-            _ => true,
-        };
-        let is_same_port = self
+    fn matches(self, other: Self) -> Option<bool> {
+        let hosts = self.host.zip(other.host);
+        let is_same_host = hosts.is_none_or(|(own, other)| host::is_same(&own, &other));
+        let by_port = self
             .port
             .zip(other.port)
             .map(|(own, other)| own == other && is_same_host);
-        let is_same_log = self
+        let by_log = self
             .log_dir
-            .as_ref()
-            .zip(other.log_dir.as_ref())
+            .zip(other.log_dir)
             .map(|(own, other)| own == other);
-        match (is_same_log, is_same_port) {
-            (Some(true), _) | (_, Some(true)) => Some(true),
-            (None, None) => None,
-            _ => Some(false),
-        }
+        // One match is enough.
+        by_port.max(by_log)
     }
 }
 
@@ -90,36 +68,44 @@ impl Candidate {
     }
 
     fn identity(&self) -> Identity {
-        Identity::of_found(&self.found).or(Identity::of_place(&self.place))
+        let (own, known) = (
+            Identity::of_found(&self.found),
+            Identity::of_place(&self.place),
+        );
+        Identity {
+            host: own.host.or(known.host),
+            port: self.port(),
+            log_dir: own.log_dir.or(known.log_dir),
+        }
     }
 
     /// Returns whether two searches found the same scheduler: under two names of one machine, or one after the other.
     pub fn is_same(&self, other: &Self) -> bool {
+        let (own, others) = (&self.place, &other.place);
+        let is_same_way = machine_name(&own.reach) == machine_name(&others.reach);
         if self.machine.is_none() || other.machine.is_none() {
             // A host that does not answer, or did not answer before.
-            return self.place.name == other.place.name
-                && self.place.host == other.place.host
-                && self.place.port == other.place.port
-                && machine_name(&self.reach) == machine_name(&other.reach);
+            return is_same_way
+                && own.name == others.name
+                && own.host == others.host
+                && own.port == others.port;
         }
-        if self.machine != other.machine {
-            return false;
-        }
-        let own = &self.place.name;
-        if own.is_some() && other.place.name.is_some() && *own != other.place.name {
+        if self.machine != other.machine || are_different(own.name.as_ref(), others.name.as_ref()) {
             return false;
         }
         if self.is_running() && self.found.pid == other.found.pid {
             return true;
         }
+        let are_two = self.is_running() && other.is_running();
         self.identity()
-            .is_same(&other.identity())
-            .unwrap_or_else(|| {
-                let are_two = self.is_running() && other.is_running();
-                machine_name(&self.reach) != machine_name(&other.reach)
-                    || !are_two && self.place.host == other.place.host
-            })
+            .matches(other.identity())
+            .unwrap_or(!is_same_way || !are_two && own.host == others.host)
     }
+}
+
+/// Returns whether both names are known, and differ.
+fn are_different(one: Option<&String>, other: Option<&String>) -> bool {
+    one.is_some() && other.is_some() && one != other
 }
 
 /// Returns a temporary name for a machine.
@@ -144,64 +130,65 @@ pub(super) fn add(all: &mut Vec<Candidate>, one: Candidate) {
 
 /// How well a scheduler fits a place: 0 if nothing is known against it. None if it is another scheduler.
 fn fit(place: &Place, found: &FoundScheduler) -> Option<u8> {
-    let is_called = found
-        .at
-        .host
-        .as_ref()
-        .is_some_and(|name| place.is_called(name));
-    match Identity::of_place(place).is_same(&Identity::of_found(found)) {
-        Some(true) => Some(2),
-        Some(false) => None,
-        None if place.only => None,
-        None if found.name.is_some() && place.name.is_some() && found.name != place.name => None,
-        None => Some(u8::from(is_called)),
+    match Identity::of_place(place).matches(Identity::of_found(found)) {
+        Some(is_same) => is_same.then_some(2),
+        None if place.only || are_different(found.name().as_ref(), place.name.as_ref()) => None,
+        None => Some(
+            found
+                .at
+                .host
+                .iter()
+                .any(|name| place.is_called(name))
+                .into(),
+        ),
     }
 }
 
 /// Pairs each scheduler of a machine with its place. A scheduler whose place is unknown gets none of the values that are
 /// known about the others. Keeps places without a scheduler if they were named, because one may still answer there.
-pub(super) fn placed(places: &[Place], found: Vec<FoundScheduler>) -> Vec<(Place, FoundScheduler)> {
+pub(super) fn placed(
+    places: &[Place],
+    mut found: Vec<FoundScheduler>,
+) -> Vec<(Place, FoundScheduler)> {
     let (mut left, mut all) = (places.to_vec(), Vec::new());
     let is_only_one = places.len() == 1 && found.len() == 1;
-    let mut found: Vec<Option<FoundScheduler>> = found.into_iter().map(Some).collect();
     for wanted in [2, 1, 0] {
-        for one in &mut found {
-            let at = one.as_ref().and_then(|found| {
-                left.iter()
-                    .position(|place| fit(place, found) == Some(wanted))
-            });
-            if let Some(at) = at {
-                all.extend(one.take().map(|found| (left.remove(at), found)));
+        for one in std::mem::take(&mut found) {
+            match left
+                .iter()
+                .position(|place| fit(place, &one) == Some(wanted))
+            {
+                Some(at) => all.push((left.remove(at), one)),
+                None => found.push(one),
             }
         }
     }
-    for found in found.into_iter().flatten() {
+    for found in found {
         let place = match left.first() {
             // The files of a stopped scheduler belong to the named place.
             Some(_) if found.pid.is_none() => Some(left.remove(0)),
             // It got another port and another directory: what was known about it is no longer true.
-            Some(place) if is_only_one && !place.only && found.name.is_none() => Some(Place {
+            Some(place) if is_only_one && !place.only && found.practice.is_none() => Some(Place {
                 facts: Facts::default(),
                 port: None,
                 ..left.remove(0)
             }),
-            _ => places.first().map(|place| Place {
-                port: None,
-                only: false,
-                name: None,
-                from: "found on the same machine".to_owned(),
-                facts: Facts::default(),
-                ..place.clone()
+            _ => places.first().map(|place| {
+                Place::new(
+                    &place.host,
+                    place.reach.clone(),
+                    "found on the same machine",
+                )
             }),
         };
         all.extend(place.map(|place| (place, found)));
     }
     let nobody = all.is_empty();
-    left.retain(|place| nobody || place.only || place.name.is_some());
-    all.extend(
-        left.into_iter()
-            .map(|place| (place, FoundScheduler::default())),
-    );
+    for place in left {
+        if nobody || place.only || place.name.is_some() {
+            all.push((place, FoundScheduler::default()));
+        }
+    }
     all
 }
 
@@ -261,7 +248,6 @@ mod tests {
 
     fn one(place: Place, found: FoundScheduler) -> Candidate {
         Candidate {
-            reach: place.reach.clone(),
             place,
             found,
             machine: Some("machine".to_owned()),

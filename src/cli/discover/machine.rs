@@ -7,19 +7,19 @@ use jiff::Timestamp;
 use super::{
     places::Place,
     practice,
-    trust::{FoundSchedulers, check_writers, find_schedulers, this_machine},
+    trust::{Claimed, check_writers, find_schedulers, this_machine},
 };
 use crate::discovery::{
-    FIREWALL, FLAGS_FILES, Facts, HttpAt, MachineFacts, ProcessSurroundings, Rank, Service,
-    ServiceControl, belongs, files_of_unit, http_at, is_host, main_class, of_files, of_flags,
-    of_process, release, script, supervised_as,
+    BACKUP_DIRS, FIREWALL, FLAGS_FILES, Facts, HttpAt, LOG_DIRS, LOGS, MESOS_LOGS, MachineFacts,
+    Rank, Service, ServiceControl, belongs, files_of_unit, http_at, is_host, main_class, of_files,
+    of_flags, of_process, release, script, supervised_as,
 };
 use actions::handed_to_the_scheduler;
 use aurora::{
     flags::Flags,
     flags_file::{FlagsFile, Form},
 };
-use hosts::{End, Host, Identity, Proc, Quiet, Run, Stop};
+use hosts::{End, Host, Proc, Quiet, Run, Stop};
 use runbook::inventory::{Manager, UNSEEN};
 
 /// Longest time for one command.
@@ -32,36 +32,13 @@ const SAID_BYTES_MAX: usize = 1 << 20;
 const MASTER_FLAG: &str = "mesos_master_address";
 /// Parent processes of a scheduler that are searched for its service manager.
 const ABOVE_MAX: usize = 6;
-/// Default directories of the packages.
-const LOG_DIRS: [&str; 3] = [
-    "/var/lib/aurora/scheduler/db",
-    "/var/lib/aurora/db",
-    "/var/db/aurora",
-];
-const BACKUP_DIRS: [&str; 2] = [
-    "/var/lib/aurora/scheduler/backups",
-    "/var/lib/aurora/backups",
-];
-/// Default log files of the packages.
-const LOGS: [&str; 3] = [
-    "/var/log/upstart/aurora-scheduler.log",
-    "/var/log/aurora/aurora.log",
-    "/var/log/aurora/scheduler.log",
-];
-/// Paths of mesos-log if it is not in `PATH`.
-const MESOS_LOGS: [&str; 3] = [
-    "/usr/bin/mesos-log",
-    "/usr/sbin/mesos-log",
-    "/usr/local/bin/mesos-log",
-];
 
 /// A running scheduler, or the files of a stopped one.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct FoundScheduler {
     pub pid: Option<i32>,
-    /// Its name in a practice cluster.
-    pub name: Option<String>,
     pub facts: Facts,
+    /// Its flags, while it runs.
     pub flags: Option<Flags>,
     /// Its address, from its flags.
     pub at: HttpAt,
@@ -72,13 +49,23 @@ pub(super) struct FoundScheduler {
     pub absent: bool,
     /// The names of other clusters whose schedulers or flags files are on its machine.
     pub others: BTreeSet<String>,
-    /// True if the flags file belongs to another cluster.
-    pub is_others_file: bool,
+    /// True if a flags file was found, and belongs to this cluster.
+    pub has_own_file: bool,
+}
+
+impl FoundScheduler {
+    /// Returns its name in a practice cluster.
+    pub fn name(&self) -> Option<String> {
+        self.practice.as_ref().map(practice::Home::name)
+    }
+
+    fn managed(&self) -> Option<(Manager, &str)> {
+        self.service.as_ref()?.managed()
+    }
 }
 
 /// A scheduler that ended while it was read. Nobody vouches for its process any more, so only its name and its place are
 /// used.
-#[derive(Debug)]
 pub(super) struct EndedScheduler {
     pub name: String,
     at: HttpAt,
@@ -95,9 +82,12 @@ impl EndedScheduler {
 }
 
 /// The schedulers of a machine.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct FoundOnMachine {
-    pub identity: Option<Identity>,
+    /// The machine, if it answers. Two names of one machine lead to the same text.
+    pub machine: Option<String>,
+    /// The user that commands run as with sudo, if sudo is needed.
+    pub sudo: Option<String>,
     pub found: Vec<FoundScheduler>,
     pub notes: Vec<String>,
     /// Says that no scheduler of the cluster runs here.
@@ -109,7 +99,6 @@ pub(super) struct FoundOnMachine {
 }
 
 /// Selects the schedulers of one cluster.
-#[derive(Debug, Clone)]
 pub(super) struct SchedulerFilter {
     pub cluster: String,
     /// `host:port,host:port` of its ZooKeeper.
@@ -123,114 +112,94 @@ pub(super) struct SchedulerFilter {
 impl SchedulerFilter {
     fn takes(&self, flags: &Flags) -> bool {
         let port = http_at(flags).port;
-        let by_port = self
-            .places
-            .iter()
-            .any(|place| place.port.is_some() && place.port == port);
-        by_port
+        port.is_some() && self.places.iter().any(|place| place.port == port)
             || !self.places.iter().all(|place| place.only)
                 && belongs(flags, &self.cluster, self.ensemble.as_deref())
     }
 }
 
-pub(super) async fn look(host: Arc<dyn Host>, wanted: SchedulerFilter) -> FoundOnMachine {
-    let mut looked = FoundOnMachine::default();
-    let name = host.name().clone();
+pub(super) async fn search(host: &dyn Host, wanted: &SchedulerFilter) -> FoundOnMachine {
+    let mut result = FoundOnMachine::default();
+    let notes = &mut result.notes;
+    let name = host.name();
     let identity = match host.identity().await {
         Ok(identity) => identity,
         Err(error) => {
-            looked.notes.push(format!("could not read {name}: {error}"));
-            return looked;
+            notes.push(format!("could not read {name}: {error}"));
+            return result;
         }
     };
-    let all = match host.processes().await {
-        Ok(all) => all,
-        Err(error) => {
-            looked.notes.push(format!(
-                "it is unknown whether a scheduler runs on {name}: {error}"
-            ));
-            Vec::new()
-        }
-    };
-    looked.listed = !all.is_empty();
-    let running = all
-        .iter()
-        .filter(|process| !process.zombie && main_class(&process.args).is_some());
-    let mut running: Vec<(&Proc, Flags)> = running
-        .map(|process| (process, flags_of(process)))
-        .collect();
-    let mut names = BTreeSet::new();
-    running.retain(|(_, flags)| {
-        let takes = wanted.takes(flags);
-        if !takes {
-            names.extend(cluster_name(flags).filter(|name| *name != wanted.cluster));
-        }
-        takes
+    result.machine = Some(format!("{} {}", identity.host_name, identity.boot_id));
+    let processes = host.processes().await.unwrap_or_else(|error| {
+        notes.push(format!(
+            "it is unknown whether a scheduler runs on {name}: {error}"
+        ));
+        Vec::new()
     });
-    let others = if names.is_empty() {
-        String::new()
-    } else {
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
-        format!(", only one with -cluster_name={}", names.join(" and "))
-    };
-    let FoundSchedulers {
-        all: ours,
-        ended,
-        said,
-    } = find_schedulers(
-        &*host,
-        running,
-        (&identity.user, wanted.user.as_deref()),
-        &mut looked.notes,
+    result.listed = !processes.is_empty();
+    let (claimed, foreign): (Vec<_>, Vec<_>) = processes
+        .iter()
+        .filter(|process| !process.zombie && main_class(&process.args).is_some())
+        .map(|process| (process, flags_of(process)))
+        .partition(|(_, flags)| wanted.takes(flags));
+    let schedulers = find_schedulers(
+        host,
+        &claimed,
+        &identity.user,
+        wanted.user.as_deref(),
+        notes,
     )
     .await;
     let here = this_machine(&identity).await;
-    for (process, flags) in ended {
-        let practice = practice::Home::of_process(process, here.as_deref()).await;
-        let home = practice.ok().flatten();
-        looked.ended.push(EndedScheduler {
-            name: home.map_or_else(|| name.0.clone(), |home| home.name()),
-            at: http_at(&flags),
+    for (process, flags) in schedulers.ended {
+        let home = practice::Home::of_process(process, here.as_deref()).await;
+        result.ended.push(EndedScheduler {
+            name: home
+                .ok()
+                .flatten()
+                .map_or(name.0.clone(), |home| home.name()),
+            at: http_at(flags),
             log_dir: flags.get("native_log_file_path").map(str::to_owned),
         });
     }
-    let on = Machine {
-        host: &*host,
+    let machine = Machine {
+        host,
         here,
-        said,
-        user: identity.user.clone(),
-        wanted: &wanted,
+        user: &identity.user,
+        processes: &processes,
+        said: schedulers.said,
+        wanted,
     };
-    looked.identity = Some(identity);
-    for (process, flags) in &ours {
-        match one(
-            &on,
-            Some((*process, flags, all.as_slice())),
-            &mut looked.notes,
-        )
-        .await
-        {
-            Ok(found) => looked.found.push(found),
-            Err(why) => looked
-                .notes
-                .push(format!("could not read the scheduler on {name}: {why}")),
+    for running in &schedulers.trusted {
+        match machine.read_scheduler(Some(running), notes).await {
+            Ok(found) => result.found.push(found),
+            Err(why) => notes.push(format!("could not read the scheduler on {name}: {why}")),
         }
     }
-    if ours.is_empty() {
-        looked.none_runs = Some(format!(
-            "no scheduler runs on {name}{others}: its values are from files"
+    if schedulers.trusted.is_empty() {
+        let others: BTreeSet<_> = foreign
+            .iter()
+            .filter_map(|(_, flags)| cluster_name(flags))
+            .filter(|name| *name != wanted.cluster)
+            .collect();
+        let only = if others.is_empty() {
+            ""
+        } else {
+            ", only one with -cluster_name="
+        };
+        let names = Vec::from_iter(others.clone()).join(" and ");
+        result.none_runs = Some(format!(
+            "no scheduler runs on {name}{only}{names}: its values are from files"
         ));
-        match one(&on, None, &mut looked.notes).await {
+        match machine.read_scheduler(None, notes).await {
             Ok(mut found) => {
-                found.others.extend(names);
-                looked.found.push(found);
+                found.others.extend(others);
+                result.found.push(found);
             }
-            Err(why) => looked
-                .notes
-                .push(format!("could not read the files on {name}: {why}")),
+            Err(why) => notes.push(format!("could not read the files on {name}: {why}")),
         }
     }
-    looked
+    result
 }
 
 /// Returns the flags of a process. If its command line is truncated, the last flag is incomplete and is dropped.
@@ -250,15 +219,9 @@ fn cluster_name(flags: &Flags) -> Option<String> {
 
 /// Runs a program and returns its output.
 pub(in crate::cli) async fn printed(host: &dyn Host, argv: &[&str]) -> Result<String, String> {
-    let mut run = Run::new(
-        argv.iter().map(|word| (*word).to_owned()).collect(),
-        ASK_MAX,
-    );
+    let mut run = Run::new(argv.iter().map(ToString::to_string).collect(), ASK_MAX);
     run.keep_bytes = SAID_BYTES_MAX;
-    let ran = host
-        .exec(&run, &Quiet, &Stop::never())
-        .await
-        .map_err(|error| error.to_string())?;
+    let ran = host.exec(&run, &Quiet, &Stop::never()).await?;
     if ran.end == End::Exited(0) {
         return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
     }
@@ -269,376 +232,269 @@ pub(in crate::cli) async fn printed(host: &dyn Host, argv: &[&str]) -> Result<St
     })
 }
 
+/// Returns these properties of a unit of systemd, as `Name=value` lines. Empty if they cannot be read.
+pub(super) async fn unit_properties(host: &dyn Host, unit: &str, properties: [&str; 3]) -> String {
+    let mut argv = vec!["systemctl", "show"];
+    argv.extend(properties.into_iter().flat_map(|name| ["-p", name]));
+    argv.extend(["--", unit]);
+    printed(host, &argv).await.unwrap_or_default()
+}
+
 struct Machine<'a> {
     host: &'a dyn Host,
     /// The same host, if it is this machine.
     here: Option<Arc<dyn Host>>,
     /// The user that runs the commands.
-    user: String,
+    user: &'a str,
+    processes: &'a [Proc],
     /// Facts about its schedulers' processes, which may have ended since.
     said: MachineFacts,
     wanted: &'a SchedulerFilter,
 }
 
-type Running<'a> = (&'a Proc, &'a Flags, &'a [Proc]);
-
-/// Collects the values of one scheduler. Without a process, reads the files of a stopped one.
-async fn one(
-    on: &Machine<'_>,
-    running: Option<Running<'_>>,
-    notes: &mut Vec<String>,
-) -> Result<FoundScheduler, String> {
-    let host = on.host;
-    let practice = match running {
-        Some((process, ..)) => practice::Home::of_process(process, on.here.as_deref())
-            .await
-            .unwrap_or_else(|why| {
-                notes.push(why);
-                None
-            }),
-        None => None,
-    };
-    let root = practice
-        .as_ref()
-        .map_or_else(String::new, practice::Home::root);
-    let pid = running.map(|(process, ..)| process.pid);
-    let before = Timestamp::now().as_millisecond();
-    let asked = format!("exec 2>/dev/null\n{}", script(&root, &[]));
-    let mut said = MachineFacts::read(&printed(host, &["sh", "-c", &asked]).await?);
-    let ahead_secs = said.ahead_secs(before, Timestamp::now().as_millisecond());
-    if let Some(pid) = pid {
-        said.add_process(pid, &on.said);
-    }
-    let seen = match running {
-        Some(running) => named(on, running, &said, notes).await,
-        None => of_files("", &said),
-    };
-    let service = match &practice {
-        Some(home) if !seen.as_ref().is_some_and(Service::is_supervised) => Some(home.service()),
-        _ => seen,
-    };
-    let mut facts = Facts::default();
-    if let Some((_, flags, _)) = running {
-        facts.extend(of_flags(flags, "running command line", Rank::Running));
-    }
-    let own = running.map(|(_, flags, _)| flags);
-    let in_file = flags_file(host, &root, &said, (service.as_ref(), own), &mut facts).await;
-    let is_others_file =
-        own.is_none() && in_file.as_ref().is_some_and(|file| !on.wanted.takes(file));
-    let others = in_file
-        .iter()
-        .filter(|_| is_others_file)
-        .filter_map(cluster_name)
-        .collect();
-    let at = own.or(in_file.as_ref()).map(http_at).unwrap_or_default();
-    of_machine(&root, pid, &said, service.as_ref(), &mut facts);
-    let name = practice.as_ref().map(practice::Home::name);
-    Ok(FoundScheduler {
-        pid,
-        name,
-        facts,
-        flags: own.cloned(),
-        at,
-        service,
-        ahead_secs,
-        practice,
-        absent: false,
-        others,
-        is_others_file,
-    })
-}
-
-/// Returns the service of a running scheduler, with its name in supervisord.
-async fn named(
-    on: &Machine<'_>,
-    (process, _, all): Running<'_>,
-    said: &MachineFacts,
-    notes: &mut Vec<String>,
-) -> Option<Service> {
-    let (mut above, mut pids, mut next) = (Vec::new(), vec![process.pid], process.parent);
-    while let Some(parent) = all
-        .iter()
-        .find(|other| other.pid == next)
-        .filter(|_| above.len() < ABOVE_MAX)
-    {
-        above.push(parent.args.clone());
-        pids.push(parent.pid);
-        next = parent.parent;
-    }
-    let around = ProcessSurroundings {
-        args: &process.args,
-        above: &above,
-        parent_dir: said.of_process("above", process.pid),
-        cgroup: said.of_process("cgroup", process.pid),
-    };
-    let mut service = of_process(&around, said)?;
-    let ours = [
-        on.user.as_str(),
-        said.of_process("owner", process.pid).unwrap_or_default(),
-    ];
-    for file in service.files() {
-        if let Err(why) = check_writers(on.host, file, &ours).await {
-            notes.push(format!(
-                "ignored {} on {}, which may not be trusted: {why}",
-                file,
-                on.host.name()
-            ));
-            return None;
-        }
-    }
-    if let ServiceControl::Managed {
-        manager: Manager::Supervisor,
-        unit,
-        program,
-    } = &mut service.told
-    {
-        let mut argv: Vec<&str> = program.iter().map(String::as_str).collect();
-        if argv.is_empty() {
-            argv.push("supervisorctl");
-        }
-        // Its status command exits with 3 while any of its programs is down, and searches the current directory for a
-        // configuration.
-        let shell = ["sh", "-c", "cd / && \"$@\" status; exit 0", "sh"];
-        let status = printed(
-            on.host,
-            &shell.iter().copied().chain(argv).collect::<Vec<_>>(),
-        )
-        .await
-        .unwrap_or_default();
-        *unit = supervised_as(&status, &pids).unwrap_or_default();
-    }
-    Some(service)
-}
-
-/// Finds the flags file, and returns the flags in it. Files that the service manager names come before those of
-/// the packages. The right one has the master address with which the scheduler runs.
-async fn flags_file(
-    host: &dyn Host,
-    root: &str,
-    said: &MachineFacts,
-    (service, running): (Option<&Service>, Option<&Flags>),
-    facts: &mut Facts,
-) -> Option<Flags> {
-    let mut places = managed_files(host, service).await;
-    let managed = places.len();
-    let packaged = FLAGS_FILES
-        .iter()
-        .filter(|place| said.is_there(root, place));
-    places.extend(packaged.map(|place| format!("{root}{place}")));
-    let mut found = Vec::new();
-    for (at, place) in places.into_iter().enumerate() {
-        let Ok(bytes) = host.read_file(&place, FLAGS_BYTES_MAX).await else {
-            continue;
-        };
-        let file = FlagsFile::parse(&bytes);
-        let as_seen = with_master(host, &place, file.as_ref().ok()).await;
-        // A file that no shell can read, and that a unit names, is read by systemd only.
-        let by_systemd = at < managed
-            && service.is_some_and(Service::is_of_systemd)
-            && file
-                .as_ref()
-                .is_ok_and(|file| file.form() == Form::Variables);
-        let given = match as_seen {
-            None if by_systemd => {
-                let file = FlagsFile::parse_as(&bytes, Some(Form::Environment));
-                with_master(host, &place, file.as_ref().ok()).await
+impl Machine<'_> {
+    /// Collects the values of one scheduler. Without a process, reads the files of a stopped one.
+    async fn read_scheduler(
+        &self,
+        running: Option<&Claimed<'_>>,
+        notes: &mut Vec<String>,
+    ) -> Result<FoundScheduler, String> {
+        let mut found = FoundScheduler::default();
+        if let Some((process, flags)) = running {
+            found.pid = Some(process.pid);
+            found.flags = Some(flags.clone());
+            found.facts = of_flags(flags, "running command line", Rank::Running);
+            match practice::Home::of_process(process, self.here.as_deref()).await {
+                Ok(home) => found.practice = home,
+                Err(why) => notes.push(why),
             }
-            as_seen => as_seen,
+        }
+        let root = found
+            .practice
+            .as_ref()
+            .map(practice::Home::root)
+            .unwrap_or_default();
+        let before = Timestamp::now().as_millisecond();
+        let mut said =
+            MachineFacts::read(&printed(self.host, &["sh", "-c", &script(&root, &[])]).await?);
+        found.ahead_secs = said.ahead_secs(before, Timestamp::now().as_millisecond());
+        found.service = match running {
+            Some((process, _)) => {
+                said.add_process(process.pid, &self.said);
+                self.service_of(process, &said, notes).await
+            }
+            None => of_files(&said),
         };
-        found.extend(given);
+        // The control group of a practice scheduler is that of the program that started it.
+        if let Some(home) = &found.practice
+            && !matches!(
+                found.managed(),
+                Some((Manager::Runit | Manager::Supervisor, _))
+            )
+        {
+            found.service = Some(home.service());
+        }
+        let in_file =
+            read_flags_file(self.host, said.existing(&root, &FLAGS_FILES), &mut found).await;
+        if let Some(flags) = found.flags.as_ref().or(in_file.as_ref()) {
+            found.at = http_at(flags);
+            if running.is_some() || self.wanted.takes(flags) {
+                found.has_own_file = !found.facts.of("flags_file").is_empty();
+            } else {
+                found.others.extend(cluster_name(flags));
+            }
+        }
+        add_machine_facts(&root, &said, &mut found);
+        Ok(found)
     }
-    let wanted = running.and_then(|flags| flags.get(MASTER_FLAG));
-    let in_force = found
+
+    /// Returns the service of a running scheduler, with its name in supervisord.
+    async fn service_of(
+        &self,
+        process: &Proc,
+        said: &MachineFacts,
+        notes: &mut Vec<String>,
+    ) -> Option<Service> {
+        let (mut above, mut pids, mut next) = (Vec::new(), vec![process.pid], process.parent);
+        while above.len() < ABOVE_MAX
+            && let Some(parent) = self.processes.iter().find(|other| other.pid == next)
+        {
+            above.push(parent.args.as_slice());
+            pids.push(parent.pid);
+            next = parent.parent;
+        }
+        let mut service = of_process(process.pid, &process.args, &above, said)?;
+        if let ServiceControl::Managed {
+            manager,
+            unit,
+            program,
+        } = &mut service.control
+        {
+            let ours = [
+                self.user,
+                said.of_process("owner", process.pid).unwrap_or_default(),
+            ];
+            for file in std::iter::once(&*unit).chain(&*program) {
+                if file.starts_with('/')
+                    && let Err(why) = check_writers(self.host, file, &ours).await
+                {
+                    notes.push(format!(
+                        "ignored {file} on {}, which may not be trusted: {why}",
+                        self.host.name()
+                    ));
+                    return None;
+                }
+            }
+            if *manager == Manager::Supervisor {
+                // Its status command exits with 3 while any of its programs is down, and searches the current directory
+                // for a configuration.
+                let mut argv = vec!["sh", "-c", "cd / && \"$@\" status; exit 0", "sh"];
+                argv.extend(program.iter().map(String::as_str));
+                if program.is_empty() {
+                    argv.push("supervisorctl");
+                }
+                let status = printed(self.host, &argv).await.unwrap_or_default();
+                *unit = supervised_as(&status, &pids).unwrap_or_default();
+            }
+        }
+        Some(service)
+    }
+}
+
+/// Finds the flags file, adds its values, and returns its flags. Files that the service manager names come before the
+/// `packaged` ones. The right one has the master address with which the scheduler runs.
+async fn read_flags_file(
+    host: &dyn Host,
+    packaged: Vec<String>,
+    found: &mut FoundScheduler,
+) -> Option<Flags> {
+    let managed = managed_files(host, found.managed()).await;
+    let is_of_systemd = matches!(found.managed(), Some((Manager::Systemd, _)));
+    let mut files = Vec::new();
+    for (at, path) in managed.iter().chain(&packaged).enumerate() {
+        if let Ok(bytes) = host.read_file(path, FLAGS_BYTES_MAX).await
+            && let Ok(file) = FlagsFile::parse(&bytes)
+        {
+            let mut read = with_master(host, path, &file).await;
+            // A file that no shell can read, and that a unit names, is read by systemd only.
+            if read.is_none()
+                && is_of_systemd
+                && at < managed.len()
+                && file.form() == Form::Variables
+                && let Ok(file) = FlagsFile::parse_as(&bytes, Some(Form::Environment))
+            {
+                read = with_master(host, path, &file).await;
+            }
+            files.extend(read.map(|(form, flags)| (path, form, flags)));
+        }
+    }
+    let wanted = found
+        .flags
+        .as_ref()
+        .and_then(|flags| flags.get(MASTER_FLAG));
+    let in_use = files
         .iter()
-        .position(|file| Some(file.master.as_str()) == wanted);
-    let FileWithMaster {
-        place, form, flags, ..
-    } = found.into_iter().nth(in_force.unwrap_or(0))?;
+        .position(|(.., flags)| flags.get(MASTER_FLAG) == wanted);
+    let (path, form, flags) = files.into_iter().nth(in_use.unwrap_or(0))?;
     let from = format!("it sets -{MASTER_FLAG}, in the form {}", form.name());
-    facts.add("flags_file", place.as_str(), from, Rank::Running);
+    found.facts.observe("flags_file", path.as_str(), &from);
     if form == Form::Environment {
-        facts.add(
-            "flags_form",
-            form.name(),
-            "a unit of systemd names the file, and no shell can read it",
-            Rank::Running,
-        );
+        let from = "a unit of systemd names the file, and no shell can read it";
+        found.facts.observe("flags_form", form.name(), from);
     }
-    facts.extend(of_flags(&flags, &place, Rank::File));
+    found.facts.extend(of_flags(&flags, path, Rank::File));
     Some(flags)
 }
 
-/// A file with the flags of a scheduler, among them the master's address.
-struct FileWithMaster {
-    place: String,
-    form: Form,
-    flags: Flags,
-    master: String,
-}
-
-/// Returns the flags in a file, if it has the master's address.
-async fn with_master(
-    host: &dyn Host,
-    place: &str,
-    file: Option<&FlagsFile>,
-) -> Option<FileWithMaster> {
-    let file = file?;
-    let flags = handed_to_the_scheduler(host, place, file, ASK_MAX)
+/// Returns the form and the flags of a file, if it has the master's address.
+async fn with_master(host: &dyn Host, path: &str, file: &FlagsFile) -> Option<(Form, Flags)> {
+    let handed = handed_to_the_scheduler(host, path, file, ASK_MAX)
         .await
-        .ok()?
-        .flags;
-    Some(FileWithMaster {
-        place: place.to_owned(),
-        form: file.form(),
-        master: flags.get(MASTER_FLAG)?.to_owned(),
-        flags,
-    })
+        .ok()?;
+    handed.flags.get(MASTER_FLAG)?;
+    Some((file.form(), handed.flags))
 }
 
 /// Returns the files with which the service manager starts the scheduler.
-async fn managed_files(host: &dyn Host, service: Option<&Service>) -> Vec<String> {
-    let Some(ServiceControl::Managed { manager, unit, .. }) = service.map(|service| &service.told)
-    else {
-        return Vec::new();
-    };
-    match manager {
-        Manager::Systemd => {
-            let shown = [
-                "systemctl",
-                "show",
-                "-p",
-                "FragmentPath",
-                "-p",
-                "DropInPaths",
-                "-p",
-                "EnvironmentFiles",
-                "--",
-                unit,
-            ];
-            files_of_unit(&printed(host, &shown).await.unwrap_or_default())
+async fn managed_files(host: &dyn Host, service: Option<(Manager, &str)>) -> Vec<String> {
+    match service {
+        Some((Manager::Systemd, unit)) => {
+            let properties = ["FragmentPath", "DropInPaths", "EnvironmentFiles"];
+            files_of_unit(&unit_properties(host, unit, properties).await)
         }
-        Manager::Upstart => vec![format!("/etc/init/{unit}.conf")],
-        Manager::Runit if unit.starts_with('/') => vec![format!("{unit}/run")],
-        Manager::Runit => vec![format!("/etc/service/{unit}/run")],
-        Manager::Sysv => vec![format!("/etc/init.d/{unit}")],
-        Manager::Supervisor => Vec::new(),
+        Some((Manager::Upstart, unit)) => vec![format!("/etc/init/{unit}.conf")],
+        Some((Manager::Runit, unit)) if unit.starts_with('/') => vec![format!("{unit}/run")],
+        Some((Manager::Runit, unit)) => vec![format!("/etc/service/{unit}/run")],
+        Some((Manager::Sysv, unit)) => vec![format!("/etc/init.d/{unit}")],
+        Some((Manager::Supervisor, _)) | None => Vec::new(),
     }
 }
 
 /// Adds values that are not in the flags: user, directories, log file, version, time zone.
-fn of_machine(
-    root: &str,
-    pid: Option<i32>,
-    said: &MachineFacts,
-    service: Option<&Service>,
-    facts: &mut Facts,
-) {
-    let [owner, output] = ["owner", "out"].map(|what| said.of_process(what, pid?));
+fn add_machine_facts(root: &str, said: &MachineFacts, found: &mut FoundScheduler) {
+    let by_default = "it exists; the packages' default";
+    let facts = &mut found.facts;
+    let [owner, output] = ["owner", "out"].map(|what| said.of_process(what, found.pid?));
     if let Some(owner) = owner {
-        facts.add(
-            "scheduler_user",
-            owner,
-            "owner of the running process",
-            Rank::Running,
-        );
+        facts.observe("scheduler_user", owner, "owner of the running process");
     }
-    for (variable, places) in [("log_dir", &LOG_DIRS[..]), ("backup_dir", &BACKUP_DIRS[..])] {
-        if let Some(place) = said.first_there(root, places) {
-            facts.add(
-                variable,
-                format!("{root}{place}"),
-                "it exists; the packages' default",
-                Rank::Package,
-            );
-            if let Some(owner) = said
-                .of(&format!("there {root}{place}"))
-                .filter(|owner| *owner != "yes")
-            {
-                facts.add(
-                    "scheduler_user",
-                    owner,
-                    format!("owner of {root}{place}"),
-                    Rank::Package,
-                );
+    for (variable, places) in [("log_dir", &LOG_DIRS[..]), ("backup_dir", &BACKUP_DIRS)] {
+        if let Some(dir) = said.existing(root, places).first() {
+            facts.assume(variable, dir.as_str(), by_default);
+            if let Some(owner) = said.owner_of(dir).filter(|owner| *owner != "yes") {
+                facts.assume("scheduler_user", owner, &format!("owner of {dir}"));
             }
         }
     }
-    let unit = match service.map(|service| &service.told) {
-        Some(ServiceControl::Managed {
-            manager: Manager::Systemd,
-            unit,
-            ..
-        }) => Some(unit),
-        _ => None,
-    };
-    match (
-        output.filter(|out| {
-            out.starts_with('/') && !out.starts_with("/dev/") && !out.ends_with(" (deleted)")
-        }),
-        unit,
-    ) {
-        (Some(out), _) => facts.add(
-            "log_file",
-            out,
-            "standard output of the running process",
-            Rank::Running,
-        ),
-        (None, Some(unit)) => facts.add(
+    if let Some(out) = output
+        && out.starts_with('/')
+        && !out.starts_with("/dev/")
+        && !out.ends_with(" (deleted)")
+    {
+        facts.observe("log_file", out, "standard output of the running process");
+    } else if let Some((Manager::Systemd, unit)) = found.service.as_ref().and_then(Service::managed)
+    {
+        facts.assume(
             "log_file",
             format!("journal:{unit}"),
             "the service of systemd",
-            Rank::Package,
-        ),
-        (None, None) => {
-            if let Some(place) = said.first_there(root, &LOGS) {
-                facts.add(
-                    "log_file",
-                    format!("{root}{place}"),
-                    "it exists; the packages' default",
-                    Rank::Package,
-                );
-            }
-        }
+        );
+    } else if let Some(file) = said.existing(root, &LOGS).first() {
+        facts.assume("log_file", file.as_str(), by_default);
     }
-    match (said.first_there(root, &MESOS_LOGS), said.of("mesos-log")) {
-        (Some(place), _) if !root.is_empty() => {
-            facts.add(
-                "mesos_log",
-                format!("{root}{place}"),
-                "it exists",
-                Rank::Running,
-            );
+    match (
+        said.existing(root, &MESOS_LOGS).first(),
+        said.of("mesos-log"),
+    ) {
+        (Some(program), in_path) if in_path.is_none() || !root.is_empty() => {
+            facts.observe("mesos_log", program.as_str(), "it exists");
         }
-        (_, Some(program)) => facts.add("mesos_log", program, "in PATH", Rank::Running),
-        (Some(place), None) => facts.add("mesos_log", place, "it exists", Rank::Running),
-        (None, None) => {
-            facts.add(
-                "mesos_log",
-                "none",
-                "not installed; Firstlight writes the same bytes",
-                Rank::Package,
-            );
-        }
+        (_, Some(program)) => facts.observe("mesos_log", program, "in PATH"),
+        _ => facts.assume(
+            "mesos_log",
+            "none",
+            "not installed; Firstlight writes the same bytes",
+        ),
     }
     if let Some(manager) = said.of("firewall") {
-        facts.add(FIREWALL, manager, "it is installed", Rank::Package);
+        facts.assume(FIREWALL, manager, "it is installed");
     }
     for package in ["deb", "rpm"] {
         if let Some(release) = said.of(package).and_then(release) {
             facts.add(
                 "version",
                 release,
-                format!("the installed {package} package"),
+                &format!("the installed {package} package"),
                 Rank::File,
             );
         }
     }
-    if let Some(zone) = said.zone(pid) {
+    if let Some(zone) = said.zone(found.pid) {
         let from = if zone == UNSEEN {
             "its TZ could not be read: write it as +02:00"
         } else {
             "the machine's time zone"
         };
-        facts.add("timezone", zone, from, Rank::Running);
+        facts.observe("timezone", zone, from);
     }
 }

@@ -18,9 +18,13 @@ pub(super) use machine::printed;
 
 use super::{
     args::{EndsWith, bad_input},
-    locate::{self, Before},
+    locate,
+    session::at_a_terminal,
 };
-use crate::{discovery::ClusterSurvey, exit::Exit};
+use crate::{
+    discovery::{ClusterSurvey, draft, is_host},
+    exit::Exit,
+};
 use runbook::inventory::Reach;
 
 /// Options of `discover`.
@@ -62,10 +66,7 @@ pub struct DiscoverArgs {
 pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
     let before = locate::before(&args.cluster)?;
     for (name, value) in [("--user", &args.user), ("--sudo", &args.sudo)] {
-        if value
-            .as_ref()
-            .is_some_and(|user| !crate::discovery::is_host(user))
-        {
+        if value.as_ref().is_some_and(|user| !is_host(user)) {
             return Err(bad_input(format!("{name} needs the name of a user")));
         }
     }
@@ -75,21 +76,22 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
     let known = places::known(args, &before).map_err(bad_input)?;
     let election = places::election(args, &before);
     if known.named.is_empty() && known.listed.is_none() && election.is_none() {
-        return Err(bad_input(nothing_known(&args.cluster, &before)));
+        return Err(bad_input(format!(
+            "unknown cluster {}: {}. Name its ZooKeeper with --zookeeper host:port,host:port, or each of its schedulers \
+             with --scheduler HOST",
+            args.cluster,
+            before.looked.join("; ")
+        )));
     }
     let seen = loop {
         let mut seen = gather::gather(args, &before, known.clone(), election.clone())?;
         if seen.schedulers.is_empty() {
-            return Err(none_found(&args.cluster, &seen).into());
+            return Err(none_found(&args.cluster, &seen));
         }
-        if !super::session::at_a_terminal() {
+        if !at_a_terminal() {
             // An inventory without them would look complete.
             if let Some(why) = seen.restart() {
-                return Err(EndsWith::new(
-                    Exit::NotKnown,
-                    format!("{why}. No inventory was written"),
-                )
-                .into());
+                return Err(not_found(format!("{why}. No inventory was written")));
             }
             break seen;
         }
@@ -101,41 +103,32 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
             break seen;
         }
     };
-    let local = seen
+    let local: Vec<&str> = seen
         .schedulers
         .iter()
-        .filter(|one| one.reach == Reach::Local);
-    let local: Vec<&str> = local.map(|one| one.name.as_str()).collect();
+        .filter(|one| one.reach == Reach::Local)
+        .map(|one| one.name.as_str())
+        .collect();
     if args.ssh_config.is_some() && !local.is_empty() {
         tell!(
             "firstlight: ssh is not used for the schedulers on this machine: {}. To use it, change their `reach` in the inventory",
             local.join(", ")
         );
     }
-    write::write(args, &before, &crate::discovery::draft(&seen))
+    write::write(args, &before, &draft(&seen))
 }
 
-fn none_found(cluster: &str, seen: &ClusterSurvey) -> EndsWith {
-    let reasons: Vec<String> = seen
-        .restart()
-        .into_iter()
-        .chain(seen.notes.clone())
-        .collect();
-    let reasons = if reasons.is_empty() {
-        "ZooKeeper has none".to_owned()
-    } else {
-        reasons.join("; ")
-    };
-    EndsWith::new(
-        Exit::NotKnown,
-        format!("found no scheduler of {cluster}: {reasons}. Name their hosts with --scheduler"),
-    )
+/// Ends with the exit code for values that are unknown.
+fn not_found(why: String) -> anyhow::Error {
+    EndsWith::new(Exit::NotKnown, why).into()
 }
 
-fn nothing_known(cluster: &str, before: &Before) -> String {
-    format!(
-        "unknown cluster {cluster}: {}. Name its ZooKeeper with --zookeeper host:port,host:port, or each of its schedulers \
-         with --scheduler HOST",
-        before.looked.join("; ")
-    )
+fn none_found(cluster: &str, seen: &ClusterSurvey) -> anyhow::Error {
+    let mut reasons = seen.problems().join("; ");
+    if reasons.is_empty() {
+        reasons.push_str("ZooKeeper has none");
+    }
+    not_found(format!(
+        "found no scheduler of {cluster}: {reasons}. Name their hosts with --scheduler"
+    ))
 }

@@ -5,16 +5,18 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use super::DiscoverArgs;
 use crate::cli::locate::{self, Before};
-use crate::discovery::{Facts, Rank, is_host};
-use actions::client::{EnsembleReader, serverset};
-use actions::ensemble_access;
+use crate::discovery::{EARLIER, Facts, GROUP, is_host};
+use actions::{
+    client::{EnsembleReader, serverset},
+    ensemble_access,
+};
 use aurora::{
     clusters::Way,
     leader::{Member, Znode, ballot_host, ballots},
 };
 use runbook::{
-    inventory::{Inventory, Reach, Ssh, SshReach},
-    model::GroupName,
+    inventory::{Group, Host, Inventory, Reach, Ssh, SshReach},
+    model::HostName,
 };
 use text::units::host;
 
@@ -24,13 +26,12 @@ const ENSEMBLE_MAX: Duration = Duration::from_secs(10);
 const SERVERSET: &str = "/aurora/scheduler";
 /// The default name of the schedulers' endpoint.
 const ENDPOINT: &str = "http";
-/// The group of schedulers in an inventory.
-pub(super) const GROUP: &str = "schedulers";
+
 /// Most hosts of one election. Real ones have three to seven.
 const PLACES_MAX: usize = 32;
 
 /// A host on which a scheduler may be.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub(super) struct Place {
     /// The host's name, as used by its scheduler or by the user.
     pub host: String,
@@ -48,17 +49,33 @@ pub(super) struct Place {
 }
 
 impl Place {
+    pub fn new(host: &str, reach: Reach, from: &str) -> Self {
+        Self {
+            host: host.to_owned(),
+            port: None,
+            only: false,
+            reach,
+            name: None,
+            from: from.to_owned(),
+            facts: Facts::default(),
+        }
+    }
+
+    /// Returns the host name that its scheduler advertises, by an earlier inventory.
+    pub fn advertised(&self) -> Option<String> {
+        let host = split(&self.facts.text("http_at")?).0.to_owned();
+        (!host.is_empty()).then_some(host)
+    }
+
     /// Returns whether this is one of its names.
-    pub fn is_called(&self, host: &str) -> bool {
-        let advertised = self.facts.text("http_at").unwrap_or_default();
-        [self.host.as_str(), split(&advertised).0]
-            .iter()
-            .any(|name| host::is_same(name, host))
+    pub fn is_called(&self, name: &str) -> bool {
+        host::is_same(&self.host, name)
+            || host::is_same(&self.advertised().unwrap_or_default(), name)
     }
 }
 
 /// The address of the election in ZooKeeper.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone)]
 pub(super) struct Election {
     /// `host:port,host:port/chroot`.
     pub connect: String,
@@ -68,14 +85,11 @@ pub(super) struct Election {
 
 /// Returns how to log in to a host.
 pub(super) fn reach(args: &DiscoverArgs, host: &str) -> Reach {
-    let own = locate::machine();
-    let is_own = host
+    if host
         .parse::<IpAddr>()
-        .is_ok_and(|address| address.is_loopback());
-    if is_own
-        || ["localhost", &own]
-            .iter()
-            .any(|name| host.eq_ignore_ascii_case(name))
+        .is_ok_and(|address| address.is_loopback())
+        || host.eq_ignore_ascii_case("localhost")
+        || host.eq_ignore_ascii_case(&locate::machine())
     {
         return Reach::Local;
     }
@@ -93,27 +107,42 @@ pub(super) fn reach(args: &DiscoverArgs, host: &str) -> Reach {
 
 /// Returns the ssh settings. The configuration file gets an absolute path, because it is used from other directories
 /// later.
-pub(super) fn ssh(args: &DiscoverArgs, earlier: Ssh) -> Ssh {
-    let config = args.ssh_config.as_ref().map(|config| {
-        let config = std::path::absolute(config).unwrap_or_else(|_| config.clone());
-        config.display().to_string()
+pub(super) fn ssh(args: &DiscoverArgs, mut earlier: Ssh) -> Ssh {
+    if let Some(config) = &args.ssh_config {
+        let config = std::path::absolute(config).unwrap_or(config.clone());
+        earlier.config = Some(config.display().to_string());
+    }
+    earlier
+}
+
+/// Returns an inventory that serves only to connect to these hosts. Two of them may be the same machine.
+pub(super) fn inventory_of(
+    group: &str,
+    hosts: impl Iterator<Item = (HostName, Reach)>,
+    ssh: &Ssh,
+) -> Inventory {
+    let hosts = hosts.map(|(name, mut reach)| {
+        if let Reach::Ssh(ssh) = &mut reach {
+            ssh.same_machine = true;
+        }
+        let vars = BTreeMap::new();
+        Host { name, reach, vars }
     });
-    Ssh {
-        config: config.or(earlier.config),
-        ..earlier
+    let members = Group {
+        vars: BTreeMap::new(),
+        hosts: hosts.collect(),
+    };
+    Inventory {
+        ssh: ssh.clone(),
+        groups: [(group.into(), members)].into(),
+        ..Inventory::default()
     }
 }
 
 fn new(args: &DiscoverArgs, host: &str, port: Option<u16>, from: &str) -> Place {
-    let (host, from) = (host.to_owned(), from.to_owned());
     Place {
-        reach: reach(args, &host),
-        host,
         port,
-        only: false,
-        name: None,
-        from,
-        facts: Facts::default(),
+        ..Place::new(host, reach(args, host), from)
     }
 }
 
@@ -127,7 +156,7 @@ pub(super) fn split(text: &str) -> (&str, Option<u16>) {
 }
 
 /// The places that are known before the search.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub(super) struct KnownPlaces {
     /// From an earlier inventory and the command line.
     pub named: Vec<Place>,
@@ -174,44 +203,30 @@ pub(super) fn known(args: &DiscoverArgs, before: &Before) -> Result<KnownPlaces,
 
 /// Returns the schedulers of an earlier inventory, with their values.
 fn earlier(inventory: &Inventory) -> Vec<Place> {
-    let Some(group) = inventory.groups.get(&GroupName::from(GROUP)) else {
+    let Some(group) = inventory.groups.get(&GROUP.into()) else {
         return Vec::new();
     };
     let hosts = group.hosts.iter().map(|host| {
-        let mut facts = Facts::default();
-        for (name, value) in group
-            .vars
-            .iter()
-            .filter(|(name, _)| !host.vars.contains_key(*name))
-            .chain(&host.vars)
-        {
-            facts.add(
-                name,
-                value.clone(),
-                "as in the earlier inventory",
-                Rank::Earlier,
-            );
-        }
+        let mut shared = group.vars.clone();
+        shared.retain(|name, _| !host.vars.contains_key(name));
+        let mut facts = Facts::earlier(shared);
+        facts.extend(Facts::earlier(host.vars.clone()));
         let at = facts.text("http_at").unwrap_or_default();
         let (advertised, port) = split(&at);
-        let called = match &host.reach {
-            Reach::Local => {
-                if advertised.is_empty() {
-                    "localhost"
-                } else {
-                    advertised
-                }
-            }
-            Reach::Ssh(reach) => reach.to.rsplit('@').next().unwrap_or_default(),
+        let (called, is_shared) = match &host.reach {
+            Reach::Local if advertised.is_empty() => ("localhost", false),
+            Reach::Local => (advertised, false),
+            Reach::Ssh(ssh) => (
+                ssh.to.rsplit('@').next().unwrap_or_default(),
+                ssh.same_machine,
+            ),
         };
         Place {
-            host: called.to_owned(),
             port,
-            only: port.is_some() && matches!(&host.reach, Reach::Ssh(reach) if reach.same_machine),
-            reach: host.reach.clone(),
+            only: port.is_some() && is_shared,
             name: Some(host.name.0.clone()),
-            from: "as in the earlier inventory".to_owned(),
             facts,
+            ..Place::new(called, host.reach.clone(), EARLIER)
         }
     });
     hosts.collect()
@@ -219,41 +234,30 @@ fn earlier(inventory: &Inventory) -> Vec<Place> {
 
 /// Returns the address of the election: from the command line, `clusters.json` or an earlier inventory.
 pub(super) fn election(args: &DiscoverArgs, before: &Before) -> Option<Election> {
-    let path = args.serverset.clone();
-    if let Some(connect) = &args.zookeeper {
-        return Some(Election {
-            connect: connect.clone(),
-            path: path.unwrap_or_else(|| SERVERSET.to_owned()),
-        });
-    }
-    if let Some((_, entry)) = &before.entry
-        && let Way::ZooKeeper { connect, path: own } = entry.way()
+    let (connect, path) = if let Some(connect) = &args.zookeeper {
+        (connect.clone(), Some(SERVERSET.to_owned()))
+    } else if let Some((_, entry)) = &before.entry
+        && let Way::ZooKeeper { connect, path } = entry.way()
     {
-        return Some(Election {
-            connect,
-            path: path.unwrap_or_else(|| own.to_owned()),
-        });
-    }
-    let inventory = before.inventory.as_ref()?;
-    let [connect, known_path] = ["zookeeper", "serverset_path"]
-        .map(|name| inventory.cluster_var(name)?.as_str().map(str::to_owned));
-    Some(Election {
-        connect: connect.filter(|connect| connect != "none")?,
-        path: path.or(known_path)?,
-    })
+        (connect, Some(path.to_owned()))
+    } else {
+        let vars = &before.inventory.as_ref()?.vars;
+        let [connect, path] =
+            ["zookeeper", "serverset_path"].map(|name| Some(vars.get(name)?.as_str()?.to_owned()));
+        (connect.filter(|connect| connect != "none")?, path)
+    };
+    let path = args.serverset.clone().or(path)?;
+    Some(Election { connect, path })
 }
 
-/// Returns the candidates of the election and the advertised schedulers.
-pub(super) async fn standing(
+/// Returns the candidates of the election and the advertised schedulers, with notes on nodes that name no host.
+pub(super) async fn candidates(
     args: &DiscoverArgs,
     inventory: &Inventory,
     election: &Election,
-) -> Result<(Vec<Place>, Vec<String>), String> {
-    let access =
-        ensemble_access(inventory, &election.connect).map_err(|error| error.to_string())?;
-    let nodes = serverset(&access, &election.path, ENSEMBLE_MAX)
-        .await
-        .map_err(|error| error.to_string())?;
+) -> anyhow::Result<(Vec<Place>, Vec<String>)> {
+    let access = ensemble_access(inventory, &election.connect)?;
+    let nodes = serverset(&access, &election.path, ENSEMBLE_MAX).await?;
     Ok(of_nodes(args, &nodes))
 }
 
@@ -262,9 +266,8 @@ fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<Place>, Vec<String>) {
     for node in ballots(nodes) {
         match ballot_host(node) {
             Ok(name) if is_host(name) => {
-                places
-                    .entry(name.to_owned())
-                    .or_insert_with(|| new(args, name, None, "candidate in ZooKeeper's election"));
+                let place = new(args, name, None, "candidate in ZooKeeper's election");
+                places.insert(name.to_owned(), place);
             }
             Ok(_) => notes.push(format!(
                 "the election node {} has no valid host name",
@@ -280,12 +283,11 @@ fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<Place>, Vec<String>) {
             }
         }
     }
-    for member in nodes
-        .iter()
-        .filter(|node| node.is_member())
-        .filter_map(|node| Member::parse(&node.data, ENDPOINT))
-    {
-        if is_host(&member.host) {
+    for node in nodes {
+        if node.is_member()
+            && let Some(member) = Member::parse(&node.data, ENDPOINT)
+            && is_host(&member.host)
+        {
             let place = places
                 .entry(member.host.clone())
                 .or_insert_with(|| new(args, &member.host, None, "advertised in ZooKeeper"));
@@ -300,17 +302,11 @@ pub(super) async fn children(
     inventory: &Inventory,
     connect: &str,
     path: &str,
-) -> Result<Vec<Znode>, String> {
-    let mut access = ensemble_access(inventory, connect).map_err(|error| error.to_string())?;
+) -> anyhow::Result<Vec<Znode>> {
+    let mut access = ensemble_access(inventory, connect)?;
     access.ensemble.chroot = None;
-    let reader = EnsembleReader::open(&access, ENSEMBLE_MAX)
-        .await
-        .map_err(|error| error.to_string())?;
-    Ok(reader
-        .children(path)
-        .await
-        .map_err(|error| error.to_string())?
-        .unwrap_or_default())
+    let reader = EnsembleReader::open(&access, ENSEMBLE_MAX).await?;
+    Ok(reader.children(path).await?.unwrap_or_default())
 }
 
 #[cfg(test)]

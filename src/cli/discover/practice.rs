@@ -2,7 +2,7 @@
 //! supervisor like a service manager.
 
 use super::trust::check_writers;
-use crate::discovery::{Facts, Rank, Service, ServiceControl};
+use crate::discovery::{BY_LOG, Facts, Service, ServiceControl, VERBS};
 use hosts::{Host, Proc};
 use practice::{self, Layout, Plan, PlannedScheduler};
 
@@ -10,7 +10,6 @@ use practice::{self, Layout, Plan, PlannedScheduler};
 const HOME: &str = "__scheduler";
 
 /// The home directory of a practice scheduler.
-#[derive(Debug)]
 pub(super) struct Home {
     layout: Layout,
     plan: Plan,
@@ -31,11 +30,7 @@ impl Home {
         let Ok((layout, plan, scheduler)) = Plan::of_home(&practice::Home::new(home)) else {
             return Ok(None);
         };
-        let me = here
-            .identity()
-            .await
-            .map_err(|error| error.to_string())?
-            .user;
+        let me = here.identity().await?.user;
         for path in [layout.plan(), plan.program.clone()] {
             let path = path.display().to_string();
             check_writers(here, &path, &[&me])
@@ -63,11 +58,9 @@ impl Home {
 
     /// Returns the commands for its supervisor.
     pub fn service(&self) -> Service {
-        let (program, dir) = (
-            self.plan.program.display().to_string(),
-            self.layout.dir().display().to_string(),
-        );
-        let [start, stop, status] = ["start", "stop", "status"].map(|verb| {
+        let program = self.plan.program.display().to_string();
+        let dir = self.layout.dir().display().to_string();
+        let commands = VERBS.map(|verb| {
             [
                 &program,
                 "practice",
@@ -81,12 +74,8 @@ impl Home {
             .to_vec()
         });
         Service {
-            told: ServiceControl::Commands {
-                start,
-                stop,
-                status,
-            },
-            matches: "-native_log_file_path={{ host.log_dir }}".to_owned(),
+            control: ServiceControl::Commands(commands),
+            matches: BY_LOG.to_owned(),
             from: "the supervisor of the practice cluster".to_owned(),
         }
     }
@@ -97,15 +86,15 @@ impl Home {
     }
 
     /// Adds values that only the cluster's plan has.
-    pub fn tell(&self, facts: &mut Facts) {
+    pub fn add_facts(&self, facts: &mut Facts) {
         let from = "the plan of the practice cluster";
         let vars = practice::host_vars(&self.layout, &self.scheduler);
         if let Some(at) = vars.get("outside_at") {
-            facts.only("outside_at", at.clone(), from, Rank::Running);
+            facts.replace("outside_at", at.clone(), from);
         }
-        facts.only("speed", self.plan.speed, from, Rank::Running);
+        facts.replace("speed", self.plan.speed, from);
         if !self.has_zookeeper() {
-            facts.only("zookeeper", "none", from, Rank::Running);
+            facts.replace("zookeeper", "none", from);
         }
     }
 }

@@ -3,25 +3,27 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    mem::take,
     sync::Arc,
     time::{Duration, Instant},
 };
 
-use tokio::{runtime::Runtime, task::JoinSet, time::sleep};
+use tokio::{runtime::Runtime, time::sleep};
 
 use super::{
     DiscoverArgs,
     candidate::{self, Candidate, machine_name},
     gather::HTTP_PORT,
     machine::{self, EndedScheduler, FoundOnMachine, SchedulerFilter, printed},
-    places::{self, Election, GROUP, KnownPlaces, Place},
+    places::{self, Election, KnownPlaces, Place},
 };
-use crate::cli::connect;
+use crate::{
+    cli::connect,
+    discovery::{ClusterSurvey, GROUP},
+};
 use hosts::{Host, Hosts};
-use runbook::{
-    inventory::{Group, Host as Entry, Inventory, Reach, Ssh},
-    model::{GroupName, HostName},
-};
+use logs::replog::group_size;
+use runbook::{inventory::Reach, model::HostName};
 use text::units::host;
 
 /// Most rounds of the search: the command line, `clusters.json`, the election, and one more.
@@ -30,68 +32,45 @@ const ROUNDS_MAX: usize = 4;
 const RESTART_MAX: Duration = Duration::from_secs(10);
 /// Time between two searches for it.
 const AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// The default user for a restore.
-const ROOT: &str = "root";
 
 /// A machine with the places on it.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 struct Machine {
     name: HostName,
+    /// The connections that include it.
+    hosts: Hosts,
     places: Vec<Place>,
 }
 
-/// What the last search of a machine reported.
-#[derive(Debug, Default)]
-struct LastSearch {
-    /// The machine, if it is known.
-    machine: Option<String>,
-    notes: Vec<String>,
-    /// Says that no scheduler ran there.
-    none_runs: Option<String>,
-}
-
 /// A search for the schedulers of a cluster.
-pub(super) struct Search<'a> {
-    args: &'a DiscoverArgs,
-    earlier: &'a Inventory,
-    /// The cluster's name.
-    asked: &'a str,
-    ssh: &'a Ssh,
+#[derive(Default)]
+pub(super) struct Search {
+    args: DiscoverArgs,
+    /// The values that are known before the search.
+    pub seen: ClusterSurvey,
     election: Option<Election>,
     /// All schedulers.
     pub all: Vec<Candidate>,
     /// All connections.
     pub reached: Vec<Hosts>,
-    machines: BTreeMap<HostName, (Hosts, Machine)>,
-    searches: BTreeMap<HostName, LastSearch>,
+    machines: BTreeMap<HostName, Machine>,
+    /// The notes of the last search of each machine.
+    searches: BTreeMap<HostName, FoundOnMachine>,
     /// The names on the command line that lead to each machine.
     named: BTreeMap<String, BTreeSet<String>>,
     /// Schedulers that ended while they were read, with their machine.
     ended: Vec<(Option<String>, EndedScheduler)>,
-    /// What the last reading of the election reported.
+    /// The notes of the last reading of the election.
     notes: Vec<String>,
 }
 
-impl<'a> Search<'a> {
-    pub fn new(
-        args: &'a DiscoverArgs,
-        earlier: &'a Inventory,
-        (asked, ssh): (&'a str, &'a Ssh),
-        election: Option<Election>,
-    ) -> Self {
+impl Search {
+    pub fn new(args: &DiscoverArgs, seen: ClusterSurvey, election: Option<Election>) -> Self {
         Self {
-            args,
-            earlier,
-            asked,
-            ssh,
+            args: args.clone(),
+            seen,
             election,
-            all: Vec::new(),
-            reached: Vec::new(),
-            machines: BTreeMap::new(),
-            searches: BTreeMap::new(),
-            named: BTreeMap::new(),
-            ended: Vec::new(),
-            notes: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -108,10 +87,9 @@ impl<'a> Search<'a> {
             if began.elapsed() > RESTART_MAX * if is_sure { 2 } else { 1 } {
                 break;
             }
-            let machines = self.machines.values().cloned().collect();
             runtime.block_on(async {
                 sleep(AGAIN_AFTER).await;
-                self.search(machines).await;
+                self.search(self.machines.values().cloned().collect()).await;
             });
             // It may be a candidate of the election again.
             self.rounds(runtime, KnownPlaces::default())?;
@@ -120,147 +98,157 @@ impl<'a> Search<'a> {
     }
 
     /// Searches until no place leads to another one.
-    fn rounds(&mut self, runtime: &Runtime, known: KnownPlaces) -> anyhow::Result<()> {
-        let KnownPlaces {
-            named: mut places,
-            mut listed,
-        } = known;
-        let mut stood = None;
+    fn rounds(&mut self, runtime: &Runtime, mut known: KnownPlaces) -> anyhow::Result<()> {
+        let mut election_read = false;
         for _ in 0..ROUNDS_MAX {
             // Named places come first, because their flags show under which names the others know them.
+            let mut places = take(&mut known.named);
             if places.is_empty() {
-                places.extend(
-                    listed
-                        .take()
-                        .filter(|place| !is_known(&self.all, &place.host)),
-                );
+                places.extend(known.listed.take().filter(|place| !self.is_known(place)));
             }
             if places.is_empty()
-                && stood != self.election
-                && let Some(at) = &self.election
+                && !election_read
+                && let Some(election) = &self.election
             {
-                match runtime.block_on(places::standing(self.args, self.earlier, at)) {
-                    Ok((standing, notes)) => {
-                        places = standing;
-                        self.notes = notes;
-                    }
-                    Err(why) => {
-                        let note = format!("the candidates of the election are unknown: {why}");
-                        self.notes = vec![note];
-                    }
-                }
-                stood.clone_from(&self.election);
+                election_read = true;
+                (places, self.notes) = runtime
+                    .block_on(places::candidates(&self.args, &self.seen.earlier, election))
+                    .unwrap_or_else(|why| {
+                        (
+                            Vec::new(),
+                            vec![format!("the candidates of the election are unknown: {why}")],
+                        )
+                    });
             }
-            let machines = new_machines(std::mem::take(&mut places), &self.all);
-            if machines.is_empty() {
+            places.retain(|place| !self.is_known(place));
+            if places.is_empty() {
                 break;
             }
-            let hosts =
-                connect::more_hosts(&inventory_of(&machines, self.ssh), self.reached.last())?;
-            self.reached.push(hosts.clone());
-            for machine in &machines {
-                self.machines
-                    .entry(machine.name.clone())
-                    .and_modify(|(_, known)| known.places.extend(machine.places.clone()))
-                    .or_insert_with(|| (hosts.clone(), machine.clone()));
-            }
-            let machines = machines.into_iter().map(|machine| (hosts.clone(), machine));
-            runtime.block_on(self.search(machines.collect()));
+            let machines = self.connect(places)?;
+            runtime.block_on(self.search(machines));
             if self.election.is_none() {
-                self.election = named_election(self.args, &self.all);
+                self.election = self.all.iter().find_map(|one| election_of(&self.args, one));
             }
         }
         Ok(())
     }
 
-    /// Searches these machines.
-    async fn search(&mut self, machines: Vec<(Hosts, Machine)>) {
-        let user = self.earlier.cluster_var("scheduler_user");
-        let wanted = SchedulerFilter {
-            cluster: self.asked.to_owned(),
-            ensemble: self
-                .election
-                .as_ref()
-                .map(|election| election.connect.clone()),
-            user: user.and_then(|user| user.as_str().map(str::to_owned)),
-            places: Vec::new(),
-        };
-        let mut looking = JoinSet::new();
-        for (hosts, machine) in machines {
-            let sudo = self.args.sudo.clone();
-            let wanted = SchedulerFilter {
-                places: machine.places.clone(),
-                ..wanted.clone()
+    /// Returns whether a scheduler with the name of this place was found already.
+    fn is_known(&self, place: &Place) -> bool {
+        self.all.iter().any(|one| {
+            let advertised = one.found.at.host.as_ref();
+            one.place.is_called(&place.host)
+                || advertised.is_some_and(|name| host::is_same(name, &place.host))
+        })
+    }
+
+    /// Connects to the machines of these places, and returns them by name.
+    fn connect(&mut self, places: Vec<Place>) -> anyhow::Result<Vec<Machine>> {
+        let mut by_machine: BTreeMap<HostName, Vec<Place>> = BTreeMap::new();
+        for place in places {
+            by_machine
+                .entry(machine_name(&place.reach))
+                .or_default()
+                .push(place);
+        }
+        let reached = by_machine
+            .iter()
+            .filter_map(|(name, places)| Some((name.clone(), places.first()?.reach.clone())));
+        let inventory = places::inventory_of(GROUP, reached, &self.seen.ssh);
+        let hosts = connect::more_hosts(&inventory, self.reached.last())?;
+        let mut machines = Vec::new();
+        for (name, places) in by_machine {
+            let hosts = hosts.clone();
+            let machine = Machine {
+                name,
+                hosts,
+                places,
             };
-            looking.spawn(async move {
-                let Some(host) = hosts.get(&machine.name) else {
-                    return (machine, None, FoundOnMachine::default());
-                };
-                let (host, sudo, note) = privileged(&hosts, host, &machine, sudo.as_deref()).await;
-                let mut looked = machine::look(host, wanted).await;
-                looked.notes.extend(note);
-                (machine, sudo, looked)
-            });
+            self.machines
+                .entry(machine.name.clone())
+                .and_modify(|known| known.places.extend(machine.places.clone()))
+                .or_insert_with(|| machine.clone());
+            machines.push(machine);
         }
-        let mut done = Vec::new();
-        while let Some(ended) = looking.join_next().await {
-            done.extend(ended);
+        self.reached.push(hosts);
+        Ok(machines)
+    }
+
+    /// Searches these machines at the same time.
+    async fn search(&mut self, machines: Vec<Machine>) {
+        let user = self.seen.earlier.cluster_var("scheduler_user");
+        let mut tasks = Vec::new();
+        for machine in &machines {
+            let wanted = SchedulerFilter {
+                cluster: self.seen.asked.clone(),
+                ensemble: self.election.clone().map(|election| election.connect),
+                user: user
+                    .as_ref()
+                    .and_then(|user| Some(user.as_str()?.to_owned())),
+                places: machine.places.clone(),
+            };
+            tasks.push(tokio::spawn(
+                machine.clone().search(wanted, self.args.sudo.clone()),
+            ));
         }
-        done.sort_by(|(one, ..), (other, ..)| one.name.cmp(&other.name));
-        for (machine, sudo, looked) in done {
-            self.take(&machine, sudo.as_deref(), looked);
+        for (machine, task) in machines.into_iter().zip(tasks) {
+            if let Ok(result) = task.await {
+                self.add(machine, result);
+            }
         }
     }
 
-    /// Takes in what was found on a machine.
-    fn take(&mut self, machine: &Machine, sudo: Option<&str>, looked: FoundOnMachine) {
-        let is = looked
-            .identity
-            .map(|identity| format!("{} {}", identity.host_name, identity.boot_id));
-        if let Some(is) = &is {
-            let by_user = self.args.scheduler.iter().map(|named| places::split(named));
-            let by_user = by_user
-                .map(|(host, _)| host.to_owned())
+    /// Adds what was found on a machine.
+    fn add(&mut self, machine: Machine, mut result: FoundOnMachine) {
+        if let Some(identity) = &result.machine {
+            let by_user = self
+                .args
+                .scheduler
+                .iter()
+                .map(|named| places::split(named).0.to_owned())
                 .filter(|host| machine.places.iter().any(|place| place.host == *host));
-            self.named.entry(is.clone()).or_default().extend(by_user);
+            self.named
+                .entry(identity.clone())
+                .or_default()
+                .extend(by_user);
         }
-        let ended = looked.ended.into_iter().map(|ended| (is.clone(), ended));
-        self.ended.extend(ended);
-        for (place, mut found) in candidate::placed(&machine.places, looked.found) {
-            found.absent = looked.listed && found.pid.is_none();
-            let mut reach = place.reach.clone();
-            if let (Reach::Ssh(reach), Some(sudo)) = (&mut reach, sudo) {
-                reach.sudo = Some(sudo.to_owned());
+        for ended in take(&mut result.ended) {
+            self.ended.push((result.machine.clone(), ended));
+        }
+        for (mut place, mut found) in candidate::placed(&machine.places, take(&mut result.found)) {
+            found.absent = result.listed && found.pid.is_none();
+            if let Reach::Ssh(ssh) = &mut place.reach
+                && result.sudo.is_some()
+            {
+                ssh.sudo = result.sudo.clone();
             }
-            let one = Candidate {
-                place,
-                reach,
-                found,
-                machine: is.clone(),
-            };
-            candidate::add(&mut self.all, one);
+            let machine = result.machine.clone();
+            candidate::add(
+                &mut self.all,
+                Candidate {
+                    place,
+                    found,
+                    machine,
+                },
+            );
         }
-        let search = LastSearch {
-            machine: is,
-            notes: looked.notes,
-            none_runs: looked.none_runs,
-        };
-        self.searches.insert(machine.name.clone(), search);
+        self.searches.insert(machine.name, result);
+    }
+
+    fn running(&self) -> impl Iterator<Item = &Candidate> {
+        self.all.iter().filter(|one| one.is_running())
     }
 
     /// Returns whether something is missing that a restart explains.
     fn is_restart_likely(&self) -> bool {
-        let running = self.all.iter().filter(|one| one.is_running());
-        let quorum = running
-            .clone()
-            .find_map(|one| one.found.facts.text("quorum")?.parse::<usize>().ok());
-        // A quorum of q belongs to 2q-1 schedulers.
-        let belong = quorum.map_or(0, |quorum| quorum.saturating_mul(2).saturating_sub(1));
+        let quorum = self
+            .running()
+            .find_map(|one| one.found.facts.text("quorum")?.parse().ok());
         // All of them start for the first time.
         let is_nobody_there = self.all.is_empty() && self.election.is_some();
         let is_missing = self.all.iter().any(|one| one.found.absent)
-            || self.election.is_some() && self.all.len() < belong;
-        is_nobody_there || running.count() > 0 && is_missing || !self.restarted().is_empty()
+            || self.election.is_some() && self.all.len() < quorum.map_or(0, group_size);
+        is_nobody_there || self.running().count() > 0 && is_missing || !self.restarted().is_empty()
     }
 
     /// Returns the schedulers that ended while they were read, and that were not found afterwards.
@@ -269,9 +257,8 @@ impl<'a> Search<'a> {
             .iter()
             .filter(|(machine, ended)| {
                 !self
-                    .all
-                    .iter()
-                    .any(|one| one.machine == *machine && one.is_running() && ended.is(&one.found))
+                    .running()
+                    .any(|one| one.machine == *machine && ended.is(&one.found))
             })
             .map(|(_, ended)| ended.name.clone())
             .collect()
@@ -281,9 +268,8 @@ impl<'a> Search<'a> {
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.notes.clone();
         for search in self.searches.values() {
-            notes.extend(search.notes.iter().cloned());
-            let mut all = self.all.iter();
-            if !all.any(|one| one.is_running() && one.machine == search.machine) {
+            notes.extend_from_slice(&search.notes);
+            if !self.running().any(|one| one.machine == search.machine) {
                 notes.extend(search.none_runs.clone());
             }
         }
@@ -293,8 +279,7 @@ impl<'a> Search<'a> {
                 .iter()
                 .filter(|one| one.machine.as_ref() == Some(machine));
             if there.count() < names.len() && self.restarted().is_empty() {
-                let names: Vec<String> = names.iter().cloned().collect();
-                notes.extend(one_machine(&names));
+                notes.extend(one_machine(&Vec::from_iter(names.clone())));
             }
         }
         let mut known = BTreeSet::new();
@@ -303,55 +288,48 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Returns whether a scheduler with this name was found already.
-fn is_known(all: &[Candidate], host: &str) -> bool {
-    all.iter().any(|one| {
-        let advertised = one.found.at.host.as_ref();
-        one.place.is_called(host) || advertised.is_some_and(|name| host::is_same(name, host))
-    })
-}
-
-/// Returns the machines of these places that were not searched yet.
-fn new_machines(places: Vec<Place>, all: &[Candidate]) -> Vec<Machine> {
-    let mut machines: BTreeMap<String, Machine> = BTreeMap::new();
-    for place in places
-        .into_iter()
-        .filter(|place| !is_known(all, &place.host))
-    {
-        let name = machine_name(&place.reach);
-        machines
-            .entry(name.0.clone())
-            .or_insert_with(|| Machine {
-                name,
-                places: Vec::new(),
-            })
-            .places
-            .push(place);
+impl Machine {
+    /// Searches it as a user that may see everything, if possible. `sudo` is the value of `--sudo`.
+    async fn search(self, wanted: SchedulerFilter, sudo: Option<String>) -> FoundOnMachine {
+        let Some(host) = self.hosts.get(&self.name) else {
+            return FoundOnMachine::default();
+        };
+        let sudo = sudo.as_deref().unwrap_or("root");
+        let (privileged, note) = match self.through_sudo(&*host, sudo).await {
+            Ok(privileged) => (privileged, None),
+            Err(note) => (None, Some(note)),
+        };
+        let mut result = machine::search(privileged.as_deref().unwrap_or(&*host), &wanted).await;
+        result.sudo = privileged.map(|_| sudo.to_owned());
+        result.notes.extend(note);
+        result
     }
-    machines.into_values().collect()
-}
 
-fn inventory_of(machines: &[Machine], ssh: &Ssh) -> Inventory {
-    let hosts = machines.iter().filter_map(|machine| {
-        let mut reach = machine.places.first()?.reach.clone();
-        if let Reach::Ssh(reach) = &mut reach {
-            // Two names for one machine are allowed here.
-            reach.same_machine = true;
+    /// Returns a connection that runs commands as `wanted`; none if sudo is not needed, and a note if it fails.
+    async fn through_sudo(
+        &self,
+        host: &dyn Host,
+        wanted: &str,
+    ) -> Result<Option<Arc<dyn Host>>, String> {
+        let user = match (
+            self.places.first().map(|place| &place.reach),
+            host.identity().await,
+        ) {
+            (Some(Reach::Ssh(ssh)), Ok(own))
+                if ssh.sudo.is_none() && wanted != "none" && own.user != wanted =>
+            {
+                own.user
+            }
+            _ => return Ok(None),
+        };
+        match printed(host, &["sudo", "-n", "-u", wanted, "--", "sh", "-c", ":"]).await {
+            Ok(_) => Ok(self.hosts.through_sudo(&self.name, wanted)),
+            Err(why) => Err(format!(
+                "{user} cannot run commands as {wanted} on {} without a password ({why}). Allow it in sudoers (NOPASSWD), and write \
+                 `sudo: {wanted}` next to `to`. Until then, a restore is not possible, and `discover` sees only what {user} may see",
+                self.name
+            )),
         }
-        Some(Entry {
-            name: machine.name.clone(),
-            reach,
-            vars: BTreeMap::new(),
-        })
-    });
-    let group = Group {
-        vars: BTreeMap::new(),
-        hosts: hosts.collect(),
-    };
-    Inventory {
-        ssh: ssh.clone(),
-        groups: BTreeMap::from([(GroupName::from(GROUP), group)]),
-        ..Inventory::default()
     }
 }
 
@@ -366,57 +344,21 @@ fn one_machine(names: &[String]) -> Option<String> {
     ))
 }
 
-/// Returns the host with a user that may see everything, the user's name if sudo is needed, and a note if sudo fails.
-async fn privileged(
-    hosts: &Hosts,
-    host: Arc<dyn Host>,
-    machine: &Machine,
-    sudo: Option<&str>,
-) -> (Arc<dyn Host>, Option<String>, Option<String>) {
-    let wanted = sudo.unwrap_or(ROOT);
-    let user = match (
-        machine.places.first().map(|place| &place.reach),
-        host.identity().await,
-    ) {
-        (Some(Reach::Ssh(reach)), Ok(own)) if reach.sudo.is_none() => own.user,
-        _ => return (host, None, None),
-    };
-    if wanted == "none" || user == wanted {
-        return (host, None, None);
-    }
-    match printed(&*host, &["sudo", "-n", "-u", wanted, "--", "sh", "-c", ":"]).await {
-        Ok(_) => match hosts.through_sudo(&machine.name, wanted) {
-            Some(other) => (other, Some(wanted.to_owned()), None),
-            None => (host, None, None),
-        },
-        Err(why) => {
-            let note = format!(
-                "{user} cannot run commands as {wanted} on {} without a password ({why}). Allow it in sudoers (NOPASSWD), and write \
-                 `sudo: {wanted}` next to `to`. Until then, a restore is not possible, and `discover` sees only what {user} may see",
-                machine.name
-            );
-            (host, None, Some(note))
-        }
-    }
-}
-
 /// Returns the election from the flags of a scheduler.
-fn named_election(args: &DiscoverArgs, all: &[Candidate]) -> Option<Election> {
-    all.iter().find_map(|one| {
-        if one
-            .found
-            .practice
-            .as_ref()
-            .is_some_and(|home| !home.has_zookeeper())
-        {
-            return None;
-        }
-        let connect = one.found.facts.text("zookeeper")?;
-        let path = args
+fn election_of(args: &DiscoverArgs, Candidate { found, .. }: &Candidate) -> Option<Election> {
+    if found
+        .practice
+        .as_ref()
+        .is_some_and(|home| !home.has_zookeeper())
+    {
+        return None;
+    }
+    Some(Election {
+        connect: found.facts.text("zookeeper")?,
+        path: args
             .serverset
             .clone()
-            .or_else(|| one.found.facts.text("serverset_path"))?;
-        Some(Election { connect, path })
+            .or(found.facts.text("serverset_path"))?,
     })
 }
 

@@ -5,16 +5,13 @@
 
 use std::sync::Arc;
 
-use super::machine::printed;
+use super::machine::{printed, unit_properties};
 use crate::discovery::{
     MachineFacts, Owner, has_directories, owner, script, unit_of_process, unit_runs_as,
 };
 use aurora::flags::Flags;
 use hosts::{FileKind, Host, Hosts, Identity, Proc};
-use runbook::{
-    inventory::Inventory,
-    model::{HostName, LOCAL},
-};
+use runbook::{inventory::Inventory, model::LOCAL};
 
 const ROOT: &str = "root";
 const GROUP_WRITES: u32 = 0o020;
@@ -23,13 +20,16 @@ const STICKY: u32 = 0o1000;
 /// Processes to examine in one command.
 const AT_ONCE: usize = 50;
 
-/// The processes that claim to be schedulers.
+/// A process that looks like a scheduler, with its flags.
+pub(super) type Claimed<'a> = (&'a Proc, Flags);
+
+/// The processes that look like schedulers.
 #[derive(Default)]
 pub(super) struct FoundSchedulers<'a> {
     /// Those that are.
-    pub all: Vec<(&'a Proc, Flags)>,
+    pub trusted: Vec<&'a Claimed<'a>>,
     /// Those that ended before it was seen who started them.
-    pub ended: Vec<(&'a Proc, Flags)>,
+    pub ended: Vec<&'a Claimed<'a>>,
     /// Facts about all of them.
     pub said: MachineFacts,
 }
@@ -38,33 +38,36 @@ pub(super) struct FoundSchedulers<'a> {
 /// inventory.
 pub(super) async fn find_schedulers<'a>(
     host: &dyn Host,
-    claimed: Vec<(&'a Proc, Flags)>,
-    (me, known): (&str, Option<&str>),
+    claimed: &'a [Claimed<'a>],
+    me: &str,
+    known: Option<&str>,
     notes: &mut Vec<String>,
 ) -> FoundSchedulers<'a> {
     let (name, mut found, mut apart) = (host.name(), FoundSchedulers::default(), Vec::new());
-    for (at, (process, flags)) in claimed.iter().enumerate() {
-        if at % AT_ONCE == 0 {
-            let next = claimed.iter().skip(at).take(AT_ONCE);
-            let pids: Vec<(i32, i32)> = next
-                .map(|(process, _)| (process.pid, process.parent))
-                .collect();
-            let asked = format!("exec 2>/dev/null\n{}", script("", &pids));
-            let printed = printed(host, &["sh", "-c", &asked]).await;
-            found
-                .said
-                .extend(MachineFacts::read(&printed.unwrap_or_default()));
-        }
-        let said = &found.said;
+    for some in claimed.chunks(AT_ONCE) {
+        let pids: Vec<_> = some
+            .iter()
+            .map(|(process, _)| (process.pid, process.parent))
+            .collect();
+        let printed = printed(host, &["sh", "-c", &script("", &pids)]).await;
+        found
+            .said
+            .extend(MachineFacts::read(&printed.unwrap_or_default()));
+    }
+    let said = &found.said;
+    for one @ (process, flags) in claimed {
         if said.is_apart(process.pid) {
             apart.push(flags.get("zk_endpoints"));
             continue;
         }
         let note = match owner(said, process.pid) {
             Owner::Is(user)
-                if is_trusted_user(host, &user, (me, known), (said, process.pid)).await =>
+                if user == ROOT
+                    || user == me
+                    || known == Some(&user)
+                    || is_named_by_root(host, &user, said, process.pid).await =>
             {
-                found.all.push((*process, flags.clone()));
+                found.trusted.push(one);
                 continue;
             }
             Owner::Is(user) => format!(
@@ -78,7 +81,7 @@ pub(super) async fn find_schedulers<'a>(
                 )
             }
             Owner::Unseen if me == ROOT || has_ended(said, process.pid) => {
-                found.ended.push((*process, flags.clone()));
+                found.ended.push(one);
                 continue;
             }
             Owner::Unseen => format!(
@@ -86,14 +89,12 @@ pub(super) async fn find_schedulers<'a>(
                  root (`--user root`), or allow {me} to use sudo without a password, and run `discover` again"
             ),
         };
-        if !notes.contains(&note) {
-            notes.push(note);
-        }
+        notes.push(note);
     }
     // A scheduler with another ZooKeeper belongs to another cluster.
     let is_ours = apart.iter().any(|ensemble| {
-        let mut all = found.all.iter();
-        found.all.is_empty() || all.any(|(_, own)| own.get("zk_endpoints") == *ensemble)
+        let mut all = found.trusted.iter();
+        found.trusted.is_empty() || all.any(|(_, own)| own.get("zk_endpoints") == *ensemble)
     });
     if is_ours {
         notes.push(format!(
@@ -109,36 +110,18 @@ fn has_ended(said: &MachineFacts, pid: i32) -> bool {
     said.of("clock").is_some() && said.of_process("owner", pid).is_none()
 }
 
-/// Returns true for root, the login user, and a user to whom root gave the scheduler's directories or its service.
-async fn is_trusted_user(
-    host: &dyn Host,
-    user: &str,
-    (me, known): (&str, Option<&str>),
-    (said, pid): (&MachineFacts, i32),
-) -> bool {
-    if user == ROOT || user == me || known == Some(user) || has_directories(said, user) {
+/// Returns whether root gave this user the scheduler's directories or its service.
+async fn is_named_by_root(host: &dyn Host, user: &str, said: &MachineFacts, pid: i32) -> bool {
+    if has_directories(said, user) {
         return true;
     }
     let Some(unit) = unit_of_process(said, pid) else {
         return false;
     };
-    let shown = printed(
-        host,
-        &[
-            "systemctl",
-            "show",
-            "-p",
-            "Id",
-            "-p",
-            "User",
-            "-p",
-            "ExecStart",
-            "--",
-            unit,
-        ],
+    unit_runs_as(
+        &unit_properties(host, unit, ["Id", "User", "ExecStart"]).await,
+        user,
     )
-    .await;
-    shown.is_ok_and(|shown| unit_runs_as(&shown, user))
 }
 
 /// Returns an error if anyone but root and these users may change a file or a directory above it.
@@ -159,7 +142,7 @@ pub(super) async fn check_writers(
             .map(|(at, _)| at.max(1))
             .chain([path.len()]);
         for part in ends.filter_map(|end| path.get(..end)) {
-            let stat = host.stat(part).await.map_err(|error| error.to_string())?;
+            let stat = host.stat(part).await?;
             let stat = stat.ok_or_else(|| format!("{part} does not exist"))?;
             if stat.owner != ROOT && !ours.contains(&stat.owner.as_str()) {
                 return Err(format!("{part} belongs to {}", stat.owner));
@@ -179,7 +162,7 @@ pub(super) async fn check_writers(
 
 /// Returns this machine if it is the one with this identity.
 pub(super) async fn this_machine(identity: &Identity) -> Option<Arc<dyn Host>> {
-    let own = Hosts::new(&Inventory::default(), None).get(&HostName::from(LOCAL))?;
+    let own = Hosts::new(&Inventory::default(), None).get(&LOCAL.into())?;
     own.identity()
         .await
         .is_ok_and(|own| own.same_machine(identity))

@@ -1,14 +1,15 @@
 //! Writes the inventory. If the file exists, adds missing values, and keeps the earlier file under another name.
 
 use std::{
-    io::Write as _,
-    path::{Path, PathBuf},
+    fs,
+    io::{ErrorKind, Write as _},
+    path::Path,
 };
 
 use anyhow::Context as _;
 
 use super::DiscoverArgs;
-use crate::discovery::Draft;
+use crate::discovery::{Draft, MissingValue};
 use crate::{
     cli::{
         locate::Before,
@@ -27,33 +28,30 @@ pub(super) fn write(args: &DiscoverArgs, before: &Before, draft: &Draft) -> anyh
         .context("a bug in Firstlight: the new inventory is wrong")?;
     let mut page = Page::default();
     let mut exit = Exit::Done;
-    let file = args.out.as_ref().or(before.file.as_ref());
-    match file {
-        None => print_exact(&draft.yaml)?,
-        Some(path) if path.as_os_str() == "-" => print_exact(&draft.yaml)?,
-        Some(path) => {
+    match args.out.as_ref().or(before.file.as_ref()) {
+        Some(path) if path.as_os_str() != "-" => {
             let is_replaced = before.is_replaced && before.file.as_ref() == Some(path);
             exit = to_file(path, &draft.yaml, is_replaced, &mut page)?;
         }
+        _ => print_exact(&draft.yaml)?,
     }
     if !draft.findings.is_empty() {
         page.blank();
         page.line("Check these points first:");
-        draft
-            .findings
-            .iter()
-            .for_each(|finding| page.words("  ! ", finding));
+        for finding in &draft.findings {
+            page.words("  ! ", finding);
+        }
         exit = Exit::Differs;
     }
     if !draft.open.is_empty() {
         page.blank();
         page.line("Fill in these values, which are marked UNSEEN in the file:");
-        for open in &draft.open {
-            let host = open
-                .host
+        for MissingValue { host, name, what } in &draft.open {
+            let on = host
                 .as_ref()
-                .map_or_else(String::new, |host| format!(" on {host}"));
-            page.words("  ? ", &format!("{}{host}: {}", open.name, open.what));
+                .map(|host| format!(" on {host}"))
+                .unwrap_or_default();
+            page.words("  ? ", &format!("{name}{on}: {what}"));
         }
         exit = Exit::NotKnown;
     }
@@ -64,39 +62,40 @@ pub(super) fn write(args: &DiscoverArgs, before: &Before, draft: &Draft) -> anyh
 fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyhow::Result<Exit> {
     let shown = path.display();
     if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty()) {
-        std::fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
+        fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
     }
-    let next = format!("Read it, then check the cluster: `firstlight doctor {shown}`");
-    match std::fs::File::create_new(path) {
-        Ok(mut file) => {
-            file.write_all(yaml.as_bytes())
-                .and_then(|()| file.sync_all())
+    let wrote =
+        format!("Wrote {shown}. Read it, then check the cluster: `firstlight doctor {shown}`");
+    match fs::File::create_new(path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+        created => {
+            created
+                .and_then(|mut file| {
+                    file.write_all(yaml.as_bytes())?;
+                    file.sync_all()
+                })
                 .with_context(|| format!("writing {shown}"))?;
-            page.words("", &format!("Wrote {shown}. {next}"));
+            page.words("", &wrote);
             return Ok(Exit::Done);
         }
-        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
-        Err(error) => return Err(anyhow::Error::new(error).context(format!("writing {shown}"))),
     }
     if is_replaced {
         let kept = replace(path, yaml)?;
-        let kept = kept.display();
-        page.words("", &format!("Wrote {shown}. {next}"));
+        page.words("", &wrote);
         page.words(
             "",
             &format!("The file of another practice cluster was there. It is now {kept}."),
         );
         return Ok(Exit::Done);
     }
-    let there = std::fs::read(path).with_context(|| format!("reading {shown}"))?;
+    let there = fs::read(path).with_context(|| format!("reading {shown}"))?;
     // Compares the values, without the comments on their sources.
-    let (old, new) = (
-        load_unfinished("", &there),
-        load_unfinished("", yaml.as_bytes()),
-    );
-    let diff = match (&old, &new) {
-        (Ok(old), Ok(new)) => flags_file::diff(&inventory_yaml(old), &inventory_yaml(new)),
-        _ => flags_file::diff(&String::from_utf8_lossy(&there), yaml),
+    let both = load_unfinished("", &there)
+        .ok()
+        .zip(load_unfinished("", yaml.as_bytes()).ok());
+    let diff = match &both {
+        Some((old, new)) => flags_file::diff(&inventory_yaml(old), &inventory_yaml(new)),
+        None => flags_file::diff(&String::from_utf8_lossy(&there), yaml),
     };
     if diff.is_empty() {
         page.words(
@@ -106,11 +105,9 @@ fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyho
         return Ok(Exit::Done);
     }
     print(&format!("{}\n", diff.trim_end_matches('\n')))?;
-    if let (Ok(old), Ok(new)) = (&old, &new)
-        && keeps_all(old, new)
-    {
+    if both.is_some_and(|(old, new)| keeps_all(&old, &new)) {
         let kept = replace(path, yaml)?;
-        let kept = kept.display();
+
         page.words("", &format!("Filled in {shown}: the new values are above. The earlier file, with your comments, is now {kept}."));
         return Ok(Exit::Done);
     }
@@ -159,30 +156,28 @@ fn keeps_reach(old: &Reach, new: &Reach) -> bool {
 }
 
 /// Writes a new file in place of an existing one, and returns the new name of the old one.
-fn replace(path: &Path, yaml: &str) -> anyhow::Result<PathBuf> {
-    let path = &std::fs::canonicalize(path).with_context(|| path.display().to_string())?;
+fn replace(path: &Path, yaml: &str) -> anyhow::Result<String> {
+    let path = &fs::canonicalize(path).with_context(|| path.display().to_string())?;
     let name = path.display();
-    let mut kept = PathBuf::from(format!("{name}.old"));
+    let mut kept = format!("{name}.old");
     let mut count = 1;
-    while let Err(error) = std::fs::hard_link(path, &kept) {
-        if error.kind() != std::io::ErrorKind::AlreadyExists {
-            let context = format!("keeping {name} as {}", kept.display());
-            return Err(anyhow::Error::new(error).context(context));
+    while let Err(error) = fs::hard_link(path, &kept) {
+        if error.kind() != ErrorKind::AlreadyExists {
+            return Err(error).context(format!("keeping {name} as {kept}"));
         }
         count += 1;
-        kept = PathBuf::from(format!("{name}.old{count}"));
+        kept = format!("{name}.old{count}");
     }
-    overwrite(path, Path::new(&format!("{name}.new")), yaml)
-        .with_context(|| format!("writing {name}"))?;
+    overwrite(path, &format!("{name}.new"), yaml).with_context(|| format!("writing {name}"))?;
     Ok(kept)
 }
 
 /// Writes a new file with the permissions of the old one, and renames it.
-fn overwrite(path: &Path, new: &Path, yaml: &str) -> std::io::Result<()> {
-    std::fs::write(new, yaml)?;
-    std::fs::set_permissions(new, std::fs::metadata(path)?.permissions())?;
-    std::fs::File::open(new)?.sync_all()?;
-    std::fs::rename(new, path)
+fn overwrite(path: &Path, new: &str, yaml: &str) -> std::io::Result<()> {
+    fs::write(new, yaml)?;
+    fs::set_permissions(new, fs::metadata(path)?.permissions())?;
+    fs::File::open(new)?.sync_all()?;
+    fs::rename(new, path)
 }
 
 #[cfg(test)]
@@ -215,12 +210,12 @@ mod tests {
         ] {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("west.yaml");
-            std::fs::write(&path, &old).unwrap();
+            fs::write(&path, &old).unwrap();
             to_file(&path, &new, false, &mut Page::default()).unwrap();
-            let now = std::fs::read_to_string(&path).unwrap();
+            let now = fs::read_to_string(&path).unwrap();
             assert_eq!(now == new, is_written, "{now}");
             assert_eq!(now == old, !is_written, "{now}");
-            let kept = std::fs::read_to_string(dir.path().join("west.yaml.old")).ok();
+            let kept = fs::read_to_string(dir.path().join("west.yaml.old")).ok();
             assert_eq!(kept, is_written.then(|| old.clone()));
         }
     }

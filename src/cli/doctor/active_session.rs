@@ -1,6 +1,6 @@
 //! Reports a session that is at work on the cluster, because nobody else can start one.
 
-use super::{Doctor, blocked_starts::is_a_sessions_own, row};
+use super::{Doctor, blocked_starts::is_a_sessions_own};
 use crate::cli::{
     cluster_locks::{how_to_continue, state_of_copy, unfinished_work, with_local_copy, words},
     locate,
@@ -29,12 +29,11 @@ pub(super) async fn rows(doctor: &Doctor) -> (Vec<Row>, bool) {
             // An empty copy is that of a session that has started nothing.
             Err(_) => !found.copy.is_empty(),
         };
-        let one = row(Checked::Session, State::NotWell, words(&found)).mending(&mend);
         if !rows
             .iter()
             .any(|row| row.seen.contains(&found.mark.session))
         {
-            rows.push(one);
+            rows.push(Checked::Session.bad(words(&found)).mending(mend));
         }
     }
     (rows, has_begun)
@@ -42,13 +41,10 @@ pub(super) async fn rows(doctor: &Doctor) -> (Vec<Row>, bool) {
 
 /// Warns against repairing things by hand that a session may have changed.
 pub(super) fn explain(rows: &mut [Row]) {
-    for row in rows
-        .iter_mut()
-        .filter(|row| row.state == State::NotWell)
-        .filter(|row| is_a_sessions_own(row))
-    {
-        row.mend = Some(
-            "DO NOT CHANGE IT: the session that is at work here may need it like this".to_owned(),
-        );
+    let mend = "DO NOT CHANGE IT: the session that is at work here may need it like this";
+    for row in rows {
+        if row.state == State::NotWell && is_a_sessions_own(row) {
+            row.mend = Some(mend.to_owned());
+        }
     }
 }

@@ -1,14 +1,11 @@
 //! Explains schedulers whose start is blocked by a session. Do not repair them by hand, because the session
 //! restores them.
 
-use std::collections::BTreeMap;
-
-use super::{Doctor, LEADERLESS, NOT_ADVERTISED};
+use super::{CheckedHost, LEADERLESS, NOT_ADVERTISED, START, Schedulers};
 use crate::cli::locate;
 use crate::discovery::{Checked, Row, State};
 use actions::{Mark, held_by};
 use engine::journal::{Listing, Standing};
-use runbook::model::HostName;
 
 /// Returns whether a session may have changed this, and will restore it.
 pub(super) fn is_a_sessions_own(row: &Row) -> bool {
@@ -22,36 +19,28 @@ pub(super) fn is_a_sessions_own(row: &Row) -> bool {
     its_own.contains(&row.check) || matches!(row.mend.as_deref(), Some(LEADERLESS | NOT_ADVERTISED))
 }
 
-/// The block of each host, or an error if it is unknown.
-type Marks = BTreeMap<String, Result<Option<Mark>, String>>;
-
 /// Reads the file that blocks the start of a host's scheduler.
-pub(super) async fn mark(doctor: &Doctor, name: &HostName) -> Result<Option<Mark>, String> {
-    let host = doctor
-        .world
-        .hosts
-        .get(name)
-        .ok_or("the host cannot be reached")?;
-    let dir = doctor
-        .var(name, "log_dir")
-        .ok_or("the inventory has no log_dir")?;
-    held_by(&*host, &dir).await
+pub(super) async fn read(on: &CheckedHost) -> Result<Option<Mark>, String> {
+    let host = on.doctor.world.hosts.get(&on.name);
+    let host = host.ok_or("the host cannot be reached")?;
+    held_by(&*host, &on.needed_var("log_dir")?).await
 }
 
 /// Adds to the rows which session blocks a scheduler, and how to continue it.
-pub(super) fn explain(rows: &mut [Row], marks: &Marks) {
-    if marks.values().all(|mark| matches!(mark, Ok(None))) {
+pub(super) fn explain(rows: &mut [Row], schedulers: &Schedulers) {
+    let blocks = schedulers.values().map(|seen| &seen.block);
+    if blocks.clone().all(|block| matches!(block, Ok(None))) {
         return;
     }
     let sessions = locate::sessions()
         .and_then(|sessions| Ok(sessions.list()?))
         .unwrap_or_default();
     for row in rows.iter_mut().filter(|row| is_a_sessions_own(row)) {
-        let mark = match &row.host {
-            Some(host) => marks.get(host),
-            None => marks.values().find(|mark| matches!(mark, Ok(Some(_)))),
+        let block = match row.host.as_deref() {
+            Some(host) => schedulers.get(&host.into()).map(|seen| &seen.block),
+            None => blocks.clone().find(|block| matches!(block, Ok(Some(_)))),
         };
-        match mark {
+        match block {
             Some(Ok(Some(mark))) => {
                 if row.check == Checked::Service {
                     row.state = State::NotWell;
@@ -75,9 +64,7 @@ fn mend(mark: &Mark, sessions: &[Listing]) -> String {
     let id = &mark.session;
     let by_hand = "the .held file next to the log directory says how to unblock it by hand";
     if mark.stays {
-        return format!(
-            "`firstlight start --cluster NAME` restores it and unblocks the start; {by_hand}"
-        );
+        return format!("`{START}` restores it and unblocks the start; {by_hand}");
     }
     match sessions
         .iter()

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Doctor, LEADERLESS, LOOK_MAX, NOT_ADVERTISED, VarsByHost, row};
+use super::{Doctor, LEADERLESS, LOOK_MAX, NOT_ADVERTISED, Schedulers};
 use crate::discovery::{Checked, Row, State, UsableBackup};
 use ::text::{clean, words};
 use actions::{
@@ -12,98 +12,82 @@ use actions::{
     kinds::{LogGroup, Presence, Serverset},
     master_state,
 };
-use aurora::{backups::BackupReport, flags::TimeAmount, leader::Sight, vars::Lifecycle};
+use aurora::{flags::TimeAmount, leader::Sight, vars::Lifecycle};
 use logs::replog::group_size;
-use runbook::{
-    kind::Kind,
-    model::{HostName, LOCAL},
-    text::Text,
-};
+use runbook::{model::HostName, text::Text};
 use session::Finding;
 
 /// Aurora's default interval between backups.
 const INTERVAL: Duration = Duration::from_hours(1);
 /// Backups that are read on each host, newest first, until one is safe.
 const READ_MAX: usize = 3;
-/// The inventory's value for a cluster without ZooKeeper.
-const NO_ENSEMBLE: &str = "none";
 
-/// Returns the rows, and the newest backup that is safe to restore.
-pub(super) async fn rows(
+/// Adds the rows, and returns the newest backup that is safe to restore.
+pub(super) async fn check(
     doctor: &Doctor,
     names: &[HostName],
-    said: &VarsByHost,
-) -> (Vec<Row>, Option<UsableBackup>) {
+    schedulers: &Schedulers,
+    rows: &mut Vec<Row>,
+) -> Option<UsableBackup> {
     let ensemble = doctor
         .cluster_var("zookeeper")
-        .filter(|connect| connect != NO_ENSEMBLE);
-    let mut rows = vec![arithmetic(names.len(), doctor.cluster_var("quorum"))];
-    if let (Some(connect), Some(path)) = (&ensemble, doctor.cluster_var("log_group_path")) {
-        rows.push(registered(doctor, names.len(), connect, &path).await);
+        .filter(|connect| connect != "none");
+    rows.push(count_for_quorum(doctor, names.len()));
+    if let Some((connect, path)) = ensemble.clone().zip(doctor.cluster_var("log_group_path")) {
+        rows.push(registered(doctor, names.len(), connect, path).await);
     }
-    let serverset = ensemble.zip(doctor.cluster_var("serverset_path"));
-    rows.push(leader(doctor, names, said, serverset).await);
-    let (backups, newest) = backups(doctor, names, said).await;
+    let election = ensemble.zip(doctor.cluster_var("serverset_path"));
+    rows.push(leader(doctor, names, schedulers, election).await);
+    let (backups, newest) = backups(doctor, names, schedulers).await;
     rows.push(backups);
-    rows.push(match doctor.cluster_var("master_url") {
-        None => row(Checked::Master, State::Unknown, "the inventory has no master_url"),
-        Some(url) => match master_state(&url, LOOK_MAX / 2).await {
-            Ok(state) => row(
-                Checked::Master,
-                State::Well,
-                format!("it answers, with {}", words::count(state.frameworks.len() as u64, "framework")),
-            ),
-            Err(why) => row(Checked::Master, State::NotWell, why)
-                .mending("correct master_url, or fix the master first: only the master knows which tasks run"),
-        },
-    });
-    (rows, newest)
+    rows.push(master(doctor).await);
+    newest
+}
+
+async fn master(doctor: &Doctor) -> Row {
+    let Some(url) = doctor.cluster_var("master_url") else {
+        return Checked::Master.unknown("the inventory has no master_url");
+    };
+    match master_state(&url, LOOK_MAX / 2).await {
+        Ok(state) => {
+            let frameworks = words::count(state.frameworks.len() as u64, "framework");
+            Checked::Master.good(format!("it answers, with {frameworks}"))
+        }
+        Err(why) => Checked::Master.bad(why).mending(
+            "correct master_url, or fix the master first: only the master knows which tasks run",
+        ),
+    }
 }
 
 /// Compares the number of schedulers with the quorum. A restore would not stop a scheduler that is missing in the
 /// inventory.
-fn arithmetic(count: usize, quorum: Option<String>) -> Row {
-    let Some(quorum) = quorum
-        .as_ref()
-        .and_then(|quorum| quorum.parse::<usize>().ok())
-    else {
-        return row(
-            Checked::Replicas,
-            State::Unknown,
-            "the inventory has no quorum",
-        );
+fn count_for_quorum(doctor: &Doctor, count: usize) -> Row {
+    let Ok(quorum) = doctor.cluster_var("quorum").unwrap_or_default().parse() else {
+        return Checked::Replicas.unknown("the inventory has no quorum");
     };
+    let needed = group_size(quorum);
     let seen = format!("{count} schedulers in the inventory, quorum {quorum}");
-    if count == group_size(quorum) {
-        return row(Checked::Replicas, State::Well, seen);
-    }
-    let mend = format!(
-        "a quorum of {quorum} needs {} schedulers. Is one missing in the inventory, or is -native_log_quorum_size wrong?",
-        group_size(quorum)
-    );
-    row(Checked::Replicas, State::NotWell, seen).mending(&mend)
+    Checked::Replicas.good_if(count == needed, seen).mending(format!(
+        "a quorum of {quorum} needs {needed} schedulers. Is one missing in the inventory, or is -native_log_quorum_size wrong?"
+    ))
 }
 
 /// Compares the replicas that are registered in ZooKeeper with the inventory.
-async fn registered(doctor: &Doctor, count: usize, connect: &str, path: &str) -> Row {
+async fn registered(doctor: &Doctor, count: usize, connect: String, path: String) -> Row {
     let group = LogGroup {
-        connect: Text::from(connect),
-        path: Text::from(path),
+        connect: Text(connect),
+        path: Text(path),
         at_most: Some(Text(count.to_string())),
         among: None,
     };
-    let report = doctor.look(&HostName::from(LOCAL), Kind::from(group)).await;
-    let found = report
-        .outputs
-        .get("count")
-        .and_then(serde_json::Value::as_u64);
-    let state = match (report.finding, found) {
-        (Finding::Unknown, _) | (_, None) => State::Unknown,
-        (Finding::Holds, Some(found)) if found == count as u64 => State::Well,
-        (Finding::Holds | Finding::Fails, Some(_)) => State::NotWell,
+    let report = doctor.look_here(group.into()).await;
+    let state = match report.outputs.get("count") {
+        None => State::Unknown,
+        Some(found) if report.finding == Finding::Holds && *found != count => State::NotWell,
+        Some(_) => report.finding.into(),
     };
-    row(Checked::Replicas, state, report.seen)
-        .mending("exactly the schedulers of the inventory must be registered, because any other replica votes, too")
+    let mend = "exactly the schedulers of the inventory must be registered, because any other replica votes, too";
+    Checked::Replicas.row(state, report.seen).mending(mend)
 }
 
 /// Returns the leader that ZooKeeper advertises, by its name in the inventory.
@@ -123,98 +107,91 @@ async fn by_ensemble(doctor: &Doctor, names: &[HostName], connect: &str, path: &
 async fn leader(
     doctor: &Doctor,
     names: &[HostName],
-    said: &VarsByHost,
-    serverset: Option<(String, String)>,
+    schedulers: &Schedulers,
+    election: Option<(String, String)>,
 ) -> Row {
-    let by_ensemble = match &serverset {
+    let advertised = match &election {
         Some((connect, path)) => by_ensemble(doctor, names, connect, path).await,
         None => Sight::Nobody,
     };
-    if let Sight::Stranger(name) = &by_ensemble {
-        let seen = format!(
-            "{} is advertised as the leader, but is not in the inventory",
-            clean::line(name)
-        );
-        let mend = format!(
-            "add it to the inventory, or a restore does not stop it. Find it with `firstlight discover {} --out -`",
-            doctor.inventory().cluster
-        );
-        return row(Checked::Leader, State::NotWell, seen).mending(&mend);
+    let mut leaders = Vec::new();
+    for (name, seen) in schedulers {
+        if let Some(vars) = &seen.vars
+            && vars.lifecycle().is_ok_and(Lifecycle::leads)
+        {
+            leaders.push(name.as_str());
+        }
     }
-    let leads = said
-        .iter()
-        .filter(|(_, vars)| vars.lifecycle().is_ok_and(Lifecycle::leads));
-    let leads: Vec<&str> = leads.map(|(name, _)| name.as_str()).collect();
-    let leader = match leads.as_slice() {
-        [one] => one,
-        [] if said.is_empty() => {
-            return row(Checked::Leader, State::Unknown, "no scheduler answers");
+    match (leaders.as_slice(), advertised) {
+        (_, Sight::Stranger(name)) => {
+            let seen = format!(
+                "{} is advertised as the leader, but is not in the inventory",
+                clean::line(name)
+            );
+            Checked::Leader.bad(seen).mending(format!(
+                "add it to the inventory, or a restore does not stop it. Find it with `firstlight discover {} --out -`",
+                doctor.inventory().cluster
+            ))
         }
-        [] => {
-            return match by_ensemble {
-                Sight::Leader(name) => row(
-                    Checked::Leader,
-                    State::NotWell,
-                    format!("{name} is advertised as the leader, but does not answer as one"),
-                )
-                .mending(&format!(
-                    "check first whether {name} runs: a cluster with a leader needs no restore"
-                )),
-                Sight::Unknown(why) => {
-                    let why = clean::line(why);
-                    row(
-                        Checked::Leader,
-                        State::Unknown,
-                        format!("no scheduler that answers leads; ZooKeeper: {why}"),
-                    )
-                    .mending("fix ZooKeeper first: schedulers elect their leader there")
-                }
-                _ => row(Checked::Leader, State::NotWell, "there is no leader").mending(LEADERLESS),
-            };
+        ([leader], _) => match election {
+            Some((connect, path)) => is_advertised(doctor, leader, connect, path).await,
+            None => Checked::Leader.good(format!("{leader} leads")),
+        },
+        _ if schedulers.values().all(|seen| seen.vars.is_none()) => {
+            Checked::Leader.unknown("no scheduler answers")
         }
-        several => {
-            return row(
-                Checked::Leader,
-                State::NotWell,
-                format!("several schedulers lead: {}", several.join(", ")),
-            )
-            .mending(LEADERLESS);
-        }
-    };
-    let Some((connect, path)) = serverset else {
-        return row(Checked::Leader, State::Well, format!("{leader} leads"));
-    };
-    let look = Serverset {
+        ([], Sight::Leader(name)) => Checked::Leader
+            .bad(format!(
+                "{name} is advertised as the leader, but does not answer as one"
+            ))
+            .mending(format!(
+                "check first whether {name} runs: a cluster with a leader needs no restore"
+            )),
+        ([], Sight::Unknown(why)) => Checked::Leader
+            .unknown(format!(
+                "no scheduler that answers leads; ZooKeeper: {}",
+                clean::line(why)
+            ))
+            .mending("fix ZooKeeper first: schedulers elect their leader there"),
+        ([], _) => Checked::Leader
+            .bad("there is no leader")
+            .mending(LEADERLESS),
+        _ => Checked::Leader
+            .bad(format!("several schedulers lead: {}", leaders.join(", ")))
+            .mending(LEADERLESS),
+    }
+}
+
+async fn is_advertised(doctor: &Doctor, leader: &str, connect: String, path: String) -> Row {
+    let only_one = Serverset {
         connect: Text(connect),
         path: Text(path),
         member: None,
         is: Presence::Only,
     };
-    let report = doctor.look(&HostName::from(LOCAL), Kind::from(look)).await;
-    let (state, does) = match report.finding {
-        Finding::Holds => (State::Well, "leads"),
-        Finding::Fails => (State::NotWell, "is elected, but not serving"),
-        Finding::Unknown => (State::Unknown, "is elected"),
+    let report = doctor.look_here(only_one.into()).await;
+    let does = match report.finding {
+        Finding::Holds => "leads",
+        Finding::Fails => "is elected, but not serving",
+        Finding::Unknown => "is elected",
     };
-    row(
-        Checked::Leader,
-        state,
-        format!("{leader} {does}; {}", report.seen),
-    )
-    .mending(NOT_ADVERTISED)
+    let seen = format!("{leader} {does}; {}", report.seen);
+    Checked::Leader
+        .row(report.finding.into(), seen)
+        .mending(NOT_ADVERTISED)
 }
 
 /// Finds the newest backup on any host that is safe to restore. Each scheduler has only the backups that it wrote.
 async fn backups(
     doctor: &Doctor,
     names: &[HostName],
-    said: &VarsByHost,
+    schedulers: &Schedulers,
 ) -> (Row, Option<UsableBackup>) {
-    let mut newest: Option<(UsableBackup, BackupReport)> = None;
-    let mut unread: Vec<String> = Vec::new();
+    let (mut newest, mut age_ms) = (None::<UsableBackup>, None);
+    let mut problems = Vec::new();
     for name in names {
-        let Some(dir) = doctor.var(name, "backup_dir") else {
-            unread.push(format!("{name}: the inventory has no backup_dir"));
+        let Some(dir) = doctor.inventory().host_text(name, "backup_dir") else {
+            problems.push(format!("; {name}: the inventory has no backup_dir"));
             continue;
         };
         let Some(host) = doctor.world.hosts.get(name) else {
@@ -223,66 +200,48 @@ async fn backups(
         let paths = match backup_paths_in(&*host, dir.trim_end_matches('/')).await {
             Ok((paths, ..)) => paths,
             Err(error) => {
-                unread.push(format!("{name}: {error}"));
+                problems.push(format!("; {name}: {error}"));
                 continue;
             }
         };
-        for path in paths.iter().rev().take(READ_MAX) {
-            match backup_report_of(&*host, path).await {
+        for path in paths.into_iter().rev().take(READ_MAX) {
+            match backup_report_of(&*host, &path).await {
                 Ok(report) if report.fit => {
-                    if newest
-                        .as_ref()
-                        .is_none_or(|(_, other)| other.timestamp_ms < report.timestamp_ms)
-                    {
-                        let backup = UsableBackup {
-                            host: name.0.clone(),
-                            path: path.clone(),
-                            utc_ms: report.timestamp_ms,
-                        };
-                        newest = Some((backup, report));
+                    let utc_ms = report.timestamp_ms;
+                    if newest.as_ref().is_none_or(|other| other.utc_ms < utc_ms) {
+                        let host = name.0.clone();
+                        newest = Some(UsableBackup { host, path, utc_ms });
+                        age_ms = report.age_ms;
                     }
                     break;
                 }
-                Ok(report) => unread.push(format!(
-                    "{name}: {path} is not safe to restore ({:?})",
+                Ok(report) => problems.push(format!(
+                    "; {name}: {path} is not safe to restore ({:?})",
                     report.verdict
                 )),
-                Err(error) => unread.push(format!("{name}: {error}")),
+                Err(error) => problems.push(format!("; {name}: {error}")),
             }
         }
     }
-    let told = said
+    let interval = schedulers
         .values()
-        .find_map(|vars| TimeAmount::parse(vars.flags()?.get("backup_interval")?).ok());
-    let interval = told.map_or(INTERVAL, TimeAmount::duration);
-    let more = if unread.is_empty() {
-        String::new()
-    } else {
-        format!("; {}", unread.join("; "))
+        .find_map(|seen| {
+            TimeAmount::parse(seen.vars.as_ref()?.flags()?.get("backup_interval")?).ok()
+        })
+        .map_or(INTERVAL, TimeAmount::duration);
+    let problems = problems.concat();
+    let row = match &newest {
+        None if problems.is_empty() => Checked::Backups.bad("there is none"),
+        None => Checked::Backups.unknown(format!("no usable one was found{problems}")),
+        Some(UsableBackup { host, .. }) => {
+            let is_recent = age_ms
+                .and_then(|age| u128::try_from(age).ok())
+                .is_some_and(|age| age <= (interval * 2).as_millis());
+            let age = words::age(age_ms);
+            let seen = format!("the newest usable one is {age} old, on {host}{problems}");
+            Checked::Backups.good_if(is_recent, seen)
+        }
     };
     let mend = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
-    let Some((backup, report)) = newest else {
-        let row = if unread.is_empty() {
-            row(Checked::Backups, State::NotWell, "there is none")
-        } else {
-            row(
-                Checked::Backups,
-                State::Unknown,
-                format!("no usable one was found{more}"),
-            )
-        };
-        return (row.mending(mend), None);
-    };
-    let old = report.age_ms.and_then(|age| u128::try_from(age).ok());
-    let recent = old.is_some_and(|old| old <= (interval * 2).as_millis());
-    let seen = format!(
-        "the newest usable one is {} old, on {}{more}",
-        words::age(report.age_ms),
-        backup.host
-    );
-    let state = if recent { State::Well } else { State::NotWell };
-    (
-        row(Checked::Backups, state, seen).mending(mend),
-        Some(backup),
-    )
+    (row.mending(mend), newest)
 }

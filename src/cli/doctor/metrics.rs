@@ -8,7 +8,7 @@ use std::{
 use anyhow::Context as _;
 
 use crate::cli::write_report::replace;
-use crate::discovery::{CheckUp, State};
+use crate::discovery::{CheckUp, Readiness, State};
 
 /// Accepts the name of a metrics file. The collector ignores names that do not end in `.prom`.
 pub fn metrics_file(name: &str) -> Result<PathBuf, String> {
@@ -48,33 +48,41 @@ fn text(found: &CheckUp, now: i64) -> String {
         "Number of checks with this result.",
         states.map(|(state, word)| (format!(",result=\"{word}\""), found.count(state))),
     );
-    let Some(readiness) = &found.readiness else {
+    let Some(Readiness {
+        backup,
+        loss,
+        restores,
+        ..
+    }) = &found.readiness
+    else {
         return metrics.text;
     };
-    let backup = readiness.backup.as_ref().and_then(|backup| backup.utc_ms);
     metrics.number(
         "usable_backup_timestamp_seconds",
         "When the newest backup was made that is safe to restore.",
-        backup.map(|ms| ms / 1000),
+        backup
+            .as_ref()
+            .and_then(|backup| Some(backup.utc_ms? / 1000)),
     );
-    let loss = readiness.loss.as_ref();
-    metrics.number(
-        "restore_killed_tasks",
-        "Running tasks that restoring this backup would kill.",
-        loss.map(|loss| loss.kills),
-    );
-    metrics.number(
-        "restore_lost_jobs",
-        "Jobs that are newer than this backup.",
-        loss.map(|loss| loss.new_jobs),
-    );
-    let owners = loss.into_iter().flat_map(|loss| &loss.owners);
-    metrics.add(
-        "restore_killed_jobs",
-        "Jobs of this owner that would lose tasks.",
-        owners.map(|owner| (format!(",owner=\"{}\"", label(&owner.owner)), owner.jobs)),
-    );
-    let restores = &readiness.restores;
+    if let Some(loss) = loss {
+        metrics.number(
+            "restore_killed_tasks",
+            "Running tasks that restoring this backup would kill.",
+            Some(loss.kills),
+        );
+        metrics.number(
+            "restore_lost_jobs",
+            "Jobs that are newer than this backup.",
+            Some(loss.new_jobs),
+        );
+        metrics.add(
+            "restore_killed_jobs",
+            "Jobs of this owner that would lose tasks.",
+            loss.owners
+                .iter()
+                .map(|owner| (format!(",owner=\"{}\"", label(&owner.owner)), owner.jobs)),
+        );
+    }
     metrics.number(
         "restores",
         "Earlier sessions that stopped this cluster and started it again.",
@@ -136,7 +144,7 @@ fn label(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discovery::{Loss, OwnerLoss, Readiness, Restores, UsableBackup};
+    use crate::discovery::{Loss, OwnerLoss, Restores, UsableBackup};
 
     #[test]
     fn unknown_values_are_left_out() {

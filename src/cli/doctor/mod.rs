@@ -1,17 +1,20 @@
 //! `doctor`: checks a cluster's health, and whether it could be restored. Changes nothing.
 //!
-//! It uses the same checks as the restore.
+//! All systems share [`host`], which checks hosts in parallel, and [`runbook_checks`], which takes checks from the
+//! procedures. [`other_system`] needs nothing else. For Aurora, [`scheduler_host`], [`scheduler`] and [`cluster`] add
+//! checks that no step of a restore makes in this form.
 
 mod active_session;
 mod blocked_starts;
 mod cluster;
 mod excluded_hosts;
 mod host;
-mod inventory_values;
 mod metrics;
 mod other_system;
 mod readiness;
-mod running_scheduler;
+mod runbook_checks;
+mod scheduler;
+mod scheduler_host;
 mod scheduler_log;
 mod stale_replicas;
 mod text;
@@ -20,32 +23,30 @@ use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
 
 pub use metrics::metrics_file;
 pub use readiness::restores_of;
-use tokio::task::JoinSet;
 
 use super::{
     connect, locate,
     output::{print, print_json},
+    runtime,
 };
-use crate::discovery::{CheckUp, Checked, Row, State};
+use crate::discovery::{CheckUp, Checked, GROUP, Row, State};
 use crate::exit::Exit;
-use actions::client::ClientOptions;
-use actions::{Secrets, World, client_options, look};
+use actions::{Mark, Secrets, World, client::ClientOptions, client_options, look};
 use aurora::vars::Vars;
+use host::CheckedHost;
 use hosts::Hosts;
-use logs::replog::verdict::OLD_REMEDY;
+use logs::replog::verdict::{OLD_REMEDY, Replica};
 use runbook::{
     inventory::{Helper, Inventory, scalar_text},
     kind::Kind,
-    model::{GroupName, HostName},
+    model::{HostName, LOCAL, Runbook},
 };
-use session::{AttemptId, Finding, Known, Look, Purpose, Report};
+use session::{AttemptId, Known, Look, Purpose, Report};
 
-/// The group of schedulers in an inventory.
-const GROUP: &str = "schedulers";
 /// Longest time for one check.
 const LOOK_MAX: Duration = Duration::from_secs(20);
 
-/// The command for a restore. `NAME` is replaced with the cluster.
+/// The command for a restore. In advice, `NAME` is replaced with the cluster.
 const START: &str = "firstlight start --cluster NAME";
 /// The advice for a cluster without a leader, unless a session is at work on it.
 const LEADERLESS: &str = "without a leader nothing is scheduled: `firstlight log scan` shows why leaders end, and \
@@ -57,60 +58,84 @@ const NOT_ADVERTISED: &str = "clients find the leader through ZooKeeper. Check a
 const NOT_LOOKED_AT: &str = "not checked, because the host cannot be reached";
 
 /// The cluster to check, and how to reach it.
-#[derive(Debug, Clone)]
 struct Doctor {
     world: World,
     options: ClientOptions,
     /// The cluster as the user named it: its name, or the path of its inventory.
     asked: String,
+    /// The shipped runbooks for its groups.
+    shipped: Vec<Runbook>,
 }
 
 impl Doctor {
-    /// Returns the command that restores this cluster.
-    fn start(&self) -> String {
-        format!("firstlight start --cluster {}", self.asked)
+    fn connect(
+        inventory: Inventory,
+        options: ClientOptions,
+        asked: &str,
+        shipped: Vec<Runbook>,
+    ) -> anyhow::Result<Arc<Self>> {
+        let hosts = connect::hosts(&inventory)?;
+        Ok(Arc::new(Self {
+            world: World::over(Arc::new(inventory), Secrets::default(), hosts),
+            options,
+            asked: asked.to_owned(),
+            shipped,
+        }))
+    }
+
+    fn inventory(&self) -> &Inventory {
+        &self.world.inventory
+    }
+
+    fn cluster_var(&self, name: &str) -> Option<String> {
+        self.inventory().cluster_var(name).as_ref().map(scalar_text)
+    }
+
+    /// Runs one check, as a session does.
+    async fn look(&self, host: HostName, kind: Kind, within: Duration) -> Report {
+        let check = Look {
+            purpose: Purpose::Happened {
+                attempt: AttemptId(0),
+            },
+            host,
+            kind,
+            known: Known::new(),
+            after_ms: 0,
+            timeout_ms: within.as_millis() as u64,
+        };
+        look(&self.world, &check).await
+    }
+
+    /// Runs one check on this machine.
+    async fn look_here(&self, kind: Kind) -> Report {
+        self.look(LOCAL.into(), kind, LOOK_MAX).await
     }
 }
 
 /// Runs all checks and prints the results. Also writes them to `metrics`, if given.
 pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Result<Exit> {
     let (file, inventory) = locate::inventory(cluster)?;
-    let values = inventory_values::rows(&file, &inventory)?;
-    let options = client_options(&inventory.api, &Hosts::new(&inventory, None));
-    // Wrong credentials have their own row. Everything else is checked without them.
-    let options = options.or_else(|error| {
-        if values.is_empty() {
-            Err(error)
-        } else {
-            Ok(ClientOptions::default())
-        }
-    })?;
+    let shipped = runbook_checks::shipped(&inventory)?;
+    let values = runbook_checks::unreadable_values(&shipped, &file, &inventory);
+    let options = match client_options(&inventory.api, &Hosts::new(&inventory, None)) {
+        // Wrong credentials have their own row. Everything else is checked without them.
+        Err(_) if !values.is_empty() => ClientOptions::default(),
+        options => options?,
+    };
     let options = ClientOptions {
         read_timeout: LOOK_MAX / 4,
         total_timeout: LOOK_MAX / 2,
         ..options
     };
-    let hosts = connect::hosts(&inventory)?;
-    let world = World::over(Arc::new(inventory), Secrets::default(), hosts.clone());
-    let runtime = crate::cli::runtime()?;
-    let found = runtime.block_on(async {
-        let doctor = Doctor {
-            world,
-            options,
-            asked: cluster.to_owned(),
-        };
-        let found = if doctor
-            .inventory()
-            .groups
-            .contains_key(&GroupName::from(GROUP))
-        {
-            all(doctor, values).await
-        } else {
-            other_system::check_up(&doctor, &file, values).await
-        };
-        hosts.close().await;
-        found
-    });
+    let is_aurora = inventory.groups.contains_key(&GROUP.into());
+    let doctor = Doctor::connect(inventory, options, cluster, shipped)?;
+    let runtime = runtime()?;
+    let found = if is_aurora {
+        runtime.block_on(check_aurora(&doctor, values))
+    } else {
+        runtime.block_on(other_system::check_up(&doctor, &file, values))
+    };
+    runtime.block_on(doctor.world.hosts.close());
     if let Some(file) = metrics {
         metrics::write(file, &found)?;
     }
@@ -127,7 +152,7 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
 }
 
 /// Problems of a host that was away.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct OnReturn {
     /// Things that a session left and that have to be repaired: a blocked start, isolating flags, an old log.
     pub left: Vec<String>,
@@ -137,117 +162,90 @@ pub struct OnReturn {
 
 /// Checks a host that was away. An unreachable host is not repaired.
 pub fn on_return(inventory: &Inventory, host: &HostName) -> anyhow::Result<OnReturn> {
-    let (hosts, asked) = (connect::hosts(inventory)?, inventory.cluster.clone());
-    let world = World::over(
-        Arc::new(inventory.clone()),
-        Secrets::default(),
-        hosts.clone(),
-    );
-    let runtime = crate::cli::runtime()?;
-    let found = runtime.block_on(async {
-        let found = all(
-            Doctor {
-                world,
-                options: ClientOptions::default(),
-                asked,
-            },
-            Vec::new(),
-        )
-        .await;
-        hosts.close().await;
-        found
-    });
-    let mut on_return = OnReturn::default();
-    let own = found.rows.iter();
-    for row in own.filter(|row| row.host.as_deref() == Some(host.as_str())) {
-        let is_old = row.check == Checked::Log && row.seen.ends_with(stale_replicas::BEHIND);
-        if row.state != State::NotWell && !is_old {
-            continue;
-        }
+    let shipped = runbook_checks::shipped(inventory)?;
+    let options = ClientOptions::default();
+    let doctor = Doctor::connect(inventory.clone(), options, &inventory.cluster, shipped)?;
+    let runtime = runtime()?;
+    let found = runtime.block_on(check_aurora(&doctor, Vec::new()));
+    runtime.block_on(doctor.world.hosts.close());
+    let mut problems = OnReturn::default();
+    for row in found.rows.iter().filter(|row| row.is_on(&host.0)) {
         let words = format!("{}: {}", row.check.words(), row.seen);
         match row.check {
-            Checked::Reach | Checked::Service | Checked::Flags => on_return.left.push(words),
-            Checked::Log if is_old => on_return.left.push(format!("{words}. {OLD_REMEDY}")),
-            Checked::Log if row.mend.as_deref() == Some(OLD_REMEDY) => on_return.left.push(words),
-            Checked::Log => on_return.log.push(words),
+            Checked::Log if row.seen.ends_with(stale_replicas::BEHIND) => {
+                problems.left.push(format!("{words}. {OLD_REMEDY}"));
+            }
+            _ if row.state != State::NotWell => {}
+            Checked::Log if row.mend.as_deref() != Some(OLD_REMEDY) => problems.log.push(words),
+            Checked::Log | Checked::Reach | Checked::Service | Checked::Flags => {
+                problems.left.push(words);
+            }
             _ => {}
         }
     }
-    Ok(on_return)
+    Ok(problems)
 }
 
-async fn all(doctor: Doctor, values: Vec<Row>) -> CheckUp {
-    let names = doctor.inventory().hosts_of(&GroupName::from(GROUP));
-    let mut looking = JoinSet::new();
-    for name in names.clone() {
-        let doctor = doctor.clone();
-        looking.spawn(async move {
-            let ((mut rows, replica), (own, vars), mark) = tokio::join!(
-                host::rows(&doctor, &name),
-                host::scheduler(&doctor, &name),
-                blocked_starts::mark(&doctor, &name)
-            );
-            rows.extend(own);
-            if rows
-                .iter()
-                .any(|row| row.check == Checked::Reach && row.state == State::Well)
-            {
-                rows.extend(running_scheduler::rows(&doctor, &name).await);
-            }
-            (name, rows, replica, vars, mark)
-        });
-    }
-    let (mut by_host, mut vars, mut marks) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-    let mut replicas = Vec::new();
-    while let Some(ended) = looking.join_next().await {
-        let Ok((name, rows, replica, said, mark)) = ended else {
-            continue;
-        };
-        replicas.extend(replica);
-        vars.extend(said.map(|said| (name.clone(), said)));
-        marks.insert(name.0.clone(), mark);
-        by_host.insert(name, rows);
-    }
-    let mut rows = values;
-    let (at_work, has_begun) = active_session::rows(&doctor).await;
-    rows.extend(at_work);
-    let (of_cluster, backup) = cluster::rows(&doctor, &names, &vars).await;
-    rows.extend(of_cluster);
-    rows.extend(helper(&doctor.inventory().ssh.helper));
-    for name in &names {
-        // A task that panicked has no rows.
-        rows.extend(by_host.remove(name).unwrap_or_else(|| {
-            vec![doctor.row(Checked::Reach, name, State::Unknown, "it was not checked")]
-        }));
-    }
-    let quorum = doctor
-        .inventory()
-        .cluster_var("quorum")
-        .and_then(|quorum| match quorum {
-            serde_json::Value::String(text) => text.trim().parse().ok(),
-            other => usize::try_from(other.as_u64()?).ok(),
-        });
-    stale_replicas::explain(&mut rows, &replicas, quorum);
-    if let Some(verdict) = stale_replicas::verdict(&names, &replicas, quorum) {
-        stale_replicas::differing(&mut rows, &verdict);
-        rows.splice(0..0, stale_replicas::survivor(&doctor, &verdict));
-    }
+/// The findings on a scheduler's host that are compared with those of the others.
+struct SchedulerSeen {
+    replica: Option<Replica>,
+    /// The scheduler's `/vars`, if it answers.
+    vars: Option<Vars>,
+    /// The file that blocks the scheduler's start, or why it is unknown.
+    block: Result<Option<Mark>, String>,
+}
+
+type Schedulers = BTreeMap<HostName, SchedulerSeen>;
+
+/// Runs all checks of an Aurora cluster, and adds their rows to `rows`.
+async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<Row>) -> CheckUp {
+    let inventory = doctor.inventory();
+    let names = inventory.hosts_of(&GROUP.into());
+    let (of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
+    let (of_sessions, has_begun) = active_session::rows(doctor).await;
+    rows.extend(of_sessions);
+    let backup = cluster::check(doctor, &names, &schedulers, &mut rows).await;
+    rows.extend(missing_helper(&inventory.ssh.helper));
+    rows.extend(of_hosts);
+    stale_replicas::compare(doctor, &names, &schedulers, &mut rows);
     if has_begun {
         active_session::explain(&mut rows);
     }
-    blocked_starts::explain(&mut rows, &marks);
-    rows.extend(excluded_hosts::rows(doctor.inventory(), &rows));
+    blocked_starts::explain(&mut rows, &schedulers);
+    rows.extend(excluded_hosts::rows(inventory, &rows));
+    let start = format!("firstlight start --cluster {}", doctor.asked);
     for mend in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
-        *mend = mend.replace(START, &doctor.start());
+        *mend = mend.replace(START, &start);
     }
     CheckUp {
-        readiness: Some(readiness::readiness(&doctor, backup).await),
-        ..CheckUp::of(&doctor.inventory().cluster, rows)
+        readiness: Some(readiness::readiness(doctor, backup).await),
+        ..CheckUp::of(&inventory.cluster, rows)
     }
 }
 
+async fn check_scheduler(on: CheckedHost) -> (Vec<Row>, SchedulerSeen) {
+    let ((mut rows, replica), (of_scheduler, vars), block) = tokio::join!(
+        scheduler_host::rows(&on),
+        scheduler::rows(&on),
+        blocked_starts::read(&on)
+    );
+    rows.extend(of_scheduler);
+    if rows
+        .iter()
+        .any(|row| row.check == Checked::Reach && row.state == State::Well)
+    {
+        rows.extend(scheduler::compare_with_inventory(&on).await);
+    }
+    let seen = SchedulerSeen {
+        replica,
+        vars,
+        block,
+    };
+    (rows, seen)
+}
+
 /// Reports a helper binary in the inventory that does not exist.
-fn helper(helper: &Helper) -> Option<Row> {
+fn missing_helper(helper: &Helper) -> Option<Row> {
     let Helper::At(path) = helper else {
         return None;
     };
@@ -256,95 +254,7 @@ fn helper(helper: &Helper) -> Option<Row> {
         Ok(_) => "it is not a file".to_owned(),
         Err(error) => error.to_string(),
     };
+    let seen = format!("ssh.helper names {path}, which cannot be used: {why}");
     let mend = "build it with `cargo static` and write its path, or write `helper: never` to read everything over ssh";
-    Some(
-        row(
-            Checked::Tools,
-            State::NotWell,
-            format!("ssh.helper names {path}, which cannot be used: {why}"),
-        )
-        .mending(mend),
-    )
-}
-
-/// The `/vars` of each scheduler.
-type VarsByHost = BTreeMap<HostName, Vars>;
-
-impl Doctor {
-    fn inventory(&self) -> &Inventory {
-        &self.world.inventory
-    }
-
-    /// Returns a variable of a host or of the cluster.
-    fn var(&self, host: &HostName, name: &str) -> Option<String> {
-        self.inventory().host_text(host, name)
-    }
-
-    fn cluster_var(&self, name: &str) -> Option<String> {
-        self.inventory().cluster_var(name).as_ref().map(scalar_text)
-    }
-
-    /// Runs one check, as a session does.
-    async fn look(&self, host: &HostName, kind: Kind) -> Report {
-        self.look_within(LOOK_MAX, host, kind).await
-    }
-
-    async fn look_within(&self, within: Duration, host: &HostName, kind: Kind) -> Report {
-        let (purpose, host, known) = (
-            Purpose::Happened {
-                attempt: AttemptId(0),
-            },
-            host.clone(),
-            Known::new(),
-        );
-        let timeout_ms = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
-        look(
-            &self.world,
-            &Look {
-                purpose,
-                host,
-                kind,
-                known,
-                after_ms: 0,
-                timeout_ms,
-            },
-        )
-        .await
-    }
-
-    /// Runs one check, and returns its row. `mend` says what to do if it fails.
-    async fn by_look(&self, check: Checked, host: &HostName, kind: Kind, mend: &str) -> Row {
-        self.by_report(check, host, &self.look(host, kind).await, mend)
-    }
-
-    fn by_report(&self, check: Checked, host: &HostName, report: &Report, mend: &str) -> Row {
-        let state = match report.finding {
-            Finding::Holds => State::Well,
-            Finding::Fails => State::NotWell,
-            Finding::Unknown => State::Unknown,
-        };
-        self.row(check, host, state, report.seen.clone())
-            .mending(mend)
-    }
-
-    fn row(&self, check: Checked, host: &HostName, state: State, seen: impl Into<String>) -> Row {
-        Row {
-            check,
-            host: Some(host.0.clone()),
-            state,
-            seen: seen.into(),
-            mend: None,
-        }
-    }
-}
-
-/// Returns a row for the whole cluster.
-fn row(check: Checked, state: State, seen: impl Into<String>) -> Row {
-    Row {
-        check,
-        host: None,
-        state,
-        seen: seen.into(),
-        mend: None,
-    }
+    Some(Checked::Tools.bad(seen).mending(mend))
 }

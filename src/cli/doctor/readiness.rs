@@ -8,46 +8,39 @@ use crate::{
     discovery::{Loss, OwnerLoss, Readiness, Restores, UsableBackup},
 };
 use actions::kinds::Impact;
-use engine::journal::{Sessions, Standing};
-use runbook::{inventory::scalar_text, kind::Kind, model::HostName, text::Text};
+use engine::journal::Standing;
+use runbook::{inventory::scalar_text, text::Text};
 
 /// Newest sessions that are read for the length of a restore. Each journal has up to a megabyte.
 const SESSIONS_MAX: usize = 20;
 
 /// Returns the cost of restoring this backup now. Asks only the Mesos master, and reads the backup once more.
 pub(super) async fn readiness(doctor: &Doctor, backup: Option<UsableBackup>) -> Readiness {
-    let (loss, unknown) = match &backup {
-        None => (None, Some("no usable backup was found".to_owned())),
-        Some(backup) => match loss(doctor, backup).await {
-            Ok(loss) => (Some(loss), None),
-            Err(why) => (None, Some(why)),
-        },
-    };
+    let loss = loss(doctor, backup.as_ref()).await;
     Readiness {
         backup,
-        loss,
-        unknown,
+        unknown: loss.as_ref().err().cloned(),
+        loss: loss.ok(),
         restores: restores_of(&doctor.inventory().cluster),
     }
 }
 
-async fn loss(doctor: &Doctor, backup: &UsableBackup) -> Result<Loss, String> {
+async fn loss(doctor: &Doctor, backup: Option<&UsableBackup>) -> Result<Loss, String> {
+    let backup = backup.ok_or("no usable backup was found")?;
     let master = doctor
         .cluster_var("master_url")
         .ok_or("the inventory has no master_url")?;
     let comparison = Impact {
-        backup: Text::from(backup.path.as_str()),
+        backup: Text(backup.path.clone()),
         sha256: None,
         master: Text(master),
         staged: None,
         cluster: None,
         // With a limit, no evidence is saved. Only the numbers count here.
-        kills_at_most: Some(Text::from("0")),
+        kills_at_most: Some("0".into()),
     };
-    let host = HostName::from(backup.host.as_str());
-    let report = doctor
-        .look_within(LOOK_MAX * 3, &host, Kind::from(comparison))
-        .await;
+    let host = backup.host.as_str().into();
+    let report = doctor.look(host, comparison.into(), LOOK_MAX * 3).await;
     let [Some(kills), Some(unknown)] =
         ["kills", "unknown"].map(|name| report.outputs.get(name)?.as_u64())
     else {
@@ -76,20 +69,15 @@ fn list<'v>(value: &'v Value, name: &str) -> &'v [Value] {
         .map_or(&[], Vec::as_slice)
 }
 
-/// Returns how long this user's sessions have interrupted this cluster.
-pub fn restores_of(cluster: &str) -> Restores {
-    Restores::of(outages(cluster))
-}
-
-/// Returns the complete outages of this user's sessions on this cluster, in milliseconds. Unreadable sessions do not
+/// Returns how long this user's sessions have interrupted this cluster. Only complete outages of readable sessions
 /// count.
-fn outages(cluster: &str) -> Vec<u64> {
-    let Ok(root) = locate::sessions() else {
-        return Vec::new();
+pub fn restores_of(cluster: &str) -> Restores {
+    let Ok(all) = locate::sessions() else {
+        return Restores::default();
     };
-    let listed = Sessions::at(root.root()).list().unwrap_or_default();
-    listed
-        .into_iter()
+    let listed = all.list().unwrap_or_default();
+    let outages = listed
+        .iter()
         .filter(|listing| {
             let heading = listing.heading.as_ref();
             matches!(listing.standing, Standing::Ended { .. })
@@ -97,9 +85,9 @@ fn outages(cluster: &str) -> Vec<u64> {
         })
         .take(SESSIONS_MAX)
         .filter_map(|listing| {
-            let (_, state) = sessions::load(root.root(), &listing.id).ok()?;
+            let (_, state) = sessions::load(all.root(), &listing.id).ok()?;
             let (_, from, to) = state.outage()?;
             Some(to?.since(from))
-        })
-        .collect()
+        });
+    Restores::of(outages.collect())
 }

@@ -3,13 +3,13 @@
 
 use jiff::tz::TimeZone;
 
-use super::Doctor;
+use super::CheckedHost;
 use crate::cli::discover::printed;
-use crate::discovery::{Checked, Row, State};
+use crate::discovery::{Checked, Row};
 use ::text::words::{duration, moment};
 use hosts::{FileKind, Host};
 use logs::logscan::{Clock, timed};
-use runbook::model::HostName;
+
 use text::units::zone;
 
 /// Last lines to read. At least one of them has a time.
@@ -18,34 +18,36 @@ const LINES: &str = "200";
 const QUARTER_MS: i64 = 15 * 60 * 1000;
 /// Longest time between a line's own time and the moment at which it was written.
 const LATE_MS: i64 = 60 * 1000;
+const CORRECT_ZONE: &str = "correct `timezone` in the inventory: log lines are sorted by it";
+
+/// Reports an unreadable time zone in the inventory.
+pub(super) fn unreadable_zone(on: &CheckedHost) -> Option<Row> {
+    let why = zone::read(&on.var("timezone")?).err()?;
+    Some(
+        Checked::Clock
+            .bad(format!("timezone: {why}"))
+            .mending(CORRECT_ZONE),
+    )
+}
 
 /// Returns a row if the inventory is wrong. Logs in the systemd journal are not checked.
-pub(super) async fn row(doctor: &Doctor, name: &HostName, host: &dyn Host) -> Option<Row> {
-    let path = doctor
-        .var(name, "log_file")
-        .filter(|path| path.starts_with('/'))?;
-    let (seen, mend) = match host.stat(&path).await {
-        Ok(None) => (
+pub(super) async fn row(on: &CheckedHost, host: &dyn Host) -> Option<Row> {
+    let path = on.var("log_file").filter(|path| path.starts_with('/'))?;
+    // Another row reports missing permissions.
+    let (seen, mend) = match host.stat(&path).await.ok()? {
+        None => (
             format!("log_file: {path} does not exist"),
             "correct `log_file` in the inventory: the diagnosis reads it",
         ),
-        Ok(Some(found)) if found.kind == FileKind::File => {
-            let zone = zone::read(&doctor.var(name, "timezone")?).ok()?;
+        Some(found) if found.kind == FileKind::File => {
+            let zone = zone::read(&on.var("timezone")?).ok()?;
             let end = printed(host, &["tail", "-n", LINES, &path]).await.ok()?;
             let seen = in_other_zone(&end, zone, found.modified_ms)?;
-            (
-                format!("{path}: {seen}"),
-                "correct `timezone` in the inventory: log lines are sorted by it",
-            )
+            (format!("{path}: {seen}"), CORRECT_ZONE)
         }
-        // Another row reports missing permissions.
-        Ok(Some(_)) | Err(_) => return None,
+        Some(_) => return None,
     };
-    Some(
-        doctor
-            .row(Checked::Inventory, name, State::NotWell, seen)
-            .mending(mend),
-    )
+    Some(Checked::Inventory.bad(seen).mending(mend))
 }
 
 /// Compares the last line's time with the file's. Returns a text if they differ by a difference between time zones.

@@ -1,7 +1,7 @@
 //! Compares the replicas of all hosts: finds one that is older than a restore of the others, and one with data that all
 //! others lost.
 
-use super::{Doctor, row};
+use super::{Doctor, START, Schedulers};
 use crate::discovery::{Checked, Row, State};
 use logs::replog::verdict::{
     Decision, Evidence, OLD_REMEDY, Replica, Values, Verdict, judge, older_than_restore,
@@ -31,75 +31,62 @@ pub(super) fn replica(
     })
 }
 
-/// Adds to the rows which logs are older than the others, and what to do.
-pub(super) fn explain(rows: &mut [Row], replicas: &[Replica], quorum: Option<usize>) {
-    let Some(quorum) = quorum else { return };
-    for old in older_than_restore(replicas, quorum) {
-        for row in rows.iter_mut() {
-            if row.check != Checked::Log || row.host.as_ref() != Some(&old.host) {
+/// Adds to the rows which logs are older than the others or differ from them, and whether a lost log can be recovered.
+pub(super) fn compare(
+    doctor: &Doctor,
+    names: &[HostName],
+    schedulers: &Schedulers,
+    rows: &mut Vec<Row>,
+) {
+    let quorum = doctor.cluster_var("quorum").unwrap_or_default();
+    let Ok(quorum) = quorum.trim().parse::<u32>() else {
+        return;
+    };
+    let (mut read, mut replicas) = (Vec::new(), Vec::new());
+    for name in names {
+        let replica = schedulers.get(name).and_then(|seen| seen.replica.clone());
+        read.extend(replica.clone());
+        // A replica that was not read is unknown.
+        replicas.push(replica.unwrap_or_else(|| Replica::new(name.0.clone(), None)));
+    }
+    let older = older_than_restore(&read, quorum as usize);
+    let verdict = judge(&Evidence {
+        replicas,
+        quorum,
+        ..Evidence::default()
+    });
+    for row in rows.iter_mut().filter(|row| row.check == Checked::Log) {
+        for old in &older {
+            if !row.is_on(&old.host) {
                 continue;
             }
             if old.may_catch_up {
                 row.seen.push_str(BEHIND);
-                if row.state == State::Well {
-                    row.state = State::Unknown;
-                }
-                continue;
+                row.state = row.state.max(State::Unknown);
+            } else {
+                *row = Checked::Log.bad(&old.is).on(&old.host).mending(old.remedy);
             }
-            (row.state, row.seen) = (State::NotWell, old.is.clone());
-            row.mend = Some(old.remedy.to_owned());
         }
+        explain_difference(row, &verdict);
+    }
+    if let Decision::DoNotTouchSurvivor { .. } = verdict.decision {
+        let mend = format!("do not initialize or delete any log. Recover it with `{START}`");
+        rows.insert(0, Checked::Log.bad(verdict.diagnosis()).mending(mend));
     }
 }
 
-/// Judges all replicas together. A replica that was not read is unknown.
-pub(super) fn verdict(
-    names: &[HostName],
-    replicas: &[Replica],
-    quorum: Option<usize>,
-) -> Option<Verdict> {
-    let quorum = u32::try_from(quorum?).ok()?;
-    let replicas = names
-        .iter()
-        .map(|name| {
-            let read = replicas.iter().find(|replica| replica.host == name.0);
-            read.cloned()
-                .unwrap_or_else(|| Replica::new(name.0.clone(), None))
-        })
-        .collect();
-    Some(judge(&Evidence {
-        replicas,
-        quorum,
-        ..Evidence::default()
-    }))
-}
-
-/// Adds to the rows which logs have other values than the others at the same positions, and what to do.
-pub(super) fn differing(rows: &mut [Row], verdict: &Verdict) {
-    let Some(why) = verdict.differs() else { return };
-    for row in rows.iter_mut().filter(|row| row.check == Checked::Log) {
-        let Some(host) = row.host.as_deref() else {
-            continue;
-        };
-        if verdict.contrary().contains(&host) {
-            let text = format!(
-                "the log on {host} differs from the others: {why}. After an election it could replace them"
-            );
-            (row.state, row.seen, row.mend) = (State::NotWell, text, Some(OLD_REMEDY.to_owned()));
-        } else if !verdict.lets_start() {
-            row.state = State::NotWell;
-            row.seen = format!("the replicas have different logs: {why}");
-        }
-    }
-}
-
-/// Returns a row if the lost log can be recovered from some replicas.
-pub(super) fn survivor(doctor: &Doctor, verdict: &Verdict) -> Option<Row> {
-    matches!(verdict.decision, Decision::DoNotTouchSurvivor { .. }).then(|| {
-        let mend = format!(
-            "do not initialize or delete any log. Recover it with `{}`",
-            doctor.start()
+/// Tells in the row of a log that the replicas have different values at the same positions.
+fn explain_difference(row: &mut Row, verdict: &Verdict) {
+    let (Some(why), Some(host)) = (verdict.differs(), row.host.as_deref()) else {
+        return;
+    };
+    if verdict.contrary().contains(&host) {
+        let seen = format!(
+            "the log on {host} differs from the others: {why}. After an election it could replace them"
         );
-        row(Checked::Log, State::NotWell, verdict.diagnosis()).mending(&mend)
-    })
+        *row = Checked::Log.bad(seen).on(host).mending(OLD_REMEDY);
+    } else if !verdict.lets_start() {
+        row.state = State::NotWell;
+        row.seen = format!("the replicas have different logs: {why}");
+    }
 }

@@ -12,29 +12,17 @@ const NAME: usize = 14;
 
 pub(super) fn text(found: &CheckUp) -> String {
     let mut page = Page::default();
-    let words = match found.state {
-        State::Well => format!(
-            "{}: healthy, all {} checks pass",
-            found.cluster,
-            found.rows.len()
-        ),
-        State::Unknown => {
-            format!(
-                "{}: {} of {} checks are unknown",
-                found.cluster,
-                found.count(State::Unknown),
-                found.rows.len()
-            )
+    let (cluster, all) = (&found.cluster, found.rows.len());
+    let [bad, unknown, good] =
+        [State::NotWell, State::Unknown, State::Well].map(|state| found.count(state));
+    let headline = match found.state {
+        State::Well => format!("{cluster}: healthy, all {all} checks pass"),
+        State::Unknown => format!("{cluster}: {unknown} of {all} checks are unknown"),
+        State::NotWell => {
+            format!("{cluster}: NOT HEALTHY. To fix: {bad}; unknown: {unknown}; good: {good}")
         }
-        State::NotWell => format!(
-            "{}: NOT HEALTHY. To fix: {}; unknown: {}; good: {}",
-            found.cluster,
-            found.count(State::NotWell),
-            found.count(State::Unknown),
-            found.count(State::Well)
-        ),
     };
-    page.words("", &words);
+    page.words("", &headline);
     for (state, mark) in [
         (State::NotWell, '✗'),
         (State::Unknown, '?'),
@@ -45,7 +33,7 @@ pub(super) fn text(found: &CheckUp) -> String {
             .iter()
             .filter(|row| row.state == state)
             .partition(|row| row.seen == NOT_LOOKED_AT);
-        let rows = merged(rows.into_iter());
+        let rows = merged(&rows);
         if !rows.is_empty() || !missed.is_empty() {
             page.blank();
         }
@@ -113,15 +101,15 @@ fn cost(readiness: &Readiness) -> String {
 }
 
 /// Merges rows that differ only in their hosts.
-fn merged<'a>(rows: impl Iterator<Item = &'a Row>) -> Vec<(&'a Row, Vec<&'a str>)> {
+fn merged<'a>(rows: &[&'a Row]) -> Vec<(&'a Row, Vec<&'a str>)> {
     let mut all: Vec<(&Row, Vec<&str>)> = Vec::new();
     for row in rows {
         let same = all.iter_mut().find(|(other, _)| {
-            (other.check, &other.seen, &other.mend) == (row.check, &row.seen, &row.mend)
+            other.check == row.check && other.seen == row.seen && other.mend == row.mend
         });
         match same {
             Some((_, hosts)) => hosts.extend(row.host.as_deref()),
-            None => all.push((row, row.host.as_deref().into_iter().collect())),
+            None => all.push((row, Vec::from_iter(row.host.as_deref()))),
         }
     }
     all.sort_by_key(|(row, _)| row.check);

@@ -1,0 +1,183 @@
+//! Takes checks from runbooks, as far as they are known without a session.
+
+use serde_json::Value;
+
+use super::CheckedHost;
+use crate::{
+    cli::locate,
+    discovery::{Checked, Row},
+};
+use actions::kinds::{Typed, typed};
+use runbook::{
+    Mode,
+    inventory::Inventory,
+    kind::{Kind, LaterCheck, Possible},
+    load_runbook,
+    model::{Danger, GroupName, Runbook, Step, Target},
+    plan::HostLookup,
+    shipped::RUNBOOKS,
+    template::{self, Lookup, LookupError},
+};
+
+/// A check of a runbook, with its texts rendered for one host.
+pub(super) struct Check {
+    row: Checked,
+    kind: Kind,
+    /// The advice if it does not pass.
+    mend: String,
+}
+
+/// Runs the checks in order.
+pub(super) async fn run(on: &CheckedHost, checks: Vec<Check>) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for Check { row, kind, mend } in checks {
+        rows.push(on.check(row, kind).await.mending(mend));
+    }
+    rows
+}
+
+/// Returns whether the inventory has all groups of a runbook. Other runbooks are for other systems.
+pub(super) fn fits(runbook: &Runbook, inventory: &Inventory) -> bool {
+    let mut groups = runbook.needs.groups.keys();
+    groups.all(|group| inventory.groups.contains_key(group))
+}
+
+/// Loads the shipped runbooks that fit the inventory.
+pub(super) fn shipped(inventory: &Inventory) -> anyhow::Result<Vec<Runbook>> {
+    let mut all = Vec::new();
+    for shipped in RUNBOOKS {
+        all.push(load_runbook(shipped.file, &shipped.whole())?);
+    }
+    all.retain(|runbook| fits(runbook, inventory));
+    Ok(all)
+}
+
+/// Returns a row for each value in the inventory that a runbook cannot read. A session checks this before it begins.
+pub(super) fn unreadable_values(
+    runbooks: &[Runbook],
+    file: &str,
+    inventory: &Inventory,
+) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for runbook in runbooks {
+        for wrong in locate::unreadable_values(runbook, file, inventory, Mode::Recovery).0 {
+            let line = wrong
+                .place
+                .map(|place| format!(", line {}", place.line))
+                .unwrap_or_default();
+            let reads = wrong
+                .suggestion
+                .map(|reads| format!("; {reads}"))
+                .unwrap_or_default();
+            let seen = format!("{}: {}", wrong.path, wrong.message);
+            let mend = format!("correct it in {file}{line}; no session starts before{reads}");
+            rows.push(Checked::Inventory.bad(seen).mending(mend));
+        }
+    }
+    rows
+}
+
+/// Returns the checks of the steps that find out whether the later steps can run.
+pub(super) fn before_first_stop(on: &CheckedHost) -> Vec<Check> {
+    let names = lookup(on);
+    let mut found = Vec::new();
+    for runbook in &on.doctor.shipped {
+        let looks_ahead = checks_of(runbook, &names, &|step| {
+            let mut gates = step.gates.iter();
+            gates.any(|gate| matches!(typed(&gate.kind), Typed::Possible(_)))
+        });
+        for LaterCheck { mut kind, .. } in looks_ahead {
+            if let Typed::Possible(possible) = typed(&kind) {
+                let checks =
+                    checks_of(runbook, &names, &|step| possible.steps.contains(&step.id.0));
+                kind = Kind::from(Possible {
+                    checks,
+                    ..possible.clone()
+                });
+            }
+            found.push(Check {
+                row: Checked::Inventory,
+                kind,
+                mend: "correct the inventory; no restore starts before".to_owned(),
+            });
+        }
+    }
+    found
+}
+
+fn checks_of(
+    runbook: &Runbook,
+    names: &dyn Lookup,
+    is_wanted: &dyn Fn(&Step) -> bool,
+) -> Vec<LaterCheck> {
+    runbook
+        .steps()
+        .filter(|(_, step)| is_wanted(step))
+        .flat_map(|(_, step)| LaterCheck::of(step, Mode::Recovery, names))
+        .collect()
+}
+
+/// Returns one check of each step that runbooks run on a host of this group before their first change, and at their
+/// end. Leaves out checks that need results of other steps.
+pub(super) fn first_and_last(
+    on: &CheckedHost,
+    runbooks: &[Runbook],
+    group: &GroupName,
+) -> Vec<Check> {
+    let mut found: Vec<Check> = Vec::new();
+    for runbook in runbooks {
+        let names = Variables { runbook, on };
+        let first = runbook
+            .steps()
+            .take_while(|(_, step)| step.danger == Danger::Reads)
+            .map(|(_, step)| (Checked::Ready, step));
+        let last = runbook
+            .steps()
+            .filter(|(phase, _)| phase.serves)
+            .map(|(_, step)| (Checked::Serves, step));
+        for (row, step) in first.chain(last) {
+            let mend = format!(
+                "\u{201c}{}\u{201d} failed. To list the procedures that can repair it, run `firstlight runbooks`",
+                step.title
+            );
+            // The procedures for one system end with the same step.
+            let is_new = found.iter().all(|check| check.mend != mend);
+            if !is_new || !matches!(&step.on, Target::Group(of) if of == group) {
+                continue;
+            }
+            for gate in step.gates.iter().filter(|gate| gate.when.is_none()) {
+                let mut kind = gate.kind.clone();
+                if template::render_kind(&mut kind, &names).is_ok() {
+                    found.push(Check { row, kind, mend });
+                    break;
+                }
+            }
+        }
+    }
+    found
+}
+
+fn lookup(on: &CheckedHost) -> HostLookup<'_> {
+    HostLookup {
+        inventory: on.doctor.inventory(),
+        host: Some(&on.name),
+    }
+}
+
+/// The variables of a host as a runbook sees them: an optional one is empty if the host does not have it.
+struct Variables<'a> {
+    runbook: &'a Runbook,
+    on: &'a CheckedHost,
+}
+
+impl Lookup for Variables<'_> {
+    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
+        match path {
+            ["host", var] => self
+                .runbook
+                .host_var(self.on.doctor.inventory(), &self.on.name, var)
+                .ok_or(LookupError::Undefined),
+            _ => lookup(self.on).get(path),
+        }
+    }
+}
