@@ -17,7 +17,7 @@ use ui::{Activity, OnActivity};
 pub const FILE: &str = "activity.jsonl";
 
 /// One line of the file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Noted {
     pub what: Activity,
     /// The title of the current step, if there was one.
@@ -27,9 +27,12 @@ pub struct Noted {
 /// Returns a function that appends to the file, if the session in this directory is a drill.
 pub fn recorder(dir: &Path) -> Option<OnActivity> {
     DrillRecord::read(dir).ok()??;
-    let mut options = File::options();
-    options.append(true).create(true).mode(0o600);
-    let file = options.open(dir.join(FILE)).ok()?;
+    let file = File::options()
+        .append(true)
+        .create(true)
+        .mode(0o600)
+        .open(dir.join(FILE))
+        .ok()?;
     Some(Arc::new(move |state, what| {
         let step = state
             .current()
@@ -44,22 +47,14 @@ pub fn recorder(dir: &Path) -> Option<OnActivity> {
 /// Reads the file. Returns `None` if no person drove the drill.
 pub fn read(dir: &Path) -> Option<Vec<Noted>> {
     let text = fs::read_to_string(dir.join(FILE)).ok()?;
-    let lines = text.lines();
-    Some(
-        lines
-            .filter_map(|line| serde_json::from_str(line).ok())
-            .collect(),
-    )
+    Some(text.lines().flat_map(serde_json::from_str).collect())
 }
 
-/// Counts the mistyped phrases. All other lines are help pages.
-pub fn count_mistyped(noted: &[Noted]) -> usize {
-    mistyped(noted).count()
-}
-
-fn mistyped(noted: &[Noted]) -> impl Iterator<Item = &Noted> {
-    let all = noted.iter();
-    all.filter(|one| one.what == Activity::MistypedPhrase)
+/// Returns the mistyped phrases. All other lines are help pages.
+pub fn mistyped(noted: &[Noted]) -> impl Iterator<Item = &Noted> {
+    noted
+        .iter()
+        .filter(|one| one.what == Activity::MistypedPhrase)
 }
 
 /// Lists the steps whose phrase was mistyped.

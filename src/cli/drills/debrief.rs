@@ -13,9 +13,10 @@ use super::{
     surprise::Happened,
 };
 use engine::journal::Record;
-use runbook::model::{Confirm, InputId, InputKind, Register, Step, StepId};
-use session::{Answer, Context, Event, Opened, Serves, State};
+use runbook::model::{Confirm, Input, InputKind, Step, StepId};
+use session::{Answer, Context, Event, Serves, State};
 use text::units::Stamp;
+use ui::report::title;
 
 /// Nobody decides faster. Firstlight itself does.
 const PERSON_MS_MIN: u64 = 200;
@@ -23,7 +24,7 @@ const PERSON_MS_MIN: u64 = 200;
 const COVERED_MS_MAX: u64 = 3_000;
 
 /// The results of a drill.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug)]
 pub struct Debrief {
     /// When the drill began, in milliseconds UTC.
     pub began_ms: i64,
@@ -72,7 +73,7 @@ pub enum Loss {
 }
 
 /// A decision, and how long it took.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct Decision {
     /// From the start of the drill to the decision.
     pub at_ms: u64,
@@ -85,7 +86,7 @@ pub struct Decision {
 }
 
 /// An answer that was not the recommended one.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, PartialEq)]
 pub struct Against {
     /// Who answered.
     pub by: String,
@@ -94,14 +95,9 @@ pub struct Against {
     pub recommended: String,
 }
 
-/// Something that a person did against a check or the evidence.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Overridden {
-    /// Who did it. Empty if nobody knows.
-    pub by: String,
-    /// The rest of the sentence.
-    pub did: String,
-}
+/// Something that a person did against a check or the evidence: the name, which is empty if nobody knows it, and the rest
+/// of the sentence.
+pub type Overridden = (String, String);
 
 impl Loss {
     pub fn number(self) -> Option<u64> {
@@ -115,7 +111,7 @@ impl Loss {
 impl Debrief {
     /// The numbers for the list of drills.
     pub fn result(&self, fault: &Fault, noted: Option<&[Noted]>) -> DrillResult {
-        let mistyped = noted.map(activity::count_mistyped);
+        let mistyped = noted.map(|noted| activity::mistyped(noted).count());
         let outage_ms = match self.outage {
             Outage::None => Some(0),
             Outage::Over(ms, _) => Some(ms),
@@ -143,13 +139,45 @@ pub fn debrief(records: &[Record], drill: &DrillRecord, fault: &Fault) -> Option
     let Event::Opened(opened) = &first.event else {
         return None;
     };
-    let mut reader = Reader::new(opened, first.at, drill)?;
+    let began = first.at;
+    let mut reader = Reader {
+        drill,
+        state: State::open((**opened).clone(), began).ok()?,
+        people: People::new(drill, &opened.operator),
+        waits: Waits::new(began),
+        diagnosis: None,
+        decisions: Vec::new(),
+        against: Vec::new(),
+        overridden: Vec::new(),
+    };
     for record in rest {
         reader.take(record);
         reader.state.apply(record.at, &record.event).ok()?;
     }
-    reader.contradicted();
-    Some(reader.end(records, fault))
+    let (state, system, happened) = (&reader.state, &drill.system, &drill.happened);
+    for verdict in outputs(state, "verdict") {
+        if text(verdict, "contradicted") == Some("yes")
+            && let Some(challenge) = text(verdict, "challenge")
+        {
+            let did = format!("contradicted the evidence: {challenge}");
+            reader.overridden.push((String::new(), did));
+        }
+    }
+    Some(Debrief {
+        began_ms: began.utc_ms,
+        took_ms: ended_at(records).unwrap_or(state.at).since(began),
+        diagnosis_ms: reader.diagnosis.map(|(_, at)| at.since(began)),
+        outage: outage(state, system, fault),
+        lost: lost(state, system),
+        best: best(state, system, fault, happened),
+        happenings: happenings(records, state, happened),
+        speed: state.inventory().vars.get("speed").and_then(Value::as_f64),
+        decisions: reader.decisions,
+        against: reader.against,
+        overridden: reader.overridden,
+        was_handed_over: reader.people.has_changed(),
+        people: reader.people.all(),
+    })
 }
 
 /// Reads the records in order, with the state at that moment.
@@ -165,82 +193,65 @@ struct Reader<'a> {
     overridden: Vec<Overridden>,
 }
 
-impl<'a> Reader<'a> {
-    fn new(opened: &Opened, at: Stamp, drill: &'a DrillRecord) -> Option<Self> {
-        Some(Self {
-            drill,
-            state: State::open(opened.clone(), at).ok()?,
-            people: People::new(drill, &opened.operator),
-            waits: Waits::new(at),
-            diagnosis: None,
-            decisions: Vec::new(),
-            against: Vec::new(),
-            overridden: Vec::new(),
-        })
-    }
-
+impl Reader<'_> {
     fn take(&mut self, record: &Record) {
         let at = record.at;
         self.waits.take(&self.state, record);
+        let current = self.state.current().map(|step| step.id.clone());
+        let current = current.as_ref();
         match &record.event {
-            Event::Resumed { operator, .. } => self.resumed(operator, at),
+            Event::Resumed { operator, .. } => {
+                let before = self.people.now.clone();
+                self.people.resumed(operator, at);
+                // If somebody else continues, the time at the open question so far belongs to the earlier person.
+                if let Some(step) = current
+                    && self.people.now != before
+                    && let Some(decision) = self.reacted(
+                        current,
+                        at,
+                        format!("Handed over: {}", title(&self.state, step)),
+                    )
+                {
+                    decision.by = before;
+                }
+            }
             Event::Began => {
-                let took_ms = self.waits.before_start();
+                let took_ms = self.waits.before_start;
                 self.decided(took_ms, at, "Start the session".to_owned(), Vec::new());
             }
             Event::Confirmed { step, .. } => {
-                let Some((_, model)) = self.state.step_model(step) else {
-                    return;
-                };
-                let model = model.clone();
-                self.confirmed(&model, at);
+                if let Some((_, model)) = self.state.step_model(step) {
+                    self.confirmed(&model.clone(), at);
+                }
             }
             Event::HostLeftOut { host, .. } => {
-                let current = self.state.current().map(|step| step.id.clone());
-                self.reacted(current.as_ref(), at, format!("Exclude {host}"));
+                self.reacted(current, at, format!("Exclude {host}"));
             }
             Event::WentBack { step, .. } => {
-                let current = self.state.current().map(|step| step.id.clone());
-                let title = ui::report::title(&self.state, step);
-                self.reacted(current.as_ref(), at, format!("Go back to: {title}"));
+                self.reacted(
+                    current,
+                    at,
+                    format!("Go back to: {}", title(&self.state, step)),
+                );
             }
             Event::Overridden { step, reason, .. } => {
-                let title = ui::report::title(&self.state, step);
+                let title = title(&self.state, step);
                 self.reacted(Some(step), at, format!("Override a check: {title}"));
-                self.overrode(format!(
-                    "overrode a failed check of \u{201c}{title}\u{201d}: {reason}"
-                ));
+                let did = format!("overrode a failed check of \u{201c}{title}\u{201d}: {reason}");
+                self.overridden.push((self.people.now.clone(), did));
             }
             Event::StepSkipped { step, reason } => {
-                let title = ui::report::title(&self.state, step);
+                let title = title(&self.state, step);
                 self.reacted(Some(step), at, format!("Skip: {title}"));
-                self.overrode(format!("skipped \u{201c}{title}\u{201d}: {reason}"));
+                let did = format!("skipped \u{201c}{title}\u{201d}: {reason}");
+                self.overridden.push((self.people.now.clone(), did));
             }
             _ => {}
         }
     }
 
-    /// If somebody else continues, the time at the open question so far belongs to the earlier person.
-    fn resumed(&mut self, operator: &str, at: Stamp) {
-        let before = self.people.now().to_owned();
-        self.people.resumed(operator, at);
-        let Some(step) = self.state.current().filter(|_| self.people.now() != before) else {
-            return;
-        };
-        let took_ms = self.waits.end(&step.id);
-        if took_ms >= PERSON_MS_MIN {
-            let title = ui::report::title(&self.state, &step.id);
-            self.decisions.push(Decision {
-                at_ms: at.since(self.state.session.at),
-                took_ms,
-                by: before,
-                what: format!("Handed over: {title}"),
-                answers: Vec::new(),
-            });
-        }
-    }
-
     fn confirmed(&mut self, model: &Step, at: Stamp) {
+        let took_ms = self.waits.end(&model.id);
         let context = Context::here(&self.state);
         let asked: Vec<_> = self.state.asked_by(model).collect();
         let asks = model.decision.is_some()
@@ -249,14 +260,13 @@ impl<'a> Reader<'a> {
             || matches!(model.confirm, Confirm::Phrase(_));
         // An earlier confirmation covers it, unless the session was resumed in between.
         if !model.with.is_empty() || !asks {
-            let took_ms = self.waits.end(&model.id);
             if took_ms > COVERED_MS_MAX {
                 self.decided(took_ms, at, model.title.clone(), Vec::new());
             }
             return;
         }
         let is_own = matches!(self.drill.system, System::Own(_));
-        let (mut answers, mut against, mut is_diagnosis) = (Vec::new(), Vec::new(), false);
+        let (mut answers, mut is_diagnosis) = (Vec::new(), false);
         for input in asked {
             let Some(answer) = context.answer(input) else {
                 continue;
@@ -269,8 +279,8 @@ impl<'a> Reader<'a> {
             // A procedure of the user may recommend no answer.
             is_diagnosis |= (has_advice || is_own) && model.decision.is_some();
             let recommended = recommended(&context, input, &answer, &self.drill.happened);
-            against.extend(recommended.map(|recommended| Against {
-                by: self.people.now().to_owned(),
+            self.against.extend(recommended.map(|recommended| Against {
+                by: self.people.now.clone(),
                 question: input.title.clone(),
                 chosen: shown.clone(),
                 recommended,
@@ -285,8 +295,7 @@ impl<'a> Reader<'a> {
         if is_diagnosis && is_open {
             self.diagnosis = Some((model.id.clone(), at));
         }
-        self.against.extend(against);
-        let took_ms = self.waits.end(&model.id);
+
         self.decided(took_ms, at, model.title.clone(), answers);
     }
 
@@ -294,92 +303,54 @@ impl<'a> Reader<'a> {
         self.decisions.push(Decision {
             at_ms: at.since(self.state.session.at),
             took_ms,
-            by: self.people.now().to_owned(),
+            by: self.people.now.clone(),
             what,
             answers,
         });
     }
 
     /// Adds a decision that no question asked for, if a step waited for it.
-    fn reacted(&mut self, step: Option<&StepId>, at: Stamp, what: String) {
-        let took_ms = step.map_or(0, |step| self.waits.end(step));
-        if took_ms >= PERSON_MS_MIN {
-            self.decided(took_ms, at, what, Vec::new());
+    fn reacted(&mut self, step: Option<&StepId>, at: Stamp, what: String) -> Option<&mut Decision> {
+        let took_ms = self.waits.end(step?);
+        if took_ms < PERSON_MS_MIN {
+            return None;
         }
-    }
-
-    fn overrode(&mut self, did: String) {
-        let by = self.people.now().to_owned();
-        self.overridden.push(Overridden { by, did });
-    }
-
-    /// Adds the finding that the trainee's answers contradicted, if there was one.
-    fn contradicted(&mut self) {
-        let missed = outputs(&self.state, "verdict")
-            .filter(|verdict| verdict.get("contradicted").and_then(Value::as_str) == Some("yes"))
-            .filter_map(|verdict| verdict.get("challenge")?.as_str())
-            .map(|challenge| Overridden {
-                by: String::new(),
-                did: format!("contradicted the evidence: {challenge}"),
-            });
-        let missed: Vec<Overridden> = missed.collect();
-        self.overridden.extend(missed);
-    }
-
-    fn end(self, records: &[Record], fault: &Fault) -> Debrief {
-        let (state, system) = (&self.state, &self.drill.system);
-        let happened = &self.drill.happened;
-        let began = state.session.at;
-        let last = ended_at(records).unwrap_or(state.at);
-        let speed = state.inventory().cluster_var("speed");
-        Debrief {
-            began_ms: began.utc_ms,
-            took_ms: last.since(began),
-            diagnosis_ms: self.diagnosis.map(|(_, at)| at.since(began)),
-            outage: outage(state, system, fault),
-            lost: lost(state, system),
-            best: best(state, system, fault, happened),
-            happenings: happenings(records, state, happened),
-            speed: speed.as_ref().and_then(Value::as_f64),
-            decisions: self.decisions,
-            against: self.against,
-            overridden: self.overridden,
-            was_handed_over: self.people.has_changed(),
-            people: self.people.all(),
-        }
+        self.decided(took_ms, at, what, Vec::new());
+        self.decisions.last_mut()
     }
 }
 
-fn ended_at(records: &[Record]) -> Option<Stamp> {
+pub fn ended_at(records: &[Record]) -> Option<Stamp> {
     let ended = records
         .iter()
-        .rev()
-        .find(|record| matches!(record.event, Event::Ended { .. }));
-    ended.map(|record| record.at)
+        .rfind(|record| matches!(record.event, Event::Ended { .. }))?;
+    Some(ended.at)
 }
 
 /// An answer as the screen showed it.
-fn shown(context: &Context<'_>, input: &runbook::model::Input, answer: &Answer) -> String {
+fn shown(context: &Context<'_>, input: &Input, answer: &Answer) -> String {
     match answer {
         Answer::Text(text) => context
             .offered(input)
             .into_iter()
             .find(|choice| &choice.value == text)
             .map_or_else(|| text.clone(), |choice| context.shown(choice)),
-        Answer::Picked { value, entry } => {
-            let name = ["name", "what"]
-                .iter()
-                .find_map(|name| entry.get(name)?.as_str());
-            name.unwrap_or(value).to_owned()
-        }
+        Answer::Picked { value, entry } => entry_name(entry, value),
         Answer::Secret => String::new(),
     }
+}
+
+fn entry_name(entry: &Value, value: &str) -> String {
+    text(entry, "name")
+        .or(text(entry, "what"))
+        .unwrap_or(value)
+        .to_owned()
 }
 
 /// The recommended answer, if it is another one.
 fn recommended(
     context: &Context<'_>,
-    input: &runbook::model::Input,
+    input: &Input,
     answer: &Answer,
     happened: &[Happened],
 ) -> Option<String> {
@@ -392,19 +363,12 @@ fn recommended(
         (Answer::Picked { value, .. }, InputKind::Pick { value: member, .. }) => {
             let entries = context.choices(input);
             let usable = entries.iter().find(|entry| is_usable(entry, happened))?;
-            let usable_value = usable.get(member)?.as_str()?;
+            let usable_value = text(usable, member)?;
             // Nobody could know that a surprise had damaged the first entry.
             let seemed_best = entries.first().is_some_and(|first| {
-                first.get(member).and_then(Value::as_str) == Some(value)
-                    && is_damaged(first, happened)
+                text(first, member) == Some(value) && is_damaged(first, happened)
             });
-            (usable_value != value && !seemed_best).then(|| {
-                let picked = Answer::Picked {
-                    value: usable_value.to_owned(),
-                    entry: usable.clone(),
-                };
-                shown(context, input, &picked)
-            })
+            (usable_value != value && !seemed_best).then(|| entry_name(usable, usable_value))
         }
         _ => None,
     }
@@ -412,13 +376,12 @@ fn recommended(
 
 /// True if an entry of a list, such as a backup, can be restored.
 fn is_usable(entry: &Value, happened: &[Happened]) -> bool {
-    let fit = entry.get("fit").and_then(Value::as_str);
-    fit.is_none_or(|fit| fit == "yes") && !is_damaged(entry, happened)
+    text(entry, "fit").is_none_or(|fit| fit == "yes") && !is_damaged(entry, happened)
 }
 
 /// True if a surprise damaged the file of this entry.
 fn is_damaged(entry: &Value, happened: &[Happened]) -> bool {
-    let names = ["name", "path"].map(|member| entry.get(member).and_then(Value::as_str));
+    let names = ["name", "path"].map(|member| text(entry, member));
     let mut files = happened.iter().filter_map(|one| one.file.as_deref());
     files.any(|file| {
         names
@@ -430,27 +393,32 @@ fn is_damaged(entry: &Value, happened: &[Happened]) -> bool {
 
 /// The outputs of a register on every host.
 fn outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
-    let found = state.outputs.get(&Register::from(register));
+    let found = state.outputs.get(&register.into());
     found.into_iter().flat_map(|hosts| hosts.values())
 }
 
+fn text<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
+    value.get(member)?.as_str()
+}
+
 fn count(value: &Value, member: &str) -> Option<u64> {
-    let found = value.get(member)?;
-    found
+    value
+        .get(member)?
         .as_u64()
-        .or_else(|| found.as_str().and_then(|text| text.parse().ok()))
+        .or_else(|| text(value, member)?.parse().ok())
+}
+
+fn list<'a>(value: &'a Value, member: &str) -> &'a [Value] {
+    value
+        .get(member)
+        .and_then(Value::as_array)
+        .map_or(&[], Vec::as_slice)
 }
 
 /// Whether the cluster was up when the drill began.
 fn was_up(state: &State, system: &System) -> Option<bool> {
     match system {
-        System::Aurora => {
-            let registered = outputs(state, "before")
-                .next()?
-                .get("registered")?
-                .as_str()?;
-            Some(registered == "yes")
-        }
+        System::Aurora => Some(text(outputs(state, "before").next()?, "registered")? == "yes"),
         System::Etcd => {
             let seen = outputs(state, "seen").next()?;
             let majority = count(seen, "majority")?;
@@ -511,7 +479,7 @@ fn lost(state: &State, system: &System) -> Loss {
         _ if is_untouched => Loss::Counted(0),
         System::Aurora => lost_tasks(state),
         System::Etcd => {
-            let source = state.runbook().input(&InputId::from("source"));
+            let source = state.runbook().input(&"source".into());
             let restored = source.and_then(|(_, input)| Context::here(state).answer(input));
             match restored {
                 Some(Answer::Picked { entry, .. }) => {
@@ -536,14 +504,10 @@ fn lost_tasks(state: &State) -> Loss {
 
 /// The tasks that a prediction kills, now or later.
 fn kills(predicted: &Value) -> Option<u64> {
-    let first = count(predicted, "kills")?;
-    let jobs = predicted.get("killed_jobs").and_then(Value::as_array);
-    let all = jobs
-        .into_iter()
-        .flatten()
-        .filter_map(|job| count(job, "kills"))
-        .sum::<u64>();
-    Some(first.max(all))
+    let all = list(predicted, "killed_jobs")
+        .iter()
+        .filter_map(|job| count(job, "kills"));
+    Some(count(predicted, "kills")?.max(all.sum()))
 }
 
 /// The smallest loss among everything that the session found.
@@ -554,20 +518,17 @@ fn best(state: &State, system: &System, fault: &Fault, happened: &[Happened]) ->
     match system {
         System::Aurora => {
             let rebuilt = outputs(state, "rebuilt")
-                .filter(|found| found.get("fit").and_then(Value::as_str) == Some("yes"))
+                .filter(|found| text(found, "fit") == Some("yes"))
                 .filter_map(kills);
-            let backups = ["early", "found"]
-                .into_iter()
-                .flat_map(|register| outputs(state, register))
-                .filter_map(|found| found.get("backups")?.as_array())
-                .flatten()
+            let backups = outputs(state, "early")
+                .chain(outputs(state, "found"))
+                .flat_map(|found| list(found, "backups"))
                 .filter(|backup| is_usable(backup, happened))
                 .filter_map(|backup| count(backup, "kills"));
             rebuilt.chain(backups).min()
         }
         System::Etcd => outputs(state, "found")
-            .filter_map(|found| found.get("files")?.as_array())
-            .flatten()
+            .flat_map(|found| list(found, "files"))
             .filter(|file| is_usable(file, happened))
             .filter_map(|file| count(file, "lacks"))
             .min(),

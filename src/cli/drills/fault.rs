@@ -1,8 +1,8 @@
 //! The hidden fault of a drill: which one a seed means, and what is known about the best recovery from it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use anyhow::anyhow;
+use anyhow::{Context as _, anyhow};
 use serde::{Deserialize, Serialize};
 
 use super::super::{
@@ -12,10 +12,11 @@ use super::super::{
 use practice::Scenario;
 
 /// The kind of cluster that a drill breaks.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub enum System {
     /// Apache Aurora schedulers.
+    #[default]
     Aurora,
     /// An etcd cluster.
     Etcd,
@@ -29,15 +30,6 @@ pub enum Fault {
     Aurora(Scenario),
     Etcd(Damage),
     Own(Damage),
-}
-
-/// The explanation of a fault in the debrief.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Lesson {
-    /// The damage.
-    pub fault: String,
-    /// The best known recovery. Empty if nobody described one.
-    pub best: String,
 }
 
 /// Seeds have four digits, so that people can say them on the phone.
@@ -104,6 +96,11 @@ impl System {
         }
     }
 
+    /// The same for a system that is known to have scripts.
+    pub fn needed_scripts(&self) -> anyhow::Result<practice_system::System> {
+        self.scripts().context("it has no scripts")
+    }
+
     /// The procedure for it.
     pub fn runbook(&self) -> anyhow::Result<RunbookSource> {
         match self.scripts() {
@@ -121,17 +118,18 @@ impl System {
         }
     }
 
-    fn faults(&self) -> anyhow::Result<Vec<Fault>> {
-        let scripts = self.scripts().map(|system| system.damages()).transpose()?;
-        let make = if *self == Self::Etcd {
-            Fault::Etcd
-        } else {
-            Fault::Own
+    pub fn faults(&self) -> anyhow::Result<Vec<Fault>> {
+        let fault = match self {
+            Self::Aurora => return Ok(AURORA.map(Fault::Aurora).to_vec()),
+            Self::Etcd => Fault::Etcd,
+            Self::Own(_) => Fault::Own,
         };
-        Ok(match scripts {
-            Some(damages) => damages.into_iter().map(make).collect(),
-            None => AURORA.into_iter().map(Fault::Aurora).collect(),
-        })
+        Ok(self
+            .needed_scripts()?
+            .damages()?
+            .into_iter()
+            .map(fault)
+            .collect())
     }
 }
 
@@ -142,21 +140,16 @@ impl Fault {
         let name = match system {
             System::Own(dir) => dir
                 .file_name()
-                .and_then(|name| Path::new(name).to_str())
+                .and_then(|name| name.to_str())
                 .unwrap_or_default()
                 .to_owned(),
             known => known.name(),
         };
         let hash = text::digest::sha256_hex(format!("{name} {seed}").as_bytes());
-        let number = hash
-            .get(..8)
-            .and_then(|start| usize::from_str_radix(start, 16).ok());
+        let number = usize::from_str_radix(&format!("{hash:.8}"), 16)?;
         let faults = system.faults()?;
-        let at = number.unwrap_or(0) % faults.len().max(1);
-        faults
-            .get(at)
-            .cloned()
-            .ok_or_else(|| anyhow!("{} has no damage", system.name()))
+        let fault = faults.get(number % faults.len().max(1)).cloned();
+        fault.with_context(|| format!("{} has no damage", system.name()))
     }
 
     /// The fault with this name.
@@ -164,8 +157,8 @@ impl Fault {
         let faults = system.faults()?;
         let names: Vec<String> = faults.iter().map(Self::name).collect();
         let found = faults.into_iter().find(|fault| fault.name() == name);
-        found.ok_or_else(|| {
-            anyhow!(
+        found.with_context(|| {
+            format!(
                 "a drill with {} has no scenario {name:?}. There are {}",
                 system.name(),
                 names.join(", ")
@@ -195,11 +188,6 @@ impl Fault {
         }
     }
 
-    /// True if a host is dead from the start.
-    pub fn has_dead_host(&self) -> bool {
-        *self == Self::Aurora(Scenario::DeadHost)
-    }
-
     /// True if there is a recovery that loses nothing.
     pub fn loses_nothing(&self) -> bool {
         match self {
@@ -212,8 +200,9 @@ impl Fault {
         }
     }
 
-    pub fn lesson(&self) -> Lesson {
-        let (fault, best) = match self {
+    /// Returns the damage in words, and the best known recovery. The latter is empty if nobody described one.
+    pub fn lesson(&self) -> (&str, &str) {
+        match self {
             Self::Aurora(Scenario::CorruptLog) => (
                 "The replicated log was damaged on every scheduler, and could not be recovered.",
                 "Restore the newest backup. It loses the tasks that were started after it.",
@@ -245,11 +234,7 @@ impl Fault {
                 "Nothing was broken: this was a false alarm.",
                 "Stop after the diagnosis, and change nothing.",
             ),
-            Self::Etcd(damage) | Self::Own(damage) => (damage.fault.as_str(), damage.best.as_str()),
-        };
-        Lesson {
-            fault: fault.to_owned(),
-            best: best.to_owned(),
+            Self::Etcd(damage) | Self::Own(damage) => (&damage.fault, &damage.best),
         }
     }
 }

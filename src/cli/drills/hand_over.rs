@@ -10,11 +10,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{activity, join, record::DrillRecord, watch::DrillCluster};
-use crate::cli::{
-    plain,
-    session::{Ready, at_a_terminal},
-};
+use super::{activity, can_ask, join, record::DrillRecord, watch::DrillCluster};
+use crate::cli::session::Ready;
 use engine::journal::Sessions;
 
 /// The file in the cluster's directory that names the directory of the drill's session.
@@ -51,15 +48,16 @@ fn copy_files(sessions: &Sessions, ready: &Ready) -> anyhow::Result<()> {
         let mut record = record.with_context(|| format!("{} is gone", from.display()))?;
         record.earlier_dirs.push(from.clone());
         record.write(to)?;
-        if from.join(activity::FILE).exists() {
-            fs::copy(from.join(activity::FILE), to.join(activity::FILE))?;
+        let activity = from.join(activity::FILE);
+        if activity.exists() {
+            fs::copy(activity, to.join(activity::FILE))?;
         }
         point_to(cluster.dir(), to)?;
         // The first person is no longer offered this drill.
         let earlier = Sessions::at(from.parent().unwrap_or(&from)).dir(&ready.id)?;
         earlier.keep_went_on("a colleague took the drill over")?;
     }
-    if at_a_terminal() || plain::is_asked_for() {
+    if can_ask() {
         join(
             sessions,
             &ready.id,

@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use serde::Serialize;
+use serde_json::Value;
 
 use super::{
     super::page::{Page, Side},
@@ -10,6 +11,7 @@ use super::{
 };
 use aurora::impact::csv_cell;
 use engine::journal::{Listing, Sessions};
+use runbook::inventory::scalar_text;
 use text::words::duration;
 use ui::report::DrillDone;
 
@@ -19,6 +21,9 @@ const WHO: usize = 14;
 const EARLIER_MAX: usize = 3;
 /// Drills in the chart of a report.
 const COMPARED_MAX: usize = 12;
+
+/// The members of a [`Row`] that CSV has.
+const CSV_COLUMNS: &str = "session,began,system,seed,names,scenario,took_ms,diagnosis_ms,outage_ms,still_down,lost,best_lost,surprises,not_recommended,mistyped,help_pages";
 
 /// The format of the list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -32,7 +37,7 @@ pub enum Format {
 }
 
 /// A drill in the list. Its members are those of the JSON and CSV output.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Serialize)]
 struct Row {
     session: String,
     /// When it began, UTC.
@@ -57,32 +62,36 @@ struct Row {
 }
 
 impl Row {
-    fn new(listing: &Listing, record: DrillRecord) -> Self {
+    /// Reads the drill of a session. Returns `None` if the session is no drill.
+    fn read(sessions: &Sessions, listing: &Listing) -> anyhow::Result<Option<Self>> {
+        let Some(record) = DrillRecord::of(sessions, &listing.id)? else {
+            return Ok(None);
+        };
         let began_ms = listing
             .heading
             .as_ref()
             .map(|heading| heading.started.utc_ms);
-        let names = record.people();
-        let result = record.result.as_ref();
-        Self {
+        let (names, is_over) = (record.people(), record.result.is_some());
+        let result = record.result.unwrap_or_default();
+        Ok(Some(Self {
             session: listing.id.clone(),
             began: began_ms.map(engine::journal::utc_text).unwrap_or_default(),
             began_ms,
             system: record.system,
             seed: record.seed,
             names,
-            scenario: result.map(|result| result.scenario.clone()),
-            took_ms: result.map(|result| result.took_ms),
-            diagnosis_ms: result.and_then(|result| result.diagnosis_ms),
-            outage_ms: result.and_then(|result| result.outage_ms),
-            still_down: result.map(|result| result.still_down),
-            lost: result.and_then(|result| result.lost),
-            best_lost: result.and_then(|result| result.best),
-            not_recommended: result.and_then(|result| result.not_recommended),
-            mistyped: result.and_then(|result| result.mistyped),
-            help_pages: result.and_then(|result| result.help_pages),
+            scenario: is_over.then_some(result.scenario),
+            took_ms: is_over.then_some(result.took_ms),
+            diagnosis_ms: result.diagnosis_ms,
+            outage_ms: result.outage_ms,
+            still_down: is_over.then_some(result.still_down),
+            lost: result.lost,
+            best_lost: result.best,
             surprises: record.surprises_from,
-        }
+            not_recommended: result.not_recommended,
+            mistyped: result.mistyped,
+            help_pages: result.help_pages,
+        }))
     }
 
     /// The date and the participants.
@@ -97,18 +106,14 @@ impl Row {
 
     /// The cells of the table.
     fn cells(&self) -> [String; 8] {
-        let known = |ms: Option<u64>, show: fn(u64) -> String| match (ms, &self.scenario) {
-            (Some(ms), _) => show(ms),
-            (None, Some(_)) => "?".to_owned(),
-            (None, None) => String::new(),
-        };
-        let outage = if self.still_down == Some(true) {
-            "still down".to_owned()
-        } else {
-            known(self.outage_ms, duration)
-        };
+        let unknown = if self.scenario.is_some() { "?" } else { "" };
+        let [took, mut outage] =
+            [self.took_ms, self.outage_ms].map(|ms| ms.map_or(unknown.to_owned(), duration));
+        if self.still_down == Some(true) {
+            outage = "still down".to_owned();
+        }
         let [lost, best_lost] = [self.lost, self.best_lost].map(|lost| match self.system.unit() {
-            Some(_) => known(lost, |lost| lost.to_string()),
+            Some(_) => lost.map_or(unknown.to_owned(), |lost| lost.to_string()),
             None => String::new(),
         });
         let fault = self.scenario.as_deref().unwrap_or("not finished");
@@ -117,7 +122,7 @@ impl Row {
             self.began.split('T').next().unwrap_or_default().to_owned(),
             text::cut(&self.names.join(", "), WHO, '…'),
             format!("{fault}{star}"),
-            known(self.took_ms, duration),
+            took,
             outage,
             lost,
             best_lost,
@@ -130,9 +135,8 @@ impl Row {
 pub fn list(sessions: &Sessions, format: Format) -> anyhow::Result<String> {
     let mut rows = Vec::new();
     for listing in sessions.list()? {
-        match read(sessions, &listing.id) {
-            Ok(Some(record)) => rows.push(Row::new(&listing, record)),
-            Ok(None) => {}
+        match Row::read(sessions, &listing) {
+            Ok(row) => rows.extend(row),
             Err(error) => tell!("firstlight: {}: {error:#}", listing.id),
         }
     }
@@ -146,29 +150,11 @@ pub fn list(sessions: &Sessions, format: Format) -> anyhow::Result<String> {
     })
 }
 
-fn read(sessions: &Sessions, id: &str) -> anyhow::Result<Option<DrillRecord>> {
-    DrillRecord::read(sessions.dir(id)?.path())
-}
-
 fn table(rows: &[Row]) -> String {
-    let mut lines = vec![
-        [
-            "DATE", "WHO", "FAULT", "TIME", "OUTAGE", "LOST", "(BEST)", "SEED",
-        ]
-        .map(str::to_owned)
-        .to_vec(),
-    ];
+    let titles = "DATE WHO FAULT TIME OUTAGE LOST (BEST) SEED".split(' ');
+    let mut lines = vec![titles.map(str::to_owned).collect()];
     lines.extend(rows.iter().map(|row| row.cells().to_vec()));
-    let sides = [
-        Side::Left,
-        Side::Left,
-        Side::Left,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-    ];
+    let sides = [&[Side::Left; 3][..], &[Side::Right; 5]].concat();
     let mut page = Page::default();
     page.table(&sides, &lines);
     page.blank();
@@ -181,56 +167,22 @@ fn table(rows: &[Row]) -> String {
 
 fn csv(rows: &[Row]) -> anyhow::Result<String> {
     let mut writer = csv::Writer::from_writer(Vec::new());
-    writer.write_record([
-        "session",
-        "began",
-        "system",
-        "seed",
-        "names",
-        "scenario",
-        "took_ms",
-        "diagnosis_ms",
-        "outage_ms",
-        "still_down",
-        "lost",
-        "best_lost",
-        "surprises",
-        "not_recommended",
-        "mistyped",
-        "help_pages",
-    ])?;
+    writer.write_record(CSV_COLUMNS.split(','))?;
     for row in rows {
-        let [took, diagnosis, outage, lost, best_lost] = [
-            row.took_ms,
-            row.diagnosis_ms,
-            row.outage_ms,
-            row.lost,
-            row.best_lost,
-        ]
-        .map(|number| number.map(|number| number.to_string()).unwrap_or_default());
-        let [not_recommended, mistyped, help_pages] =
-            [row.not_recommended, row.mistyped, row.help_pages]
-                .map(|number| number.map(|number| number.to_string()).unwrap_or_default());
-        writer.write_record([
-            row.session.clone(),
-            row.began.clone(),
-            row.system.name(),
-            row.seed.to_string(),
-            csv_cell(&row.names.join("; ")).into_owned(),
-            row.scenario.clone().unwrap_or_default(),
-            took,
-            diagnosis,
-            outage,
-            row.still_down
-                .map(|down| down.to_string())
-                .unwrap_or_default(),
-            lost,
-            best_lost,
-            csv_cell(row.surprises.as_deref().unwrap_or_default()).into_owned(),
-            not_recommended,
-            mistyped,
-            help_pages,
-        ])?;
+        let members = serde_json::to_value(row)?;
+        writer.write_record(
+            CSV_COLUMNS
+                .split(',')
+                .map(|column| match members.get(column) {
+                    None | Some(Value::Null) => String::new(),
+                    // People typed these, so a spreadsheet must not read them as formulas.
+                    Some(_) if column == "names" => csv_cell(&row.names.join("; ")).into_owned(),
+                    Some(Value::String(text)) if column == "surprises" => {
+                        csv_cell(text).into_owned()
+                    }
+                    Some(value) => scalar_text(value),
+                }),
+        )?;
     }
     Ok(String::from_utf8(writer.into_inner()?)?)
 }
@@ -240,10 +192,8 @@ fn over_until(sessions: &Sessions, id: &str) -> anyhow::Result<impl Iterator<Ite
     let listings = sessions.list()?.into_iter();
     Ok(listings
         .skip_while(move |listing| listing.id != id)
-        .filter_map(|listing| {
-            let record = read(sessions, &listing.id).ok()??;
-            Some(Row::new(&listing, record)).filter(|row| row.scenario.is_some())
-        }))
+        .filter_map(|listing| Row::read(sessions, &listing).ok()?)
+        .filter(|row| row.scenario.is_some()))
 }
 
 /// Returns this drill and the newest earlier ones on the same kind of cluster, oldest first.
@@ -287,11 +237,7 @@ pub fn resolve(sessions: &Sessions, word: &str) -> anyhow::Result<String> {
     if word != "last" {
         return Ok(sessions.resolve_to_read(word)?);
     }
-    let listings = sessions.list()?;
-    let newest = listings
-        .into_iter()
-        .find(|listing| matches!(read(sessions, &listing.id), Ok(Some(_))));
-    newest
-        .map(|listing| listing.id)
+    let mut ids = sessions.list()?.into_iter().map(|listing| listing.id);
+    ids.find(|id| matches!(DrillRecord::of(sessions, id), Ok(Some(_))))
         .context("there are no drills yet; `firstlight drill` starts one")
 }

@@ -20,8 +20,8 @@ mod watch;
 
 use std::{
     fs,
-    io::{BufRead as _, Write as _},
-    path::PathBuf,
+    io::{Write as _, stderr, stdin},
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -31,14 +31,14 @@ use super::{
     args::bad_input,
     headless,
     locate::{self, RunbookSource},
-    output::print,
+    output::{print, print_exact},
     page::Page,
     plain,
     practice_session::{
         asked_to_resume, close_replaced, open_on, stopped_after, tell_if_left, unfinished_on,
         with_its_cluster,
     },
-    practice_system::{self, RunningSystem},
+    practice_system::RunningSystem,
     session::{Front, Ready, at_a_terminal, reopen, serve},
 };
 use crate::{
@@ -54,13 +54,10 @@ use fault::{Fault, System, seed_for};
 pub use hand_over::take_along;
 pub use in_report::story;
 pub use list::Format;
-use practice::{Options, default_dir};
+use practice::{Cluster, Options, Scenario, default_dir};
 use record::{DEBRIEF, DrillRecord, DrillResult, FORMAT, Joined};
-use runbook::{
-    Mode,
-    model::{HostName, InputId},
-};
-use session::Event;
+use runbook::{Mode, model::HostName};
+
 use surprise::What;
 pub use surprise::{is_surprises, load as load_surprises, new as new_surprises};
 use watch::{DrillCluster, Watch, watch};
@@ -104,16 +101,16 @@ pub struct DrillArgs {
 /// Runs `drill`.
 pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
+    let has_person = !args.headless && can_ask();
     if let Some(id) = &args.take_over {
-        return take_over(&sessions, id, args.headless);
+        return take_over(&sessions, id, has_person);
     }
-    let record = planned(args).map_err(|error| bad_input(format!("{error:#}")))?;
+    let mut record = planned(args).map_err(|error| bad_input(format!("{error:#}")))?;
     if args.prepare {
         print(&format!("{}\n", record.command()))?;
         return Ok(Exit::Done);
     }
     let dir = place_of(&record.system)?;
-    let has_person = !args.headless && (at_a_terminal() || plain::is_asked_for());
     if !has_person && let Some(why) = surprise::needs_person(&record.surprises) {
         return Err(bad_input(why));
     }
@@ -126,61 +123,50 @@ pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
             )));
         }
         if asked_to_resume(&sessions, &id)? {
-            join(
-                &sessions,
-                &id,
-                "Who continues? A name, or only [Enter] if it is the same person: ",
-            )?;
+            let question = "Who continues? A name, or only [Enter] if it is the same person: ";
+            join(&sessions, &id, question)?;
             return with_its_cluster(reopen(&sessions, &id)?, |ready| {
                 walk(&sessions, ready, None)
             });
         }
     }
-    let record = DrillRecord {
-        names: welcome(args, has_person)?,
-        ..record
-    };
-    let answers = if has_person {
-        None
-    } else {
-        Some(answers(&record)?)
-    };
+    record.names = welcome(args, &dir, has_person)?;
+    let answers = (!has_person).then(|| answers(&record)).transpose()?;
     begin(&sessions, &record, dir, answers)
+}
+
+/// Returns whether questions can be asked.
+fn can_ask() -> bool {
+    at_a_terminal() || plain::is_asked_for()
 }
 
 /// Chooses the seed and reads the surprises.
 fn planned(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
-    let system = args.system.clone();
+    let system = &args.system;
     let wanted = args
         .scenario
         .as_ref()
-        .map(|name| Fault::named(&system, name))
+        .map(|name| Fault::named(system, name))
         .transpose()?;
     let seed = match args.seed {
         Some(seed) => seed,
-        None => seed_for(&system, wanted.as_ref())?,
+        None => seed_for(system, wanted.as_ref())?,
     };
-    let fault = Fault::of(&system, seed)?;
+    let fault = Fault::of(system, seed)?;
     anyhow::ensure!(
         wanted.is_none_or(|wanted| wanted == fault),
         "the seed {seed} means another fault than --scenario: leave out one of them"
     );
-    let surprises = args
-        .surprises
-        .as_deref()
-        .map(|from| surprise::find(from, &system, seed))
-        .transpose()?;
     Ok(DrillRecord {
         format: FORMAT,
-        system,
+        system: system.clone(),
         seed,
-        names: Vec::new(),
         surprises_from: args.surprises.clone(),
-        joined: Vec::new(),
-        earlier_dirs: Vec::new(),
-        surprises: surprises.unwrap_or_default(),
-        happened: Vec::new(),
-        result: None,
+        surprises: match &args.surprises {
+            Some(from) => surprise::find(from, system, seed)?,
+            None => Vec::new(),
+        },
+        ..DrillRecord::default()
     })
 }
 
@@ -193,21 +179,20 @@ fn place_of(system: &System) -> anyhow::Result<PathBuf> {
 }
 
 /// Finds the newest unfinished session on the cluster of an earlier drill.
-fn unfinished(sessions: &Sessions, dir: &std::path::Path) -> anyhow::Result<Option<String>> {
-    let aurora = practice::Cluster::open(dir).ok();
-    let aurora = aurora.map(|cluster| (cluster.inventory_path(), cluster.plan().created_ms));
-    let scripts =
-        RunningSystem::open(dir).map(|cluster| (cluster.inventory_path(), cluster.created_ms()));
-    let Some((inventory, created_ms)) = aurora.or(scripts) else {
-        return Ok(None);
+fn unfinished(sessions: &Sessions, dir: &Path) -> anyhow::Result<Option<String>> {
+    let (inventory, created_ms) = match (Cluster::open(dir), RunningSystem::open(dir)) {
+        (Ok(cluster), _) => (cluster.inventory_path(), cluster.plan().created_ms),
+        (_, Some(cluster)) => (cluster.inventory_path(), cluster.created_ms()),
+        _ => return Ok(None),
     };
     let found = unfinished_on(sessions, &inventory, created_ms)?;
-    let free = found.filter(|listing| listing.held_by.is_none());
-    Ok(free.map(|listing| listing.id))
+    Ok(found
+        .filter(|listing| listing.held_by.is_none())
+        .map(|listing| listing.id))
 }
 
 /// Explains the drill, and asks who takes part.
-fn welcome(args: &DrillArgs, has_person: bool) -> anyhow::Result<Vec<String>> {
+fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
     let mut page = Page::default();
     page.words(
         "",
@@ -219,8 +204,8 @@ fn welcome(args: &DrillArgs, has_person: bool) -> anyhow::Result<Vec<String>> {
             "",
             "If you want a colleague in the data centre to switch a dead host on, type this in another terminal:",
         );
-        let dir = place_of(&args.system)?.display().to_string();
-        page.push_command(&super::page::command(&[
+        let dir = dir.display().to_string();
+        page.command(&[
             "firstlight",
             "practice",
             "machine",
@@ -228,9 +213,9 @@ fn welcome(args: &DrillArgs, has_person: bool) -> anyhow::Result<Vec<String>> {
             "HOST",
             "--dir",
             &dir,
-        ]));
+        ]);
     }
-    write!(std::io::stderr().lock(), "{}", page.text())?;
+    write!(stderr(), "{}", page.text())?;
     match &args.names {
         Some(names) => Ok(split(names)),
         None if has_person => asked("Who takes part? Names with commas, or only [Enter]: "),
@@ -240,11 +225,9 @@ fn welcome(args: &DrillArgs, has_person: bool) -> anyhow::Result<Vec<String>> {
 
 /// Asks for names.
 fn asked(question: &str) -> anyhow::Result<Vec<String>> {
-    let mut out = std::io::stderr().lock();
-    write!(out, "{question}")?;
-    out.flush()?;
+    write!(stderr(), "{question}")?;
     let mut line = String::new();
-    std::io::stdin().lock().read_line(&mut line)?;
+    stdin().read_line(&mut line)?;
     Ok(split(&line))
 }
 
@@ -257,49 +240,43 @@ fn split(names: &str) -> Vec<String> {
 fn join(sessions: &Sessions, id: &str, question: &str) -> anyhow::Result<()> {
     let dir = sessions.dir(id)?;
     let names = asked(question)?;
-    let Some(mut record) = DrillRecord::read(dir.path())?.filter(|_| !names.is_empty()) else {
-        return Ok(());
-    };
-    record.joined.push(Joined {
-        at_ms: system_clock().utc_ms,
-        name: names.join(", "),
-    });
-    record.write(dir.path())
+    if let Some(mut record) = DrillRecord::read(dir.path())?
+        && !names.is_empty()
+    {
+        record.joined.push(Joined {
+            at_ms: system_clock().utc_ms,
+            name: names.join(", "),
+        });
+        record.write(dir.path())?;
+    }
+    Ok(())
 }
 
 /// The answers for a drill without a person.
 fn answers(record: &DrillRecord) -> anyhow::Result<Answers> {
-    let fault = record.fault()?;
-    let mut answers = match &fault {
+    let (mut answers, course) = match record.fault()? {
         Fault::Aurora(scenario) => {
-            let scenario = if fault.is_false_alarm() {
-                practice::Scenario::CorruptLog
-            } else {
-                *scenario
+            let (scenario, course) = match scenario {
+                Scenario::Healthy => (Scenario::CorruptLog, Some("do not restore")),
+                broken => (broken, None),
             };
             let (name, yaml) = scenario.answers();
-            load_answers(name, yaml.as_bytes()).map_err(anyhow::Error::new)?
+            (load_answers(name, yaml.as_bytes())?, course)
         }
         // The other files are for practice with a known damage, and have another runbook or mode.
         Fault::Etcd(damage) if damage.name != "all-lost" => {
-            practice_system::System::Etcd.answers("lost-quorum")?
+            let is_up = matches!(damage.name.as_str(), "healthy" | "lost-member");
+            (
+                record.system.needed_scripts()?.answers("lost-quorum")?,
+                is_up.then_some("leave it"),
+            )
         }
         Fault::Etcd(damage) | Fault::Own(damage) => {
-            let system = record.system.scripts().context("it has no answers")?;
-            system.answers(&damage.name)?
+            (record.system.needed_scripts()?.answers(&damage.name)?, None)
         }
     };
-    let leaves_it = match &fault {
-        Fault::Aurora(practice::Scenario::Healthy) => Some("do not restore"),
-        Fault::Etcd(damage) if ["healthy", "lost-member"].contains(&damage.name.as_str()) => {
-            Some("leave it")
-        }
-        _ => None,
-    };
-    if let Some(answer) = leaves_it {
-        answers
-            .inputs
-            .insert(InputId("course".to_owned()), answer.to_owned());
+    if let Some(course) = course {
+        answers.inputs.insert("course".into(), course.to_owned());
     }
     if !record.surprises.is_empty() {
         answers.wait = Some(WITHOUT_PERSON_MAX);
@@ -316,7 +293,7 @@ fn begin(
 ) -> anyhow::Result<Exit> {
     tell!("firstlight: starting the cluster …");
     let found = record.system.runbook()?;
-    let (cluster, inventory) = started(record, dir, &found)?;
+    let (cluster, inventory) = create_cluster(record, dir, &found)?;
     close_replaced(sessions, &inventory)?;
     let mut session = None;
     let exit = stopped_after(
@@ -335,16 +312,15 @@ fn begin(
             walk(sessions, ready, answers)
         },
     )?;
-    session.iter().for_each(|id| finish(sessions, id));
+    if let Some(id) = session {
+        finish(sessions, &id);
+    }
     Ok(exit)
 }
 
 /// Continues a drill after its session was killed. The cluster still runs.
-fn take_over(sessions: &Sessions, id: &str, headless: bool) -> anyhow::Result<Exit> {
-    let dir = sessions.dir(id)?;
-    let record = DrillRecord::read(dir.path())?
-        .ok_or_else(|| bad_input(format!("the session {id} is no drill")))?;
-    let has_person = !headless && (at_a_terminal() || plain::is_asked_for());
+fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<Exit> {
+    let record = named_drill(sessions, id)?;
     let mut page = Page::default();
     page.blank();
     page.words(
@@ -352,11 +328,9 @@ fn take_over(sessions: &Sessions, id: &str, headless: bool) -> anyhow::Result<Ex
         "The session was KILLED, as if this machine had lost its power. The cluster is as it was at that moment. The next \
          person takes over, and continues at the same action.",
     );
-    write!(std::io::stderr().lock(), "{}", page.text())?;
-    if has_person {
-        join(sessions, id, "Who takes over? A name, or only [Enter]: ")?;
-    }
+    write!(stderr(), "{}", page.text())?;
     let answers = if has_person {
+        join(sessions, id, "Who takes over? A name, or only [Enter]: ")?;
         None
     } else {
         Some(answers(&record)?)
@@ -377,15 +351,21 @@ fn take_over(sessions: &Sessions, id: &str, headless: bool) -> anyhow::Result<Ex
     Ok(exit)
 }
 
-fn started(
+/// Reads a drill that the user named.
+fn named_drill(sessions: &Sessions, id: &str) -> anyhow::Result<DrillRecord> {
+    DrillRecord::of(sessions, id)?.ok_or_else(|| bad_input(format!("the session {id} is no drill")))
+}
+
+/// Creates the damaged cluster. Returns the path of its inventory, too.
+fn create_cluster(
     record: &DrillRecord,
     dir: PathBuf,
     found: &RunbookSource,
 ) -> anyhow::Result<(DrillCluster, PathBuf)> {
-    let scenario = match Fault::of(&record.system, record.seed)? {
+    let scenario = match record.fault()? {
         Fault::Aurora(scenario) => scenario,
         Fault::Etcd(damage) | Fault::Own(damage) => {
-            let system = record.system.scripts().context("it has no scripts")?;
+            let system = record.system.needed_scripts()?;
             system.check(found)?;
             let cluster = RunningSystem::create(&system, &dir, &damage.name)?;
             let inventory = cluster.inventory_path();
@@ -393,7 +373,7 @@ fn started(
         }
     };
     // A drill that was killed leaves its cluster running.
-    if let Ok(old) = practice::Cluster::open(&dir)
+    if let Ok(old) = Cluster::open(&dir)
         && !old.is_looked_after()
     {
         old.down()?;
@@ -406,7 +386,7 @@ fn started(
         secret: true,
         ..Options::new(program)
     };
-    let cluster = practice::Cluster::create(&options).context("making the cluster")?;
+    let cluster = Cluster::create(&options).context("making the cluster")?;
     let inventory = cluster.inventory_path();
     Ok((DrillCluster::Aurora(Box::new(cluster)), inventory))
 }
@@ -425,13 +405,12 @@ fn walk(sessions: &Sessions, ready: Ready, answers: Option<Answers>) -> anyhow::
 /// space and continues.
 fn walk_alone(sessions: &Sessions, ready: Ready, mut answers: Answers) -> anyhow::Result<Exit> {
     let id = ready.id.clone();
-    let dir = sessions.dir(&id)?;
     let cluster = DrillCluster::of(&ready.state.session.opened);
     let mut exit = headless::walk(sessions, ready, answers.clone(), false)?;
     while sessions.listing(&id).standing == Standing::Unfinished {
-        let happened = DrillRecord::read(dir.path())?.map(|record| record.happened);
+        let record = DrillRecord::of(sessions, &id)?.unwrap_or_default();
         let mut has_reacted = false;
-        for one in happened.into_iter().flatten() {
+        for one in record.happened {
             let host = HostName(one.host.unwrap_or_default());
             has_reacted |= match (one.what, &cluster) {
                 (What::HostDies, _) => answers
@@ -455,12 +434,9 @@ fn walk_alone(sessions: &Sessions, ready: Ready, mut answers: Answers) -> anyhow
 
 /// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
 pub fn watched(sessions: &Sessions, ready: &Ready) -> Option<Watch> {
-    let opened = &ready.state.session.opened;
-    let cluster = DrillCluster::of(opened).filter(|_| ready.is_driver())?;
-    let began_ms = ready.state.session.at.utc_ms;
-    let dir = sessions.dir(&ready.id).map_err(anyhow::Error::from);
-    let watched = dir.and_then(|dir| watch(cluster, &dir, began_ms));
-    watched.unwrap_or_else(|error| {
+    let session = &ready.state.session;
+    let cluster = DrillCluster::of(&session.opened).filter(|_| ready.is_driver())?;
+    watch(cluster, sessions, &ready.id, session.at.utc_ms).unwrap_or_else(|error| {
         tell!("firstlight: no more surprises: {error:#}");
         None
     })
@@ -475,25 +451,22 @@ pub fn finish(sessions: &Sessions, id: &str) {
 
 fn write_debrief(sessions: &Sessions, id: &str) -> anyhow::Result<()> {
     let dir = sessions.dir(id)?;
-    let Some(record) = DrillRecord::read(dir.path())? else {
-        return Ok(());
-    };
-    let Some((page, result)) = debriefed(sessions, id, &record, false)? else {
-        return Ok(());
-    };
-    let record = DrillRecord {
-        result: Some(result),
-        ..record
-    };
-    save_debrief(dir.path(), &record, &page)?;
-    super::write_report::renew(sessions, id);
-    print(&format!("\n{page}"))?;
-    tell!("debrief: {}", dir.path().join(DEBRIEF).display());
-    let mut earlier = record.earlier_dirs.iter();
-    earlier.try_for_each(|dir| save_debrief(dir, &record, &page))
+    if let Some(mut record) = DrillRecord::read(dir.path())?
+        && let Some((page, result)) = debriefed(sessions, id, &record, false)?
+    {
+        record.result = Some(result);
+        save_debrief(dir.path(), &record, &page)?;
+        super::write_report::renew(sessions, id);
+        print(&format!("\n{page}"))?;
+        tell!("debrief: {}", dir.path().join(DEBRIEF).display());
+        for dir in &record.earlier_dirs {
+            save_debrief(dir, &record, &page)?;
+        }
+    }
+    Ok(())
 }
 
-fn save_debrief(dir: &std::path::Path, record: &DrillRecord, page: &str) -> anyhow::Result<()> {
+fn save_debrief(dir: &Path, record: &DrillRecord, page: &str) -> anyhow::Result<()> {
     let path = dir.join(DEBRIEF);
     fs::write(&path, page).with_context(|| format!("writing {}", path.display()))?;
     record.write(dir)
@@ -507,10 +480,7 @@ fn debriefed(
     reveal: bool,
 ) -> anyhow::Result<Option<(String, DrillResult)>> {
     let (records, _) = sessions.open_read_only(id)?;
-    let is_over = records
-        .iter()
-        .any(|record| matches!(record.event, Event::Ended { .. }));
-    if !is_over && !reveal {
+    if !reveal && debrief::ended_at(&records).is_none() {
         return Ok(None);
     }
     let fault = record.fault()?;
@@ -519,40 +489,38 @@ fn debriefed(
     let noted = activity::read(sessions.dir(id)?.path());
     let result = debrief.result(&fault, noted.as_deref());
     let earlier = list::earlier(sessions, id, &result.scenario)?;
-    Ok(Some((
-        page::page(record, &fault, &debrief, noted.as_deref(), &earlier),
-        result,
-    )))
+    let page = page::page(record, &fault, &debrief, noted.as_deref(), &earlier);
+    Ok(Some((page, result)))
 }
 
 /// Runs `drills`: lists all drills, or prints the debrief of one.
 pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
-    let Some(id) = id else {
-        let text = list::list(&sessions, format)?;
-        if format == Format::Table {
-            print(&text)?;
-        } else {
-            super::output::print_exact(&text)?;
-        }
-        return Ok(Exit::Done);
-    };
-    let id = list::resolve(&sessions, id)?;
-    let dir = sessions.dir(&id)?;
-    let record = DrillRecord::read(dir.path())?
-        .ok_or_else(|| bad_input(format!("the session {id} is no drill")))?;
+    match id {
+        Some(id) => print(&debrief_of(
+            &sessions,
+            &list::resolve(&sessions, id)?,
+            reveal,
+        )?)?,
+        None if format == Format::Table => print(&list::list(&sessions, format)?)?,
+        None => print_exact(&list::list(&sessions, format)?)?,
+    }
+    Ok(Exit::Done)
+}
+
+fn debrief_of(sessions: &Sessions, id: &str, reveal: bool) -> anyhow::Result<String> {
+    let record = named_drill(sessions, id)?;
+    let dir = sessions.dir(id)?;
     // A colleague has finished it, so the journal here is incomplete.
     if dir.went_on().is_some()
         && let Ok(page) = fs::read_to_string(dir.path().join(DEBRIEF))
     {
-        print(&page)?;
-        return Ok(Exit::Done);
+        return Ok(page);
     }
-    let Some((page, _)) = debriefed(&sessions, &id, &record, reveal)? else {
-        return Err(bad_input(format!(
+    match debriefed(sessions, id, &record, reveal)? {
+        Some((page, _)) => Ok(page),
+        None => Err(bad_input(format!(
             "the drill {id} is not finished. `firstlight resume {id}` continues it; --reveal shows its fault"
-        )));
-    };
-    print(&page)?;
-    Ok(Exit::Done)
+        ))),
+    }
 }

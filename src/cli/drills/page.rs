@@ -3,9 +3,9 @@
 use super::{
     super::page::{Page, Side},
     activity::{self, Noted},
-    debrief::{Debrief, Decision, Loss, Outage},
+    debrief::{Against, Debrief, Decision, Loss, Outage},
     fault::{Fault, System},
-    reactions::Happening,
+    reactions::{Happening, Reaction},
     record::DrillRecord,
     surprise::What,
 };
@@ -23,18 +23,21 @@ pub fn page(
     earlier: &[String],
 ) -> String {
     let mut page = Page::default();
-    let names = if debrief.people.is_empty() {
-        String::new()
+    let with = if debrief.people.is_empty() {
+        ""
     } else {
-        format!(" with {}", debrief.people.join(", "))
+        " with "
     };
-    let lesson = fault.lesson();
-    page.words(
-        "",
-        &format!("DEBRIEF of the drill{names}, {}", moment(debrief.began_ms)),
+    let (names, began) = (debrief.people.join(", "), moment(debrief.began_ms));
+    page.words("", &format!("DEBRIEF of the drill{with}{names}, {began}"));
+    page.field("fault", &format!("{} ({})", fault.lesson().0, fault.name()));
+    page.field(
+        "diagnosis",
+        &match debrief.diagnosis_ms {
+            Some(ms) => format!("{} until you decided what to do", duration(ms)),
+            None => "nobody decided what to do".to_owned(),
+        },
     );
-    page.field("fault", &format!("{} ({})", lesson.fault, fault.name()));
-    page.field("diagnosis", &diagnosis(debrief.diagnosis_ms));
     page.field("outage", &outage(debrief.outage));
     if let Some(unit) = record.system.unit() {
         page.field("lost", &lost(unit, debrief));
@@ -60,13 +63,6 @@ pub fn page(
     page.line("Repeat it with:");
     page.push_command(&record.command());
     page.text().to_owned()
-}
-
-fn diagnosis(ms: Option<u64>) -> String {
-    ms.map_or_else(
-        || "nobody decided what to do".to_owned(),
-        |ms| format!("{} until you decided what to do", duration(ms)),
-    )
 }
 
 fn outage(outage: Outage) -> String {
@@ -120,42 +116,36 @@ fn decisions(page: &mut Page, debrief: &Debrief) {
     } else {
         format!("The decisions took {took} (time since the start, duration):")
     });
-    let mut rows = Vec::new();
-    for one in longest {
-        let colon = if one.what.ends_with('?') { "" } else { ":" };
-        let answers = if one.answers.is_empty() {
-            String::new()
-        } else {
-            format!("{colon} {}", one.answers.join(", "))
-        };
-        let mut cells = vec![clock(one.at_ms), duration(one.took_ms)];
-        cells.extend(debrief.was_handed_over.then(|| one.by.clone()));
-        cells.push(format!("{}{answers}", one.what));
-        rows.push(cells);
-    }
-    let mut sides = vec![Side::Left, Side::Right, Side::Left];
-    sides.extend(debrief.was_handed_over.then_some(Side::Left));
-    page.table(&sides, &rows);
+    let rows: Vec<_> = longest
+        .iter()
+        .map(|one| {
+            let colon = match (one.answers.is_empty(), one.what.ends_with('?')) {
+                (true, _) => "",
+                (_, true) => " ",
+                _ => ": ",
+            };
+            let mut cells = vec![clock(one.at_ms), duration(one.took_ms)];
+            cells.extend(debrief.was_handed_over.then(|| one.by.clone()));
+            cells.push(format!("{}{colon}{}", one.what, one.answers.join(", ")));
+            cells
+        })
+        .collect();
+    page.table(&[Side::Left, Side::Right, Side::Left, Side::Left], &rows);
 }
 
 fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
-    let who = |by: &str| match by {
-        _ if !debrief.was_handed_over => "You".to_owned(),
-        "" => "Somebody".to_owned(),
-        name => name.to_owned(),
-    };
     let answers = debrief.against.iter().map(|one| {
-        format!(
-            "{} chose \u{201c}{}\u{201d} at \u{201c}{}\u{201d}; recommended was \u{201c}{}\u{201d}.",
-            who(&one.by),
-            one.chosen,
-            one.question,
-            one.recommended
-        )
+        let Against { by, question, chosen, recommended } = one;
+        let did = format!("chose \u{201c}{chosen}\u{201d} at \u{201c}{question}\u{201d}; recommended was \u{201c}{recommended}\u{201d}.");
+        (by.clone(), did)
     });
-    let overridden = debrief.overridden.iter();
-    let overridden = overridden.map(|one| format!("{} {}", who(&one.by), one.did));
-    answers.chain(overridden).collect()
+    let all = answers.chain(debrief.overridden.clone());
+    all.map(|(by, did)| match by.as_str() {
+        _ if !debrief.was_handed_over => format!("You {did}"),
+        "" => format!("Somebody {did}"),
+        _ => format!("{by} {did}"),
+    })
+    .collect()
 }
 
 fn happening(one: &Happening) -> String {
@@ -171,13 +161,10 @@ fn happening(one: &Happening) -> String {
         (_, None) => format!(" {missed}."),
     };
     let reaction = match &one.reaction {
-        Some(reaction) => {
-            let after = duration(reaction.after_ms);
-            format!(
-                " The reaction came after {after}: \u{201c}{}\u{201d}.",
-                reaction.what
-            )
-        }
+        Some(Reaction { after_ms, what }) => format!(
+            " The reaction came after {}: \u{201c}{what}\u{201d}.",
+            duration(*after_ms)
+        ),
         None if one.needs_reaction => " Nobody reacted to it.".to_owned(),
         None => String::new(),
     };
@@ -185,10 +172,9 @@ fn happening(one: &Happening) -> String {
 }
 
 fn section(page: &mut Page, title: &str, lines: &[String]) {
-    if lines.is_empty() {
-        return;
+    if !lines.is_empty() {
+        page.line(title);
     }
-    page.line(title);
     for line in lines {
         page.words("  - ", line);
     }
@@ -208,12 +194,12 @@ fn better(record: &DrillRecord, fault: &Fault, debrief: &Debrief) -> String {
             fault.left_to_do()
         );
     }
-    let best = fault.lesson().best;
+    let (_, best) = fault.lesson();
     let mut happened = debrief.happenings.iter();
     if happened.any(|one| one.kind == Some(What::NewestBackupDamaged)) {
         return best.replace("the newest ", "the newest undamaged ");
     }
-    best
+    best.to_owned()
 }
 
 fn not_judged(debrief: &Debrief) -> String {

@@ -9,14 +9,14 @@ use session::{Event, State, StepCondition, step_condition};
 use text::units::Stamp;
 
 /// The people who drove the session.
-#[derive(Debug)]
 pub struct People<'a> {
     drill: &'a DrillRecord,
     /// The names by the user name of the operator.
     names: BTreeMap<String, String>,
     /// Everyone who drove the session, in order. The last one may not drive it any more.
     all: Vec<String>,
-    now: String,
+    /// The person who drives the session.
+    pub now: String,
     /// When the session was opened or last resumed, in milliseconds UTC.
     since_ms: i64,
 }
@@ -40,24 +40,15 @@ impl<'a> People<'a> {
     /// Another process has resumed the session. Its driver was asked for a name, or has a user name.
     pub fn resumed(&mut self, operator: &str, at: Stamp) {
         let since_ms = std::mem::replace(&mut self.since_ms, at.utc_ms);
-        let joined = self.drill.joined.iter().rev();
-        let joined = joined
-            .filter(|one| since_ms < one.at_ms && one.at_ms <= at.utc_ms)
-            .map(|one| one.name.clone())
-            .next();
-        if let Some(name) = joined {
-            self.names.insert(operator.to_owned(), name);
+        let mut joined = self.drill.joined.iter();
+        if let Some(one) = joined.rfind(|one| since_ms < one.at_ms && one.at_ms <= at.utc_ms) {
+            self.names.insert(operator.to_owned(), one.name.clone());
         }
         let name = self.names.entry(operator.to_owned());
         self.now = name.or_insert_with(|| operator.to_owned()).clone();
         if !self.all.contains(&self.now) {
             self.all.push(self.now.clone());
         }
-    }
-
-    /// Who drives the session.
-    pub fn now(&self) -> &str {
-        &self.now
     }
 
     /// True if somebody else continued the session.
@@ -67,24 +58,22 @@ impl<'a> People<'a> {
 
     /// Everyone who took part. Empty if nobody gave a name, and nobody else continued the session.
     pub fn all(self) -> Vec<String> {
+        let mut all = self.drill.names.clone();
         if self.has_changed() {
-            let mut all = self.drill.names.clone();
-            let later = usize::from(!all.is_empty());
-            all.extend(self.all.into_iter().skip(later));
-            return all;
+            all.extend(self.all.into_iter().skip(usize::from(!all.is_empty())));
         }
-        self.drill.names.clone()
+        all
     }
 }
 
 /// How long each step waited for a person. Time does not count while something runs, while nobody drives the session,
 /// and while Firstlight plays the trainee.
-#[derive(Debug)]
 pub struct Waits {
     last: Stamp,
     has_begun: bool,
     has_person: bool,
-    before_start: u64,
+    /// How long the start of the session waited.
+    pub before_start: u64,
     steps: HashMap<StepId, u64>,
 }
 
@@ -103,38 +92,26 @@ impl Waits {
     pub fn take(&mut self, state: &State, record: &Record) {
         let passed = record.at.since(self.last);
         self.last = record.at;
-        // Nobody was there before, even if the last process ended without a word.
-        if let Event::Resumed { .. } = &record.event {
-            self.has_person = true;
-            return;
-        }
-        if matches!(&record.event, Event::Noted { text } if text.starts_with(TAKEN_OVER)) {
-            return;
-        }
-        if self.has_person && !self.has_begun {
-            self.before_start += passed;
-        } else if self.has_person
-            && let Some(step) = waiting(state)
-        {
-            *self.steps.entry(step.clone()).or_default() += passed;
-        }
         match &record.event {
-            Event::Began => self.has_begun = true,
-            Event::Confirmed { step, shown, .. } => {
-                // Without a person, the record has the title and the reason of the step.
-                let title = ui::report::title(state, step);
-                if shown.starts_with(&format!("{title}: ")) {
-                    self.has_person = false;
-                    self.steps.clear();
+            // Nobody was there before, even if the last process ended without a word.
+            Event::Resumed { .. } => self.has_person = true,
+            Event::Noted { text } if text.starts_with(TAKEN_OVER) => {}
+            _ if !self.has_person => {}
+            _ if !self.has_begun => self.before_start += passed,
+            _ => {
+                if let Some(step) = waiting(state) {
+                    *self.steps.entry(step.clone()).or_default() += passed;
                 }
             }
-            _ => {}
         }
-    }
-
-    /// How long the start of the session waited.
-    pub fn before_start(&self) -> u64 {
-        self.before_start
+        self.has_begun |= matches!(record.event, Event::Began);
+        // Without a person, the record has the title and the reason of the step.
+        if let Event::Confirmed { step, shown, .. } = &record.event
+            && shown.starts_with(&format!("{}: ", ui::report::title(state, step)))
+        {
+            self.has_person = false;
+            self.steps.clear();
+        }
     }
 
     /// How long this step has waited since its last decision.

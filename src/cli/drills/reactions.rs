@@ -1,12 +1,14 @@
 //! Lists the surprises of a drill and the excluded hosts that came back, with the trainee's first reaction to each.
 
+use std::slice::from_ref;
+
 use super::surprise::{Happened, What};
 use engine::journal::Record;
-use runbook::model::{HostName, StepId};
+use runbook::model::HostName;
 use session::{Answer, Event, Finding, Outcome, State};
 
 /// Something that happened during the drill, and how long it took until someone reacted.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct Happening {
     /// The kind of surprise; `None` for an excluded host that came back.
     pub kind: Option<What>,
@@ -22,7 +24,7 @@ pub struct Happening {
 }
 
 /// The first thing that the trainee did about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, PartialEq)]
 pub struct Reaction {
     /// How long after it happened.
     pub after_ms: u64,
@@ -45,7 +47,7 @@ pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> V
             needs_reaction: one.what == What::HostDies && one.failed.is_none(),
         }
     });
-    let mut seen: Vec<&HostName> = Vec::new();
+    let mut seen = Vec::new();
     let returned = records.iter().filter_map(|record| match &record.event {
         Event::HostBack { host, finding, .. }
             if *finding != Finding::Unknown && !seen.contains(&host) =>
@@ -87,7 +89,7 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
     let host = happened.host.as_deref();
     let mut is_found = false;
     // The steps that have to run again because of it.
-    let mut again: Vec<&StepId> = Vec::new();
+    let mut again = Vec::new();
     for record in since(records, happened.at_ms) {
         let event = &record.event;
         is_found |= finds(event, happened);
@@ -110,7 +112,11 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
                 answer: Some(Answer::Picked { value, .. }),
             } if is_found && avoids(value, happened) => {
                 let input = state.runbook().input(input);
-                Some(input.map_or_else(String::new, |(_, input)| input.title.clone()))
+                Some(
+                    input
+                        .map(|(_, input)| input.title.clone())
+                        .unwrap_or_default(),
+                )
             }
             _ => host.and_then(|host| handled(event, host)),
         };
@@ -133,14 +139,7 @@ fn finds(event: &Event, happened: &Happened) -> bool {
     if happened.what == What::SessionKilled {
         return matches!(event, Event::Resumed { .. });
     }
-    let is_it = |host: Option<&HostName>, text: &str| match (&happened.host, &happened.file) {
-        (Some(wanted), _) => {
-            host.is_some_and(|host| host.as_str() == wanted) || has_word(text, wanted)
-        }
-        (None, Some(file)) => text.contains(file),
-        (None, None) => false,
-    };
-    match event {
+    let (hosts, text) = match event {
         Event::Observed {
             host,
             finding,
@@ -152,23 +151,27 @@ fn finds(event: &Event, happened: &Happened) -> bool {
             finding,
             seen,
             ..
-        } => *finding != Finding::Holds && is_it(Some(host), seen),
+        } if *finding != Finding::Holds => (from_ref(host), seen.as_str()),
         Event::AttemptFinished {
             outcome: Outcome::Refused { why } | Outcome::Failed { why } | Outcome::InDoubt { why },
             ..
-        } => is_it(None, why),
-        Event::RowStopped { host, why, .. } => is_it(Some(host), why),
-        Event::HostLeftOut { host, .. } | Event::HostBack { host, .. } => is_it(Some(host), ""),
-        Event::StepReopened { hosts, why, .. } => {
-            is_it(None, why) || hosts.iter().any(|host| is_it(Some(host), ""))
+        } => (&[][..], why.as_str()),
+        Event::RowStopped { host, why, .. } => (from_ref(host), why.as_str()),
+        Event::HostLeftOut { host, .. } | Event::HostBack { host, .. } => (from_ref(host), ""),
+        Event::StepReopened { hosts, why, .. } => (hosts.as_slice(), why.as_str()),
+        _ => return false,
+    };
+    match &happened.host {
+        Some(wanted) => {
+            let words = text.split(|char: char| !char.is_alphanumeric() && char != '-');
+            hosts
+                .iter()
+                .map(HostName::as_str)
+                .chain(words)
+                .any(|word| word == wanted)
         }
-        _ => false,
+        None => happened.file.iter().any(|file| text.contains(file)),
     }
-}
-
-fn has_word(text: &str, wanted: &str) -> bool {
-    text.split(|char: char| !char.is_alphanumeric() && char != '-')
-        .any(|word| word == wanted)
 }
 
 /// Says whether the trainee excluded, included or repaired the host.

@@ -16,6 +16,7 @@ use super::{
     fault::{Fault, System},
     surprise::{Happened, Surprise},
 };
+use engine::journal::Sessions;
 
 const FILE: &str = "drill.json";
 /// The page that is printed at the end.
@@ -24,7 +25,7 @@ pub const DEBRIEF: &str = "debrief.txt";
 pub const FORMAT: u32 = 1;
 
 /// A drill.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DrillRecord {
     pub format: u32,
     pub system: System,
@@ -39,19 +40,17 @@ pub struct DrillRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_dirs: Vec<PathBuf>,
     /// The value of `--surprises`.
-    #[serde(default)]
     pub surprises_from: Option<String>,
     #[serde(default)]
     pub surprises: Vec<Surprise>,
     #[serde(default)]
     pub happened: Vec<Happened>,
     /// The result, once the drill is over.
-    #[serde(default)]
     pub result: Option<DrillResult>,
 }
 
 /// Somebody who continued a drill.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub struct Joined {
     /// Right before the session was resumed, in milliseconds UTC.
     pub at_ms: i64,
@@ -60,7 +59,7 @@ pub struct Joined {
 }
 
 /// The result of a drill, for the list of all drills. Times are in milliseconds. A missing value is unknown.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DrillResult {
     pub scenario: String,
@@ -85,16 +84,19 @@ pub struct DrillResult {
 
 impl DrillRecord {
     /// Reads the file of a session. Returns `None` if the session is no drill.
+    pub fn of(sessions: &Sessions, id: &str) -> anyhow::Result<Option<Self>> {
+        Self::read(sessions.dir(id)?.path())
+    }
+
+    /// The same for the session in this directory.
     pub fn read(dir: &Path) -> anyhow::Result<Option<Self>> {
         let path = dir.join(FILE);
-        let bytes = match fs::read(&path) {
+        let reading = format!("reading {}", path.display());
+        let bytes = match fs::read(path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            other => other.with_context(|| format!("reading {}", path.display()))?,
+            other => other.context(reading.clone())?,
         };
-        let record = serde_json::from_slice(&bytes);
-        record
-            .map(Some)
-            .with_context(|| format!("reading {}", path.display()))
+        serde_json::from_slice(&bytes).map(Some).context(reading)
     }
 
     /// Replaces the file completely or not at all.
@@ -113,9 +115,10 @@ impl DrillRecord {
 
     /// Everyone who took part, as far as it is known.
     pub fn people(&self) -> Vec<String> {
-        let known = self.result.as_ref().map(|result| &result.people);
-        if let Some(people) = known.filter(|people| !people.is_empty()) {
-            return people.clone();
+        if let Some(result) = &self.result
+            && !result.people.is_empty()
+        {
+            return result.people.clone();
         }
         let joined = self.joined.iter().map(|one| one.name.clone());
         self.names.iter().cloned().chain(joined).collect()
@@ -127,12 +130,9 @@ impl DrillRecord {
         let mut words = vec!["firstlight", "drill"];
         words.extend((self.system != System::Aurora).then_some(system.as_str()));
         words.extend(["--seed", &seed]);
-        words.extend(
-            self.surprises_from
-                .as_deref()
-                .into_iter()
-                .flat_map(|from| ["--surprises", from]),
-        );
+        if let Some(from) = &self.surprises_from {
+            words.extend(["--surprises", from]);
+        }
         super::super::page::command(&words)
     }
 }

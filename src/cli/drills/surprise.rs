@@ -7,14 +7,16 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    super::{locate, practice_system::HEALTHY},
+    super::locate,
     fault::{Fault, System},
 };
+use practice::Scenario;
 use runbook::{
     Problems,
     check::{Document, merge, read},
     checker::Checker,
     duration_ms,
+    inventory::scalar_text,
     model::Danger,
     problem::{DocPath, nearest, one_of},
 };
@@ -90,10 +92,9 @@ pub enum When {
 pub struct Surprise {
     pub when: When,
     pub what: What,
-    #[serde(default)]
     pub host: Option<String>,
     /// The name of the damage.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
 }
 
@@ -105,21 +106,20 @@ pub struct Happened {
     /// When, in milliseconds UTC.
     pub at_ms: i64,
     pub what: What,
-    #[serde(default)]
     pub host: Option<String>,
     /// The name of the damage.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
     /// The name of the damaged file.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
     /// Why it did not happen after all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub failed: Option<String>,
 }
 
 /// Surprises for a drill.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct RawSurprises {
     /// Version of this format: 1.
@@ -133,7 +133,7 @@ struct RawSurprises {
 }
 
 /// An event. It has exactly one of `after`, `while` and `at`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct RawSurprise {
     /// What happens. For your own practice system, the name of a damage.
@@ -188,10 +188,7 @@ impl What {
 
     /// Its name in a file with surprises.
     pub fn name(self) -> String {
-        serde_json::to_value(self)
-            .ok()
-            .and_then(|name| name.as_str().map(str::to_owned))
-            .unwrap_or_default()
+        scalar_text(&serde_json::json!(self))
     }
 
     fn needs_host(self) -> bool {
@@ -212,24 +209,17 @@ pub fn find(word: &str, system: &System, seed: u64) -> anyhow::Result<Vec<Surpri
     if word == RANDOM {
         return random(system, seed);
     }
-    let included = INCLUDED.iter().find(|(name, _)| *name == word);
-    let (name, bytes) = match included {
-        Some((name, text)) => ((*name).to_owned(), text.as_bytes().to_vec()),
-        None => {
-            let names: Vec<&str> = INCLUDED.iter().map(|(name, _)| *name).collect();
-            let bytes = std::fs::read(word).with_context(|| {
-                format!(
-                    "reading the surprises {word} (included are {}, and {RANDOM} chooses one)",
-                    names.join(", ")
-                )
-            })?;
-            (word.to_owned(), bytes)
-        }
+    let bytes = match INCLUDED.iter().find(|(name, _)| *name == word) {
+        Some(&(_, text)) => text.into(),
+        None => std::fs::read(word).with_context(|| {
+            let names = INCLUDED.map(|(name, _)| name).join(", ");
+            format!("reading the surprises {word} (included are {names}, and {RANDOM} chooses one)")
+        })?,
     };
-    let (of, surprises) = load(&name, &bytes).map_err(anyhow::Error::new)?;
+    let (of, surprises) = load(word, &bytes)?;
     anyhow::ensure!(
         of == *system,
-        "{name} has surprises for {}, and this drill is for {}",
+        "{word} has surprises for {}, and this drill is for {}",
         of.name(),
         system.name()
     );
@@ -238,43 +228,41 @@ pub fn find(word: &str, system: &System, seed: u64) -> anyhow::Result<Vec<Surpri
 
 /// Why a drill with these surprises needs a person. `None` if Firstlight can play the trainee.
 pub fn needs_person(surprises: &[Surprise]) -> Option<String> {
-    let (what, why) = surprises.iter().find_map(|one| match one.what {
-        What::NewestBackupDamaged => Some((one.what, "choose another backup")),
-        What::HostReturns => Some((one.what, "decide what to do with the host")),
-        _ => None,
-    })?;
-    Some(format!(
-        "this drill needs a person, who has to {why} after {}; without a person, use host-dies, helpful-colleague, \
-         full-disk or next-person",
-        what.name()
-    ))
+    surprises.iter().find_map(|one| {
+        let why = match one.what {
+            What::NewestBackupDamaged => "choose another backup",
+            What::HostReturns => "decide what to do with the host",
+            _ => return None,
+        };
+        Some(format!(
+            "this drill needs a person, who has to {why} after {}; without a person, use host-dies, helpful-colleague, \
+             full-disk or next-person",
+            one.what.name()
+        ))
+    })
 }
 
 /// The same seed always brings the same surprises, so that a colleague can repeat the drill.
 fn random(system: &System, seed: u64) -> anyhow::Result<Vec<Surprise>> {
     let hash = text::digest::sha256_hex(format!("surprises {seed}").as_bytes());
-    let mut numbers = hash.bytes().map(usize::from);
-    let mut pick = |among: &[&str]| {
-        let at = numbers.next().unwrap_or(0) % among.len().max(1);
-        among
-            .get(at)
-            .map_or_else(String::new, |&word| word.to_owned())
-    };
+    let mut digits = hash.bytes();
+    let [dies, is_early, is_second] =
+        [(); 3].map(|()| digits.next().unwrap_or(0).is_multiple_of(2));
     // Not the first host, which may have the only good data.
-    let (hosts, steps): (&[&str], &[&str]) = match system {
-        System::Etcd => (&["m2", "m3"], &["stop", "hold"]),
-        _ => (&["s2", "s3"], &["stop-schedulers", "hold"]),
+    let (stop, second, third) = match system {
+        System::Etcd => ("stop", "m2", "m3"),
+        _ => ("stop-schedulers", "s2", "s3"),
     };
-    let has_dead_host = Fault::of(system, seed)?.has_dead_host();
-    let what = match pick(&["dies", "starts"]).as_str() {
-        // Without a second host there would be no quorum.
-        "dies" if !has_dead_host => What::HostDies,
-        _ => What::ColleagueStartsScheduler,
-    };
+    // Without a second host there would be no quorum.
+    let may_die = Fault::of(system, seed)? != Fault::Aurora(Scenario::DeadHost);
     Ok(vec![Surprise {
-        when: When::After(pick(steps)),
-        what,
-        host: Some(pick(hosts)),
+        when: When::After(if is_early { stop } else { "hold" }.to_owned()),
+        what: if dies && may_die {
+            What::HostDies
+        } else {
+            What::ColleagueStartsScheduler
+        },
+        host: Some(if is_second { second } else { third }.to_owned()),
         damage: None,
     }])
 }
@@ -283,38 +271,38 @@ fn random(system: &System, seed: u64) -> anyhow::Result<Vec<Surprise>> {
 /// end of the session.
 fn own(system: &System, seed: u64, wants_damage: bool) -> anyhow::Result<Vec<Surprise>> {
     let runbook = locate::loaded(&system.runbook()?)?;
-    let changes = runbook
+    let (_, step) = runbook
         .steps()
         .find(|(_, step)| step.danger != Danger::Reads)
         .with_context(|| format!("the runbook of {} changes nothing", system.name()))?;
-    let fault = Fault::of(system, seed)?;
-    let others = damages(system)?
-        .into_iter()
-        .filter(|name| *name != fault.name() && wants_damage);
-    let others: Vec<String> = others.collect();
-    let number = usize::try_from(seed)? % others.len().max(1);
-    let damage = others.into_iter().nth(number);
+    let fault = Fault::of(system, seed)?.name();
+    let mut others = damages(system)?;
+    others.retain(|name| wants_damage && *name != fault);
+    let damage = others
+        .get(usize::try_from(seed)? % others.len().max(1))
+        .cloned();
     Ok(vec![Surprise {
-        when: When::After(changes.1.id.to_string()),
-        what: damage
-            .as_ref()
-            .map_or(What::SessionKilled, |_| What::Damage),
+        when: When::After(step.id.to_string()),
+        what: if damage.is_some() {
+            What::Damage
+        } else {
+            What::SessionKilled
+        },
         host: None,
         damage,
     }])
 }
 
-/// The names of all damages of a system with scripts.
+/// The names of all damages of a system.
 fn damages(system: &System) -> anyhow::Result<Vec<String>> {
-    let scripts = system.scripts().context("it has no scripts")?;
-    let damages = scripts.damages()?.into_iter();
-    let broken = damages.filter(|damage| damage.name != HEALTHY);
-    Ok(broken.map(|damage| damage.name).collect())
+    let faults = system.faults()?;
+    let broken = faults.iter().filter(|fault| !fault.is_false_alarm());
+    Ok(broken.map(Fault::name).collect())
 }
 
 /// Creates a file with surprises to fill in.
 pub fn new(path: &str) -> anyhow::Result<()> {
-    let made = File::options().write(true).create_new(true).open(path);
+    let made = File::create_new(path);
     made.and_then(|mut file| file.write_all(TEMPLATE.as_bytes()))
         .with_context(|| format!("writing {path}"))?;
     tell!(
@@ -337,7 +325,18 @@ pub fn load(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problem
     let mut checker = Checker::new(name, &node);
     let mut found = None;
     match serde_json::from_value::<RawSurprises>(value) {
-        Ok(raw) => found = checked(&mut checker, Path::new(name), raw),
+        Ok(raw) => match Names::of(Path::new(name), raw.system) {
+            Ok(names) => {
+                let all = raw.surprises.into_iter().enumerate();
+                let surprises = all
+                    .filter_map(|(at, one)| names.check(&mut checker, at, one))
+                    .collect();
+                found = Some((names.system, surprises));
+            }
+            Err(error) => {
+                checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
+            }
+        },
         Err(error) if shape.problems.0.is_empty() => {
             let message = format!("it does not have the shape of a file with surprises: {error}");
             checker.report(&DocPath::root(), message, None);
@@ -345,165 +344,128 @@ pub fn load(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problem
         Err(_) => {}
     }
     let problems = merge(shape, checker.problems);
-    match found {
-        Some(found) if problems.0.is_empty() => Ok(found),
-        _ => Err(problems),
-    }
-}
-
-fn checked(
-    checker: &mut Checker<'_>,
-    file: &Path,
-    raw: RawSurprises,
-) -> Option<(System, Vec<Surprise>)> {
-    let found = system_of(file, raw.system).and_then(|system| Ok((Names::of(&system)?, system)));
-    let (names, system) = match found {
-        Ok(found) => found,
-        Err(error) => {
-            checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
-            return None;
-        }
-    };
-    let all = DocPath::root().key("surprises");
-    let surprises = raw
-        .surprises
-        .into_iter()
-        .enumerate()
-        .filter_map(|(at, one)| {
-            let path = all.index(at);
-            let what = match names.event(&one.event) {
-                Ok(what) => what,
-                Err(known) => {
-                    let known = known.iter().map(String::as_str);
-                    let message = format!("there is no event {}", one.event);
-                    checker.report(&path.key("event"), message, Some(one_of(known)));
-                    return None;
-                }
-            };
-            let hosts = Some(one_of(names.hosts.iter().copied()));
-            match &one.host {
-                Some(_) if names.hosts.is_empty() => {
-                    let message = "`host` has no effect here: the script `damage` chooses the host";
-                    checker.report(&path.key("host"), message, None);
-                }
-                Some(host) if !names.hosts.contains(&host.as_str()) => {
-                    let message = format!("there is no host {host} in this drill");
-                    checker.report(&path.key("host"), message, hosts);
-                }
-                None if what.needs_host() => {
-                    let message = "`host` is missing: this event happens to a host";
-                    checker.report(&path, message, hosts);
-                }
-                _ => {}
-            }
-            let when = when(checker, &path, &one, &names.steps)?;
-            Some(Surprise {
-                when,
-                what,
-                host: one.host,
-                damage: (what == What::Damage).then_some(one.event),
-            })
-        });
-    let surprises = surprises.collect();
-    Some((system, surprises))
+    found.filter(|_| problems.0.is_empty()).ok_or(problems)
 }
 
 /// The names that surprises for a system can use.
 struct Names {
+    system: System,
     hosts: Vec<&'static str>,
     steps: Vec<String>,
-    damages: Vec<String>,
-    events: Vec<What>,
+    events: Vec<(String, What)>,
 }
 
 impl Names {
-    fn of(system: &System) -> anyhow::Result<Self> {
+    /// Reads the `system` of a file. A path begins at the directory of the file.
+    fn of(file: &Path, system: Option<String>) -> anyhow::Result<Self> {
+        let mut system = system.map(System::from).unwrap_or_default();
+        if let System::Own(dir) = &system {
+            let dir = file.parent().unwrap_or(Path::new(".")).join(dir);
+            system = System::parse(&dir.display().to_string())?;
+        }
         let runbook = locate::loaded(&system.runbook()?)?;
-        let mut events = What::ALL.to_vec();
-        let (hosts, damages) = match system {
-            System::Aurora => (vec!["s1", "s2", "s3"], Vec::new()),
+        let mut events = What::ALL.map(|what| (what.name(), what)).to_vec();
+        let hosts = match system {
+            System::Aurora => vec!["s1", "s2", "s3"],
             System::Etcd => {
-                events.retain(|event| *event != What::DiskFills);
-                (vec!["m1", "m2", "m3"], Vec::new())
+                events.retain(|(_, what)| *what != What::DiskFills);
+                vec!["m1", "m2", "m3"]
             }
             System::Own(_) => {
-                events = vec![What::SessionKilled];
-                (Vec::new(), damages(system)?)
+                events = damages(&system)?
+                    .into_iter()
+                    .map(|name| (name, What::Damage))
+                    .collect();
+                events.push((What::SessionKilled.name(), What::SessionKilled));
+                Vec::new()
             }
         };
-        let steps = runbook.steps().map(|(_, step)| step.id.to_string());
+        let steps = runbook
+            .steps()
+            .map(|(_, step)| step.id.to_string())
+            .collect();
         Ok(Self {
+            system,
             hosts,
-            steps: steps.collect(),
-            damages,
+            steps,
             events,
         })
     }
 
-    /// The event with this name.
-    fn event(&self, name: &str) -> Result<What, Vec<String>> {
-        if self.damages.iter().any(|damage| damage == name) {
-            return Ok(What::Damage);
+    /// Checks the surprise at this position of its file.
+    fn check(&self, checker: &mut Checker<'_>, at: usize, one: RawSurprise) -> Option<Surprise> {
+        let path = DocPath::root().key("surprises").index(at);
+        let Some(&(_, what)) = self.events.iter().find(|(name, _)| *name == one.event) else {
+            let known = one_of(self.events.iter().map(|(name, _)| name.as_str()));
+            checker.report(
+                &path.key("event"),
+                format!("there is no event {}", one.event),
+                Some(known),
+            );
+            return None;
+        };
+        let hosts = Some(one_of(self.hosts.iter().copied()));
+        match one.host.as_deref() {
+            Some(_) if self.hosts.is_empty() => {
+                let message = "`host` has no effect here: the script `damage` chooses the host";
+                checker.report(&path.key("host"), message, None);
+            }
+            Some(host) if !self.hosts.contains(&host) => {
+                checker.report(
+                    &path.key("host"),
+                    format!("there is no host {host} in this drill"),
+                    hosts,
+                );
+            }
+            None if what.needs_host() => {
+                checker.report(
+                    &path,
+                    "`host` is missing: this event happens to a host",
+                    hosts,
+                );
+            }
+            _ => {}
         }
-        let found = self.events.iter().find(|what| what.name() == name);
-        found.copied().ok_or_else(|| {
-            let events = self.events.iter().map(|what| what.name());
-            self.damages.iter().cloned().chain(events).collect()
-        })
-    }
-}
-
-/// Reads `system`. A path begins at the directory of the file.
-fn system_of(file: &Path, named: Option<String>) -> anyhow::Result<System> {
-    match System::from(named.unwrap_or_else(|| "aurora".to_owned())) {
-        System::Own(dir) => {
-            let dir = file.parent().unwrap_or(Path::new(".")).join(dir);
-            System::parse(&dir.display().to_string())
-        }
-        known => Ok(known),
-    }
-}
-
-fn when(
-    checker: &mut Checker<'_>,
-    path: &DocPath,
-    one: &RawSurprise,
-    steps: &[String],
-) -> Option<When> {
-    let (key, step) = match (&one.after, &one.r#while, &one.at) {
-        (Some(step), None, None) => ("after", step),
-        (None, Some(step), None) => ("while", step),
-        (None, None, Some(time)) => match duration_ms(&runbook::inventory::scalar_text(time)) {
-            Ok(ms) => return Some(When::At(ms)),
-            Err(why) => {
-                checker.report(&path.key("at"), why, None);
+        let when = match (one.after, one.r#while, one.at) {
+            (Some(step), None, None) => {
+                When::After(self.step(checker, &path.key("after"), step)?)
+            }
+            (None, Some(step), None) => {
+                When::While(self.step(checker, &path.key("while"), step)?)
+            }
+            (None, None, Some(time)) => duration_ms(&scalar_text(&time))
+                .map(When::At)
+                .map_err(|why| checker.report(&path.key("at"), why, None))
+                .ok()?,
+            _ => {
+                checker.report(
+                    &path,
+                    "an event has exactly one of `after`, `while` and `at`",
+                    None,
+                );
                 return None;
             }
-        },
-        _ => {
-            let message = "an event has exactly one of `after`, `while` and `at`";
-            checker.report(path, message, None);
-            return None;
-        }
-    };
-    if !steps.contains(step) {
-        let known = steps.iter().map(String::as_str);
-        let hint = match nearest(step, known.clone()) {
-            Some(step) => format!("did you mean {step}?"),
-            None => format!("the steps are {}", steps.join(", ")),
         };
-        checker.report(
-            &path.key(key),
-            format!("there is no step {step}"),
-            Some(hint),
-        );
-        return None;
+        Some(Surprise {
+            when,
+            what,
+            host: one.host,
+            damage: (what == What::Damage).then_some(one.event),
+        })
     }
-    Some(if key == "after" {
-        When::After(step.clone())
-    } else {
-        When::While(step.clone())
-    })
+
+    /// Returns the step if the runbook has it.
+    fn step(&self, checker: &mut Checker<'_>, path: &DocPath, step: String) -> Option<String> {
+        if self.steps.contains(&step) {
+            return Some(step);
+        }
+        let hint = match nearest(&step, self.steps.iter().map(String::as_str)) {
+            Some(step) => format!("did you mean {step}?"),
+            None => format!("the steps are {}", self.steps.join(", ")),
+        };
+        checker.report(path, format!("there is no step {step}"), Some(hint));
+        None
+    }
 }
 
 #[cfg(test)]

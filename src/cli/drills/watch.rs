@@ -24,8 +24,10 @@ use super::{
     record::DrillRecord,
     surprise::{Happened, Surprise, What, When},
 };
-use engine::journal::SessionDir;
-use engine::system_clock;
+use engine::{
+    journal::{SessionDir, Sessions},
+    system_clock,
+};
 use practice::{Reply, Service, Verb};
 use session::Opened;
 
@@ -33,7 +35,6 @@ use session::Opened;
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// The practice cluster of a drill.
-#[derive(Debug, Clone)]
 pub enum DrillCluster {
     Aurora(Box<practice::Cluster>),
     /// etcd, or the user's own system.
@@ -87,7 +88,7 @@ impl DrillCluster {
             }
             (Self::Scripts(system), what) => {
                 let printed = system.damage(&[&what.name(), host])?;
-                Ok(Some(printed).filter(|_| what == What::NewestBackupDamaged))
+                Ok((what == What::NewestBackupDamaged).then_some(printed))
             }
             (Self::Aurora(cluster), What::NewestBackupDamaged) => {
                 let schedulers = cluster.plan().schedulers.iter();
@@ -123,12 +124,15 @@ fn damage(dirs: &[PathBuf]) -> anyhow::Result<String> {
         .flatten()
         .flatten()
         .filter(|entry| entry.path().is_file());
-    let newest = files.max_by_key(|entry| {
-        // Names of Aurora's backups contain their time. All files of a new cluster are equally old.
-        let written = entry.metadata().and_then(|facts| facts.modified()).ok();
-        (entry.file_name(), written)
-    });
-    let newest = newest.context("there is no backup")?;
+    // Names of Aurora's backups contain their time. All files of a new cluster are equally old.
+    let newest = files
+        .max_by_key(|entry| {
+            (
+                entry.file_name(),
+                entry.metadata().and_then(|facts| facts.modified()).ok(),
+            )
+        })
+        .context("there is no backup")?;
     let path = newest.path();
     let file = File::options().write(true).open(&path)?;
     let length = file.metadata()?.len();
@@ -138,7 +142,6 @@ fn damage(dirs: &[PathBuf]) -> anyhow::Result<String> {
 }
 
 /// The running watch. It ends when it is dropped.
-#[derive(Debug)]
 pub struct Watch {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
@@ -156,19 +159,19 @@ impl Drop for Watch {
 /// Starts to watch a session, if its drill has surprises left.
 pub fn watch(
     cluster: DrillCluster,
-    dir: &SessionDir,
+    sessions: &Sessions,
+    id: &str,
     began_ms: i64,
 ) -> anyhow::Result<Option<Watch>> {
-    let Some(record) = DrillRecord::read(dir.path())? else {
-        return Ok(None);
-    };
+    let dir = sessions.dir(id)?;
+    let record = DrillRecord::read(dir.path())?.unwrap_or_default();
     if record.surprises.len() <= record.happened.len() {
         return Ok(None);
     }
     let stop = Arc::new(AtomicBool::new(false));
     let mut watcher = Watcher {
         cluster,
-        dir: dir.clone(),
+        dir,
         record,
         began_ms,
         read: 0,
@@ -219,7 +222,7 @@ struct Watcher {
 }
 
 /// The steps that the journal has shown so far.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Steps {
     waiting: Vec<String>,
     done: Vec<String>,
@@ -254,21 +257,17 @@ impl Watcher {
         // The next look reads what this one could not.
         drop(self.read_on());
         let now = system_clock().utc_ms;
-        let due: Vec<(usize, Surprise)> = self
-            .record
-            .surprises
-            .iter()
-            .enumerate()
-            .filter(|(number, one)| {
-                let mut happened = self.record.happened.iter();
-                !happened.any(|past| past.number == *number)
-                    && self.steps.has_come(&one.when, now - self.began_ms)
-            })
-            .map(|(number, one)| (number, one.clone()))
-            .collect();
-        for (number, one) in due {
-            let triggered = self.cluster.trigger(&one);
-            let (file, failed) = match triggered {
+        for (number, one) in self.record.surprises.clone().into_iter().enumerate() {
+            if self
+                .record
+                .happened
+                .iter()
+                .any(|past| past.number == number)
+                || !self.steps.has_come(&one.when, now - self.began_ms)
+            {
+                continue;
+            }
+            let (file, failed) = match self.cluster.trigger(&one) {
                 Ok(file) => (file, None),
                 Err(error) => (None, Some(format!("{error:#}"))),
             };
@@ -296,15 +295,12 @@ impl Watcher {
         file.seek(SeekFrom::Start(self.read))?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
-        let whole = bytes
-            .iter()
-            .rposition(|byte| *byte == b'\n')
-            .map_or(0, |end| end + 1);
-        bytes.truncate(whole);
-        self.read += whole as u64;
-        bytes
-            .split(|byte| *byte == b'\n')
-            .for_each(|line| self.steps.take(line));
+        for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+            if line.ends_with(b"\n") {
+                self.read += line.len() as u64;
+                self.steps.take(line);
+            }
+        }
         Ok(())
     }
 }
