@@ -65,37 +65,15 @@ pub enum EvidenceError {
     /// There is no session.
     #[error("not saved to a file: files are only saved in a session")]
     NoSession,
-    /// The file would be too large.
-    #[error("not saved to a file: {name} has {bytes} bytes; the limit is {FILE_BYTES_MAX}")]
-    TooLarge {
-        /// Name of the file.
-        name: String,
-        /// Size of the file.
-        bytes: u64,
-    },
-    /// The session has reached its limits.
-    #[error(
-        "not saved to a file: this session already has {bytes} bytes of evidence in {files} files"
-    )]
-    Full {
-        /// Number of files.
-        files: u64,
-        /// Total size in bytes.
-        bytes: u64,
-    },
-    /// The file was changed after it was saved.
-    #[error("{file} has changed since it was saved: its SHA-256 is {found}, not {wanted}")]
-    Changed {
-        /// Path of the file.
-        file: String,
-        /// The expected digest.
-        wanted: String,
-        /// The actual digest.
-        found: String,
-    },
     /// The output does not name an evidence file.
     #[error("no evidence file is given")]
     NotNamed,
+    /// The file was changed after it was saved.
+    #[error("{0}")]
+    Changed(String),
+    /// The file or the session has reached a limit.
+    #[error("not saved to a file: {0}")]
+    OverLimit(String),
     /// A system call failed.
     #[error("{doing} {path}: {why}")]
     Io {
@@ -112,16 +90,16 @@ pub enum EvidenceError {
 pub struct Evidence {
     /// The session's directory.
     session: PathBuf,
-    held: Arc<Mutex<Option<Held>>>,
+    usage: Arc<Mutex<Option<Usage>>>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct Held {
+struct Usage {
     files: u64,
     bytes: u64,
 }
 
-fn doing<'p>(doing: &'static str, path: &'p Path) -> impl FnOnce(io::Error) -> EvidenceError + 'p {
+fn doing(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> EvidenceError {
     move |error| EvidenceError::Io {
         doing,
         path: path.display().to_string(),
@@ -134,7 +112,7 @@ impl Evidence {
     pub fn in_session(session: impl Into<PathBuf>) -> Self {
         Self {
             session: session.into(),
-            held: Arc::default(),
+            usage: Arc::default(),
         }
     }
 
@@ -153,39 +131,37 @@ impl Evidence {
     pub fn keep(&self, tag: &Tag, name: &str, bytes: &[u8]) -> Result<Kept, EvidenceError> {
         let size = bytes.len() as u64;
         if size > FILE_BYTES_MAX {
-            return Err(EvidenceError::TooLarge {
-                name: name.to_owned(),
-                bytes: size,
-            });
+            return Err(EvidenceError::OverLimit(format!(
+                "{name} has {size} bytes; the limit is {FILE_BYTES_MAX}"
+            )));
         }
         let sha256 = sha256_hex(bytes);
         let file = format!("{EVIDENCE}/{}", tag.file_name(name, &sha256));
-        let path = self.session.join(&file);
         let kept = Kept {
+            path: self.session.join(&file),
             file,
-            path: path.clone(),
             sha256,
             bytes: size,
         };
         let dir = self.session.join(EVIDENCE);
         // Locked during the whole function, because an action and a check may save files at the same time.
-        let mut held = lock(&self.held);
-        let now = match *held {
+        let mut usage = lock(&self.usage);
+        let now = match *usage {
             Some(now) => now,
             None => self.open(&dir)?,
         };
-        if holds(&path, bytes) {
-            *held = Some(now);
+        if holds(&kept.path, bytes) {
+            *usage = Some(now);
             return Ok(kept);
         }
         if now.files >= FILES_MAX || now.bytes.saturating_add(size) > SESSION_BYTES_MAX {
-            return Err(EvidenceError::Full {
-                files: now.files,
-                bytes: now.bytes,
-            });
+            return Err(EvidenceError::OverLimit(format!(
+                "this session already has {} bytes of evidence in {} files",
+                now.bytes, now.files
+            )));
         }
-        write_whole(&dir, &path, bytes)?;
-        *held = Some(Held {
+        write_whole(&dir, &kept.path, bytes)?;
+        *usage = Some(Usage {
             files: now.files + 1,
             bytes: now.bytes + size,
         });
@@ -200,18 +176,18 @@ impl Evidence {
     }
 
     /// Creates the directory, or counts the files of an earlier process.
-    fn open(&self, dir: &Path) -> Result<Held, EvidenceError> {
+    fn open(&self, dir: &Path) -> Result<Usage, EvidenceError> {
         match DirBuilder::new().mode(0o700).create(dir) {
             Ok(()) => sync_dir(&self.session)?,
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             Err(error) => return Err(doing("making", dir)(error)),
         }
-        let mut held = Held::default();
+        let mut usage = Usage::default();
         for entry in fs::read_dir(dir).map_err(doing("reading", dir))?.flatten() {
-            held.files += 1;
-            held.bytes += entry.metadata().map_or(0, |found| found.len());
+            usage.files += 1;
+            usage.bytes += entry.metadata().map_or(0, |found| found.len());
         }
-        Ok(held)
+        Ok(usage)
     }
 
     /// Reads the file that an output names (`file`, `sha256`) and checks that it has not changed.
@@ -221,11 +197,8 @@ impl Evidence {
             return Err(EvidenceError::NotNamed);
         };
         // Only names in the evidence directory are valid.
-        let name = file
-            .strip_prefix(EVIDENCE)
-            .and_then(|rest| rest.strip_prefix('/'))
-            .ok_or(EvidenceError::NotNamed)?;
-        if name.contains('/') || name.starts_with('.') {
+        let (dir, name) = file.split_once('/').ok_or(EvidenceError::NotNamed)?;
+        if dir != EVIDENCE || name.contains('/') || name.starts_with('.') {
             return Err(EvidenceError::NotNamed);
         }
         let here = self.session.join(file);
@@ -243,11 +216,9 @@ impl Evidence {
             .map_err(doing("reading", &path))?;
         let found = sha256_hex(&bytes);
         if found != wanted {
-            return Err(EvidenceError::Changed {
-                file: file.to_owned(),
-                wanted: wanted.to_owned(),
-                found,
-            });
+            return Err(EvidenceError::Changed(format!(
+                "{file} has changed since it was saved: its SHA-256 is {found}, not {wanted}"
+            )));
         }
         Ok(bytes)
     }
@@ -299,16 +270,10 @@ impl Tag {
             Self::Attempt(attempt) => format!("{attempt}-{name}"),
             Self::Look(look) => format!("{look}-{}-{name}", sha256.get(..DIGITS).unwrap_or(sha256)),
         };
-        let whole: String = whole
-            .chars()
-            .map(|c| {
-                if c.is_ascii_alphanumeric() || "._-".contains(c) {
-                    c
-                } else {
-                    '_'
-                }
-            })
-            .collect();
+        let whole = whole.replace(
+            |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c),
+            "_",
+        );
         let from = whole.len().saturating_sub(NAME_MAX);
         // The end of the name is kept, because it tells what the file contains.
         whole
@@ -381,7 +346,7 @@ mod tests {
         fs::write(&kept.path, b"evil").unwrap();
         assert!(matches!(
             evidence.read(&kept.to_value()),
-            Err(EvidenceError::Changed { .. })
+            Err(EvidenceError::Changed(_))
         ));
         for file in [
             "/etc/passwd",

@@ -14,7 +14,7 @@ use std::{
     fs::File,
     io::{self, Read as _, Seek as _, SeekFrom},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
+    sync::Mutex,
     time::Duration,
 };
 
@@ -27,11 +27,12 @@ use tokio::{
 
 use super::{
     prediction_copies::PredictionCopies,
-    session_mark::{FoundMark, MarkPlaces, Marked, Place, SessionMark, stopped_by},
+    session_mark::{
+        FoundMark, JOURNAL, MarkPlaces, Marked, Place, SessionMark, no_answer, stopped_by,
+    },
 };
-use aurora::backups::words;
-use engine::Mirror;
-use engine::journal::Head;
+
+use engine::{Mirror, journal::Head};
 use hosts::{HostError, lock};
 
 /// Longest wait for a host that has answered before. A host that hangs costs this time once.
@@ -79,7 +80,7 @@ enum Copy {
 pub struct JournalCopies {
     journal: PathBuf,
     wanted: watch::Sender<Wanted>,
-    copies: Arc<watch::Sender<Vec<(String, Copy)>>>,
+    copies: watch::Sender<Vec<(String, Copy)>>,
     /// One task per host.
     writers: Mutex<JoinSet<()>>,
 }
@@ -88,12 +89,12 @@ impl JournalCopies {
     /// Starts to copy a journal next to the session's locks, until [`Self::finish`]. `had` says that the
     /// session has locks that no host has confirmed yet.
     pub fn of(journal: PathBuf, places: &MarkPlaces, mark: &SessionMark, had: bool) -> Self {
-        let (wanted, _) = watch::channel(Wanted::default());
+        let wanted = watch::Sender::new(Wanted::default());
         let names = places
             .all
             .iter()
             .map(|place| (place.name.to_string(), Copy::Has(0)));
-        let copies = Arc::new(watch::channel(names.collect()).0);
+        let copies = watch::Sender::new(names.collect());
         let mut writers = JoinSet::new();
         for (at, place) in places.all.iter().cloned().enumerate() {
             let writer = Writer {
@@ -105,7 +106,7 @@ impl JournalCopies {
                 was_there: false,
                 predictions: PredictionCopies::default(),
             };
-            writers.spawn(writer.run(wanted.subscribe(), Arc::clone(&copies), at));
+            writers.spawn(writer.run(wanted.subscribe(), copies.clone(), at));
         }
         Self {
             journal,
@@ -128,20 +129,18 @@ impl JournalCopies {
         let waited = self.wait_for(found.len(), For::All).await;
         // Stopped first, so that no host gets its lock again after it was removed.
         lock(&self.writers).abort_all();
-        match waited {
-            Ok(()) => self
-                .copies
-                .borrow()
-                .iter()
-                .filter_map(|(host, copy)| match copy {
-                    Copy::Away { why, .. } => Some(format!(
-                        "{host} does not have the complete session record: {why}"
-                    )),
-                    Copy::Has(_) | Copy::NoPlace | Copy::TakenOver(_) => None,
-                })
-                .collect(),
-            Err(why) => vec![why],
+        if let Err(why) = waited {
+            return vec![why];
         }
+        let mut incomplete = Vec::new();
+        for (host, copy) in &*self.copies.borrow() {
+            if let Copy::Away { why, .. } = copy {
+                incomplete.push(format!(
+                    "{host} does not have the complete session record: {why}"
+                ));
+            }
+        }
+        incomplete
     }
 
     async fn wait_for(&self, bytes: u64, whom: For) -> Result<(), String> {
@@ -166,12 +165,12 @@ impl JournalCopies {
 fn taken(copies: &[(String, Copy)]) -> Option<String> {
     copies.iter().find_map(|(_, copy)| match copy {
         Copy::TakenOver(why) => Some(why.clone()),
-        Copy::Has(_) | Copy::Away { .. } | Copy::NoPlace => None,
+        _ => None,
     })
 }
 
 /// The hosts to wait for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 enum For {
     /// The hosts that answered before, while there is one.
     Present,
@@ -222,11 +221,11 @@ impl Mirror for JournalCopies {
     async fn taken_over(&self) -> String {
         let mut copies = self.copies.subscribe();
         loop {
-            let taken = taken(&copies.borrow_and_update());
-            match taken {
-                Some(why) => return why,
-                None if copies.changed().await.is_err() => std::future::pending().await,
-                None => {}
+            if let Some(why) = taken(&copies.borrow_and_update()) {
+                return why;
+            }
+            if copies.changed().await.is_err() {
+                return std::future::pending().await;
             }
         }
     }
@@ -263,7 +262,7 @@ impl Writer {
     async fn run(
         mut self,
         mut wanted: watch::Receiver<Wanted>,
-        copies: Arc<watch::Sender<Vec<(String, Copy)>>>,
+        copies: watch::Sender<Vec<(String, Copy)>>,
         at: usize,
     ) {
         loop {
@@ -273,18 +272,15 @@ impl Writer {
                 .await
                 .unwrap_or_else(|_| {
                     self.has = None;
-                    Err(Behind::Away(format!(
-                        "no answer within {}",
-                        words::span(longest)
-                    )))
+                    Err(Behind::Away(no_answer(longest)))
                 });
-            if written.is_ok() {
-                self.predictions
-                    .renew(&self.journal, &self.place, &self.mark)
-                    .await;
-            }
             let copy = match written {
-                Ok(()) => Copy::Has(self.has.unwrap_or(0)),
+                Ok(()) => {
+                    self.predictions
+                        .renew(&self.journal, &self.place, &self.mark)
+                        .await;
+                    Copy::Has(self.has.unwrap_or(0))
+                }
                 Err(Behind::Away(why)) => Copy::Away { why, waits },
                 Err(Behind::NoPlace) => Copy::NoPlace,
                 Err(Behind::TakenOver(why)) => Copy::TakenOver(why),
@@ -384,8 +380,8 @@ fn went_on(found: &FoundMark) -> String {
     } = found;
     format!(
         "{} on {} continued this session on {host} after it was taken over, and this record does not contain what \
-         was done there. Read {path}/{}/{}, repair what it reports, and remove {path}. Then resume",
-        mark.operator, mark.machine, mark.claim, "journal.jsonl"
+         was done there. Read {path}/{}/{JOURNAL}, repair what it reports, and remove {path}. Then resume",
+        mark.operator, mark.machine, mark.claim
     )
 }
 

@@ -27,7 +27,7 @@ const BYTES_MAX: u64 = 4 << 20;
 const NAMES_MAX: usize = 1000;
 
 /// The files that one host has.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct PredictionCopies {
     there: BTreeSet<PathBuf>,
 }
@@ -37,22 +37,14 @@ impl PredictionCopies {
     pub(super) async fn renew(&mut self, journal: &Path, place: &Place, mark: &SessionMark) {
         let evidence = journal.with_file_name(EVIDENCE);
         for newest in ENDS.iter().filter_map(|ends| newest(&evidence, ends)) {
-            if self.there.contains(&newest) {
-                continue;
-            }
-            let Ok(bytes) = fs::read(&newest) else {
-                continue;
-            };
-            let name = newest.file_name().unwrap_or_default().to_string_lossy();
-            if matches!(
-                timeout(
-                    time_for(bytes.len() as u64),
-                    written(place, mark, &name, &bytes)
-                )
-                .await,
-                Ok(Ok(()))
-            ) {
-                self.there.insert(newest);
+            if !self.there.contains(&newest)
+                && let Ok(bytes) = fs::read(&newest)
+            {
+                let name = newest.file_name().unwrap_or_default().to_string_lossy();
+                let writing = written(place, mark, &name, &bytes);
+                if let Ok(Ok(())) = timeout(time_for(bytes.len() as u64), writing).await {
+                    self.there.insert(newest);
+                }
             }
         }
     }
@@ -111,16 +103,18 @@ pub async fn bring_predictions(
     };
     let journal = place.copy(&found.mark);
     let beside = above(&journal);
-    let failed = |error: &dyn std::fmt::Display| {
-        format!("the preview cannot be copied from {beside}: {error}")
-    };
+    let copied = bring(place, &found.mark, beside, session).await;
+    copied.map_err(|why| format!("the preview cannot be copied from {beside}: {why}"))
+}
+
+async fn bring(
+    place: &Place,
+    mark: &SessionMark,
+    beside: &str,
+    session: &Path,
+) -> Result<(), String> {
     let evidence = Evidence::in_session(session);
-    for entry in place
-        .host
-        .list(beside, NAMES_MAX)
-        .await
-        .map_err(|error| failed(&error))?
-    {
+    for entry in place.host.list(beside, NAMES_MAX).await? {
         let is_one = entry.stat.kind == FileKind::File
             && ENDS.iter().any(|ends| is_plain(&entry.name, ends));
         if !is_one || session.join(EVIDENCE).join(&entry.name).exists() {
@@ -128,11 +122,11 @@ pub async fn bring_predictions(
         }
         let bytes = place
             .host
-            .read_file(&place.beside_copy(&found.mark, &entry.name), BYTES_MAX)
-            .await;
+            .read_file(&place.beside_copy(mark, &entry.name), BYTES_MAX)
+            .await?;
         evidence
-            .take_in(&entry.name, &bytes.map_err(|error| failed(&error))?)
-            .map_err(|error| failed(&error))?;
+            .take_in(&entry.name, &bytes)
+            .map_err(|error| error.to_string())?;
     }
     Ok(())
 }

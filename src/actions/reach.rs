@@ -3,30 +3,24 @@
 //!
 //! Passwords are read when a call is made, and only passed to the client.
 
-use std::{collections::BTreeMap, io::Read as _, path::PathBuf, sync::Arc, time::Duration};
-
-use async_trait::async_trait;
+use std::io::Read as _;
 
 use crate::client::{
     AdminTool, CA_BYTES_MAX, ClientError, ClientOptions, Credentials, EnsembleAccess,
-    EnsembleError, Login, RunCommand, SecretSource, Trust, read_secret,
+    EnsembleError, Login, Trust, read_secret,
 };
-use aurora::{admin::AdminRan, secret::Secret};
-use hosts::{End, Host, Hosts, Quiet, Run, Stop};
+use aurora::secret::Secret;
+use hosts::Hosts;
 use runbook::{
-    inventory::{Api, Inventory, Password, Via},
-    model::{HostName, LOCAL},
+    inventory::{Api, Inventory, Via},
+    model::LOCAL,
 };
-
-/// Maximum size of the output of `aurora_admin`: 100,000 staged tasks need about 12 MB.
-const PRINTED_BYTES_MAX: usize = 64 << 20;
 
 /// Returns the client options with the inventory's credentials and certificates.
 pub fn client_options(api: &Api, hosts: &Hosts) -> Result<ClientOptions, ClientError> {
     let credentials = match (&api.user, &api.password) {
         (Some(user), Some(password)) => {
-            let password = read_secret(&source(password))
-                .map_err(|error| ClientError::Credentials(error.to_string()))?;
+            let password = read_secret(password).map_err(ClientError::Credentials)?;
             Credentials::Basic(Login {
                 user: user.clone(),
                 password,
@@ -35,37 +29,26 @@ pub fn client_options(api: &Api, hosts: &Hosts) -> Result<ClientOptions, ClientE
         _ if api.netrc == Some(false) => Credentials::None,
         _ => Credentials::Netrc,
     };
-    let trust = api
-        .ca_file
-        .as_deref()
-        .map_or(Ok(Trust::Machine), authorities)?;
-    let command = match api.via {
-        Via::Http => None,
-        Via::AuroraAdmin => Some(tool(
+    let mut options = ClientOptions {
+        credentials,
+        ..ClientOptions::default()
+    };
+    if let Some(path) = &api.ca_file {
+        let pem = read_pem(path).map_err(|why| {
+            ClientError::Credentials(format!("the CA certificates in {path}: {why}"))
+        })?;
+        options.trust = Trust::Authorities(pem);
+    }
+    if api.via == Via::AuroraAdmin {
+        options.command = Some(tool(
             api.command.clone(),
             api.auth_mechanism.clone(),
             hosts,
-        )?),
-    };
-    // With Kerberos, reading calls are anonymous, because only the command has a ticket.
-    let credentials = if command.is_some() {
-        Credentials::None
-    } else {
-        credentials
-    };
-    Ok(ClientOptions {
-        credentials,
-        trust,
-        command,
-        ..ClientOptions::default()
-    })
-}
-
-fn source(password: &Password) -> SecretSource {
-    match password {
-        Password::Env(name) => SecretSource::Env(name.clone()),
-        Password::File(path) => SecretSource::File(PathBuf::from(path)),
+        )?);
+        // With Kerberos, reading calls are anonymous, because only the command has a ticket.
+        options.credentials = Credentials::None;
     }
+    Ok(options)
 }
 
 /// Returns the access to a ZooKeeper ensemble with the inventory's credentials.
@@ -81,20 +64,16 @@ pub fn ensemble_access(
 
 /// Reads the inventory's credentials for ZooKeeper.
 pub(super) fn digest_of(inventory: &Inventory) -> Result<Option<Secret>, EnsembleError> {
-    let digest = inventory
-        .zookeeper_auth
-        .as_ref()
-        .map(|place| read_secret(&source(place)))
-        .transpose()?;
-    if digest
-        .as_ref()
-        .is_some_and(|digest| !digest.expose().contains(':'))
-    {
-        let why = "the file or variable in cluster.zookeeper_auth does not contain user:password"
-            .to_owned();
-        return Err(EnsembleError::Credentials(why));
-    }
-    Ok(digest)
+    let Some(place) = &inventory.zookeeper_auth else {
+        return Ok(None);
+    };
+    let why = match read_secret(place) {
+        Ok(digest) if digest.expose().contains(':') => return Ok(Some(digest)),
+        Ok(_) => "the file or variable in cluster.zookeeper_auth does not contain user:password"
+            .to_owned(),
+        Err(why) => why,
+    };
+    Err(EnsembleError::Credentials(why))
 }
 
 /// Returns `aurora_admin` on the operator's machine.
@@ -103,21 +82,14 @@ pub fn tool(
     auth_mechanism: Option<String>,
     hosts: &Hosts,
 ) -> Result<AdminTool, ClientError> {
-    let own = hosts.get(&HostName::from(LOCAL));
-    let own = own.ok_or_else(|| {
+    let host = hosts.get(&LOCAL.into()).ok_or_else(|| {
         ClientError::Credentials("this machine is not among the hosts".to_owned())
     })?;
     Ok(AdminTool {
         program,
         auth_mechanism,
-        runner: Arc::new(OnHost(own)),
+        host,
     })
-}
-
-fn authorities(path: &str) -> Result<Trust, ClientError> {
-    let failed =
-        |why: String| ClientError::Credentials(format!("the CA certificates in {path}: {why}"));
-    read_pem(path).map(Trust::Authorities).map_err(failed)
 }
 
 /// Reads a PEM file with certificates or a key.
@@ -131,35 +103,4 @@ pub(super) fn read_pem(path: &str) -> Result<Vec<u8>, String> {
         return Err(format!("the file has more than {CA_BYTES_MAX} bytes"));
     }
     Ok(pem)
-}
-
-/// Runs commands on a host. They are never stopped early, because then the result of the call would be unknown.
-#[derive(Debug)]
-struct OnHost(Arc<dyn Host>);
-
-#[async_trait]
-impl RunCommand for OnHost {
-    async fn run(
-        &self,
-        argv: Vec<String>,
-        env: BTreeMap<String, String>,
-        within: Duration,
-    ) -> Result<AdminRan, String> {
-        // Standard error is added to standard output, because only the end of standard error would be kept.
-        let shell = ["/bin/sh", "-c", "exec \"$@\" 2>&1", "sh"];
-        let argv = shell.into_iter().map(str::to_owned).chain(argv).collect();
-        let mut run = Run::new(argv, within);
-        run.env = env;
-        run.keep_bytes = PRINTED_BYTES_MAX;
-        let ran = self.0.exec(&run, &Quiet, &Stop::never()).await?;
-        let code = match ran.end {
-            End::Exited(code) if !ran.stdout_cut => Some(code),
-            End::Exited(_) | End::Signalled(_) | End::TimedOut | End::Stopped => None,
-        };
-        Ok(AdminRan {
-            code,
-            out: String::from_utf8_lossy(&ran.stdout).into_owned(),
-            err: String::from_utf8_lossy(&ran.stderr).into_owned(),
-        })
-    }
 }

@@ -57,11 +57,6 @@ impl Secrets {
         self.known.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether this process knows the input's secret.
-    pub fn has(&self, input: &InputId) -> bool {
-        self.known().by_input.contains_key(input)
-    }
-
     /// Returns whether a text has a placeholder for a secret.
     pub(super) fn marked(text: &str) -> bool {
         text.contains(MARK)
@@ -118,11 +113,9 @@ impl Secrets {
         }
         let Cleaned { text, open } = self.redact_part(bytes, false);
         let mut text = text.into_owned();
-        text.extend_from_slice(if open < bytes.len() {
-            HIDDEN.as_bytes()
-        } else {
-            b""
-        });
+        if open < bytes.len() {
+            text.extend_from_slice(HIDDEN.as_bytes());
+        }
         text
     }
 
@@ -189,22 +182,15 @@ impl Secrets {
         report
     }
 
-    pub(super) fn redact_outcome(&self, outcome: Outcome) -> Outcome {
+    pub(super) fn redact_outcome(&self, mut outcome: Outcome) -> Outcome {
         match outcome {
-            Outcome::Done(report) => Outcome::Done(self.redact_report(report)),
-            Outcome::Refused { why } => Outcome::Refused {
-                why: self.redact(&why),
-            },
-            Outcome::Failed { why } => Outcome::Failed {
-                why: self.redact(&why),
-            },
-            Outcome::InDoubt { why } => Outcome::InDoubt {
-                why: self.redact(&why),
-            },
-            Outcome::Cancelled { why } => Outcome::Cancelled {
-                why: self.redact(&why),
-            },
+            Outcome::Done(report) => return Outcome::Done(self.redact_report(report)),
+            Outcome::Refused { ref mut why }
+            | Outcome::Failed { ref mut why }
+            | Outcome::InDoubt { ref mut why }
+            | Outcome::Cancelled { ref mut why } => *why = self.redact(why),
         }
+        outcome
     }
 }
 

@@ -10,20 +10,21 @@
 //! simultaneous sessions can succeed. A takeover gives each claim a higher number, and a session that finds a
 //! higher number than its own stops. Whether a session may be taken over is decided elsewhere.
 
-use std::{cmp::Ordering, sync::Arc, time::Duration};
+use std::{cmp::Ordering, slice::Iter, sync::Arc, time::Duration};
 
-use tokio::{task::JoinSet, time::timeout};
+use futures_util::future::join_all;
+use tokio::time::{sleep, timeout};
 
-use aurora::backups::words;
 use hosts::{Attributes, Claim, FileKind, Host, HostError, Hosts, OPEN_TO_ALL, clean};
 use runbook::{inventory::Inventory, model::HostName};
+use text::words;
 
 /// Variable with another directory for the lock.
 const DIRECTORY: &str = "session_dir";
 /// Name of the file that describes the session.
 const WHO: &str = "who";
 /// Name of the copy of the journal.
-const JOURNAL: &str = "journal.jsonl";
+pub(super) const JOURNAL: &str = "journal.jsonl";
 /// Maximum number of names to read in a lock; there should be one.
 const NAMES_MAX: usize = 64;
 /// Maximum size of a copy; a complete recovery writes a few megabytes.
@@ -138,7 +139,6 @@ pub struct FoundMark {
 }
 
 /// The result of locking a host.
-#[derive(Debug)]
 pub(super) enum Marked {
     /// It is locked now.
     New,
@@ -184,9 +184,7 @@ impl Place {
     pub(super) async fn mark(&self, mark: &SessionMark) -> Marked {
         timeout(ANSWER_MAX, self.marked(mark))
             .await
-            .unwrap_or_else(|_| {
-                Marked::NotNow(format!("no answer within {}", words::span(ANSWER_MAX)))
-            })
+            .unwrap_or_else(|_| Marked::NotNow(no_answer(ANSWER_MAX)))
     }
 
     async fn marked(&self, mark: &SessionMark) -> Marked {
@@ -209,7 +207,7 @@ impl Place {
                 }
                 Ok(Some(found)) => return Marked::Others(Box::new(found)),
                 // The lock was just removed.
-                Ok(None) => tokio::time::sleep(PAUSE).await,
+                Ok(None) => sleep(PAUSE).await,
                 Err(error) => return Marked::NotNow(error.to_string()),
             }
         }
@@ -252,7 +250,7 @@ impl Place {
                 .unwrap_or_default();
             if !speaks_of(&text, &claim.by) && tries < TRIES {
                 // The owner is just changing.
-                tokio::time::sleep(PAUSE).await;
+                sleep(PAUSE).await;
                 continue;
             }
             let last = copy.as_ref().map(|copy| copy.stat.modified_ms);
@@ -309,7 +307,7 @@ impl Place {
             )
             .await?;
         if let Some(like) = &found.like {
-            let who = self.claim(mark).file(WHO);
+            let who = self.beside_copy(mark, WHO);
             // The takeover counts even if the disk is full and the description cannot be written.
             let _ = self
                 .host
@@ -330,6 +328,10 @@ impl Place {
             .await
             .map(drop)
     }
+}
+
+pub(super) fn no_answer(within: Duration) -> String {
+    format!("no answer within {}", words::span(within))
 }
 
 fn not_marked(error: &HostError) -> Marked {
@@ -372,27 +374,22 @@ pub struct MarkPlaces {
 impl MarkPlaces {
     /// Returns the paths on the hosts of an inventory. Hosts without a replicated log have no lock.
     pub async fn of(inventory: &Inventory, hosts: &Hosts) -> Self {
-        let names = inventory
-            .groups
-            .values()
-            .flat_map(|group| &group.hosts)
-            .map(|host| &host.name);
-        let mut asking = JoinSet::new();
-        for name in names {
-            let (Some(path), Some(host)) = (path_on(inventory, name), hosts.get(name)) else {
-                continue;
-            };
-            let name = name.clone();
-            asking.spawn(async move {
-                let machine = timeout(ANSWER_MAX, host.identity())
-                    .await
-                    .ok()
-                    .and_then(Result::ok);
-                let machine = machine.map(|machine| (machine.machine_id, machine.host_name));
-                (machine, Place { name, host, path })
-            });
-        }
-        let mut all = asking.join_all().await;
+        let places = all_hosts(inventory).filter_map(|name| {
+            Some(Place {
+                name: name.clone(),
+                path: path_on(inventory, name)?,
+                host: hosts.get(name)?,
+            })
+        });
+        let asking = places.map(|place| async move {
+            let identity = timeout(ANSWER_MAX, place.host.identity()).await;
+            let machine = identity.ok().and_then(Result::ok);
+            (
+                machine.map(|machine| (machine.machine_id, machine.host_name)),
+                place,
+            )
+        });
+        let mut all = join_all(asking).await;
         // Hosts that do not answer come last. Sorted by machine, because names differ between inventories.
         all.sort_by(|(one, a), (other, b)| match (one, other) {
             (Some(one), Some(other)) => (one, &a.path).cmp(&(other, &b.path)),
@@ -420,36 +417,25 @@ impl MarkPlaces {
 
     /// Locks the cluster for a session, or returns who has locked it.
     pub async fn begin(&self, mark: &SessionMark) -> Begun {
-        let (mut without, mut new, mut before) = (Vec::new(), Vec::new(), 0);
-        let mut rest = self.all.iter();
+        let (mut rest, mut results) = (self.all.iter(), Vec::new());
         // The session that locks the first host gets all of them.
         for place in rest.by_ref() {
             match place.mark(mark).await {
-                Marked::New => {
-                    new.push(place.clone());
-                    break;
-                }
-                Marked::Before(_) => {
-                    before += 1;
-                    break;
-                }
-                // The copying of the journal handles this case.
-                Marked::Earlier(_) => {}
                 Marked::Others(found) => return Begun::Others(found),
-                Marked::NoPlace(why) | Marked::NotNow(why) => {
-                    without.push(format!("{}: {why}", place.name));
+                marked @ (Marked::New | Marked::Before(_)) => {
+                    results.push((place, marked));
+                    break;
                 }
+                marked => results.push((place, marked)),
             }
         }
-        let marked = on_each(rest, |place| {
-            let mark = mark.clone();
-            async move { place.mark(&mark).await }
-        });
-        let mut others = None;
-        for (place, marked) in marked.await {
+        results.extend(on_each(rest, |place| place.mark(mark)).await);
+        let (mut without, mut new, mut before, mut others) = (Vec::new(), Vec::new(), 0, None);
+        for (place, marked) in results {
             match marked {
-                Marked::New => new.push(place),
+                Marked::New => new.push(place.clone()),
                 Marked::Before(_) => before += 1,
+                // The copying of the journal handles this case.
                 Marked::Earlier(_) => {}
                 Marked::Others(found) => others = Some(found),
                 Marked::NoPlace(why) | Marked::NotNow(why) => {
@@ -478,15 +464,12 @@ impl MarkPlaces {
 
     /// Returns all locks, and an error for each host where they cannot be read.
     pub async fn look(&self) -> (Vec<FoundMark>, Vec<String>) {
-        let looked = on_each(self.all.iter(), |place| async move {
-            timeout(ANSWER_MAX, place.look()).await.unwrap_or_else(|_| {
-                let why = format!("no answer within {}", words::span(ANSWER_MAX));
-                Err(HostError::NotReached { why })
-            })
-        });
         let (mut found, mut unknown) = (Vec::new(), Vec::new());
-        for (place, looked) in looked.await {
-            match looked {
+        for (place, looked) in
+            on_each(self.all.iter(), |place| timeout(ANSWER_MAX, place.look())).await
+        {
+            let why = no_answer(ANSWER_MAX);
+            match looked.unwrap_or(Err(HostError::NotReached { why })) {
                 Ok(mark) => found.extend(mark),
                 Err(error) => unknown.push(format!("{}: {error}", place.name)),
             }
@@ -510,11 +493,7 @@ impl MarkPlaces {
         if said.len() == self.all.len() {
             return Err(said.join("; "));
         }
-        let taken = on_each(rest, |place| {
-            let mark = mark.clone();
-            async move { take_one_over(&place, &mark).await }
-        });
-        for (place, taken) in taken.await {
+        for (place, taken) in on_each(rest, |place| take_one_over(place, mark)).await {
             match taken {
                 Ok(()) => {}
                 Err(Untaken::Others(why)) => return Err(why),
@@ -526,25 +505,23 @@ impl MarkPlaces {
 
     /// Removes the locks of a session. Returns the hosts where that failed.
     pub async fn let_go(&self, mark: &SessionMark) -> Vec<String> {
-        let gone = on_each(self.all.iter(), |place| {
-            let mark = mark.clone();
-            async move { timeout(ANSWER_MAX, place.let_go(&mark)).await }
-        });
-        let said = gone
-            .await
-            .into_iter()
-            .filter_map(|(place, gone)| match gone {
-                Ok(Ok(_)) => None,
-                Ok(Err(error)) => Some(format!(
-                    "{}: the session's lock may still exist: {error}",
-                    place.name
-                )),
-                Err(_) => Some(format!(
-                    "{}: the session's lock may still exist: the host does not answer",
-                    place.name
-                )),
-            });
-        said.collect()
+        let mut said = Vec::new();
+        for (place, gone) in on_each(self.all.iter(), |place| {
+            timeout(ANSWER_MAX, place.let_go(mark))
+        })
+        .await
+        {
+            let why = match gone {
+                Ok(Ok(_)) => continue,
+                Ok(Err(error)) => &error.to_string(),
+                Err(_) => "the host does not answer",
+            };
+            said.push(format!(
+                "{}: the session's lock may still exist: {why}",
+                place.name
+            ));
+        }
+        said
     }
 }
 
@@ -562,11 +539,10 @@ impl From<HostError> for Untaken {
 }
 
 async fn take_one_over(place: &Place, mark: &SessionMark) -> Result<(), Untaken> {
-    let found = match timeout(ANSWER_MAX, place.look()).await {
-        Ok(found) => found?,
-        Err(_) => return Err(Untaken::NotNow("it does not answer".to_owned())),
-    };
-    let found = match found {
+    let looked = timeout(ANSWER_MAX, place.look())
+        .await
+        .map_err(|_| Untaken::NotNow("it does not answer".to_owned()))?;
+    let found = match looked? {
         Some(found) => found,
         // The host was unreachable when the others were locked.
         None => match place.mark(mark).await {
@@ -620,25 +596,25 @@ pub(super) fn stopped_by(found: &SessionMark, own: &SessionMark) -> String {
 }
 
 /// Runs a task on several hosts in parallel.
-async fn on_each<'a, W: Future<Output: Send + 'static> + Send + 'static>(
-    places: impl Iterator<Item = &'a Place>,
-    work: impl Fn(Place) -> W,
-) -> Vec<(Place, W::Output)> {
-    let mut doing = JoinSet::new();
-    for place in places {
-        let (own, work) = (place.clone(), work(place.clone()));
-        doing.spawn(async move { (own, work.await) });
-    }
-    doing.join_all().await
+async fn on_each<'a, W: Future>(
+    places: Iter<'a, Place>,
+    work: impl Fn(&'a Place) -> W,
+) -> impl Iterator<Item = (&'a Place, W::Output)> {
+    places.clone().zip(join_all(places.map(work)).await)
 }
 
-/// Returns the paths of the locks, in the order of the inventory's hosts.
-pub fn mark_paths(inventory: &Inventory) -> Vec<Option<String>> {
+fn all_hosts(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
     inventory
         .groups
         .values()
         .flat_map(|group| &group.hosts)
-        .map(|host| path_on(inventory, &host.name))
+        .map(|host| &host.name)
+}
+
+/// Returns the paths of the locks, in the order of the inventory's hosts.
+pub fn mark_paths(inventory: &Inventory) -> Vec<Option<String>> {
+    all_hosts(inventory)
+        .map(|host| path_on(inventory, host))
         .collect()
 }
 

@@ -4,7 +4,7 @@
 use std::{
     fs::File,
     io::Write as _,
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Mutex},
 };
 
 use super::Secrets;
@@ -32,7 +32,7 @@ struct Inner {
     pending: Mutex<Pending>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Pending {
     file: Option<File>,
     written: u64,
@@ -60,9 +60,7 @@ impl Sink {
     ) -> Self {
         let pending = Mutex::new(Pending {
             file,
-            written: 0,
-            out: Unwritten::default(),
-            err: Unwritten::default(),
+            ..Pending::default()
         });
         Self {
             inner: Some(Arc::new(Inner {
@@ -88,12 +86,11 @@ impl Sink {
     /// Writes incomplete lines. Called when the attempt ends.
     pub fn flush(&self) {
         let Some(inner) = &self.inner else { return };
-        let mut pending = inner.lock();
+        let mut pending = lock(&inner.pending);
         for stream in [Stream::Out, Stream::Err] {
             let Unwritten { mut line, open } = std::mem::take(pending.of(stream));
             line.extend_from_slice(&inner.secrets.redact_bytes(&open).unwrap_or(open));
-            line.split_inclusive(|byte| *byte == b'\n')
-                .for_each(|line| inner.line(&mut pending, stream, line));
+            inner.lines(&mut pending, stream, &line);
         }
     }
 }
@@ -101,14 +98,12 @@ impl Sink {
 impl Output for Sink {
     fn take(&self, stream: Stream, bytes: &[u8]) {
         let Some(inner) = &self.inner else { return };
-        let mut pending = inner.lock();
+        let mut pending = lock(&inner.pending);
         if stream == Stream::Note {
             // Notes are always complete lines, and separate from the output of a program.
             let redacted = inner.secrets.redact_bytes(bytes);
             let bytes = redacted.as_deref().unwrap_or(bytes);
-            bytes
-                .split_inclusive(|byte| *byte == b'\n')
-                .for_each(|line| inner.line(&mut pending, stream, line));
+            inner.lines(&mut pending, stream, bytes);
             return;
         }
         let Unwritten { mut line, mut open } = std::mem::take(pending.of(stream));
@@ -126,10 +121,9 @@ impl Output for Sink {
             .rposition(|byte| *byte == b'\n')
             .map_or(0, |end| end + 1);
         let mut rest = line.split_off(ended);
-        line.split_inclusive(|byte| *byte == b'\n')
-            .for_each(|line| inner.line(&mut pending, stream, line));
+        inner.lines(&mut pending, stream, &line);
         if rest.len() > LINE_BYTES_MAX {
-            inner.line(&mut pending, stream, &std::mem::take(&mut rest));
+            inner.lines(&mut pending, stream, &std::mem::take(&mut rest));
         }
         *pending.of(stream) = Unwritten { line: rest, open };
     }
@@ -164,25 +158,16 @@ impl Pending {
 }
 
 impl Inner {
-    fn lock(&self) -> MutexGuard<'_, Pending> {
-        // After a panic, the buffers are still complete.
-        lock(&self.pending)
-    }
-
-    fn line(&self, pending: &mut Pending, stream: Stream, line: &[u8]) {
-        let mut whole = if stream == Stream::Note {
-            b"# ".to_vec()
-        } else {
-            Vec::new()
-        };
-        whole.extend_from_slice(line);
-        if !whole.ends_with(b"\n") {
-            whole.push(b'\n');
-        }
-        let trouble = pending.write(&whole);
-        self.show(stream, clean::line(line));
-        if let Some(trouble) = trouble {
-            self.show(Stream::Note, trouble);
+    /// Writes and shows each line of a text.
+    fn lines(&self, pending: &mut Pending, stream: Stream, text: &[u8]) {
+        let lead: &[u8] = if stream == Stream::Note { b"# " } else { b"" };
+        for line in text.split_inclusive(|byte| *byte == b'\n') {
+            let whole = [lead, line.strip_suffix(b"\n").unwrap_or(line), b"\n"].concat();
+            let trouble = pending.write(&whole);
+            self.show(stream, clean::line(line));
+            if let Some(trouble) = trouble {
+                self.show(Stream::Note, trouble);
+            }
         }
     }
 

@@ -28,7 +28,7 @@ const BREAKS_AFTER: usize = 2;
 const REST_MIN: usize = 4;
 
 /// One character of a pattern.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq)]
 enum Unit {
     /// This character in any notation.
     Char(char),
@@ -62,7 +62,7 @@ fn base64_bits(char: char) -> Option<u8> {
 }
 
 /// A secret as text, or in one of its three Base64 forms.
-#[derive(Clone, PartialEq)]
+#[derive(PartialEq)]
 struct Pattern {
     units: Vec<Unit>,
     /// Whether it only matches without letters or digits next to it.
@@ -70,7 +70,7 @@ struct Pattern {
 }
 
 /// All patterns to search for.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct Spellings {
     patterns: Vec<Pattern>,
     /// For every pair of bytes, whether a match can begin with it. Most of a text is skipped this way.
@@ -258,7 +258,7 @@ fn base64(secret: &[u8], before: usize) -> Vec<Unit> {
 }
 
 /// The result of a comparison at one position.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 struct Found {
     /// End of the match, if there is one.
     end: Option<usize>,
@@ -349,7 +349,6 @@ impl Pattern {
 }
 
 /// The result of removing secrets from a text.
-#[derive(Debug, PartialEq)]
 pub(super) struct Cleaned<'a> {
     /// The text without secrets.
     pub text: Cow<'a, [u8]>,

@@ -98,24 +98,17 @@ impl Client {
     }
 
     pub async fn send(&self, ask: Request<'_>) -> Result<Response, HttpError> {
-        let own;
         let client = if ask.url.starts_with("https://") {
-            own = ask
-                .tls
-                .builder()
-                .and_then(built)
-                .map_err(HttpError::NotSent)?;
-            &own
+            ask.tls.builder().and_then(built)
         } else if ask.url.starts_with("http://") {
-            self.inner
-                .as_ref()
-                .map_err(|why| HttpError::NotSent(why.clone()))?
+            self.inner.clone()
         } else {
-            return Err(HttpError::NotSent(format!(
+            Err(format!(
                 "{} is neither an http:// nor an https:// address",
                 ask.url
-            )));
-        };
+            ))
+        }
+        .map_err(HttpError::NotSent)?;
         let mut request = client.request(ask.method, ask.url).timeout(ask.within);
         for (name, value) in ask.headers {
             request = request.header(name, value);
@@ -125,7 +118,7 @@ impl Client {
         }
         let request = request
             .build()
-            .map_err(|error| HttpError::NotSent(causes(&error.without_url())))?;
+            .map_err(|error| HttpError::NotSent(root_cause(&error.without_url())))?;
         let mut response = client.execute(request).await.map_err(http_error)?;
         let location = response
             .headers()
@@ -141,7 +134,7 @@ impl Client {
         while let Some(chunk) = response
             .chunk()
             .await
-            .map_err(|error| HttpError::Lost(causes(&error.without_url())))?
+            .map_err(|error| HttpError::Lost(root_cause(&error.without_url())))?
         {
             let room = ask.limit.saturating_sub(page.body.len());
             page.body.extend(chunk.iter().take(room));
@@ -163,13 +156,13 @@ fn built(builder: reqwest::ClientBuilder) -> Result<reqwest::Client, String> {
         .pool_max_idle_per_host(0)
         .user_agent("firstlight")
         .build();
-    built.map_err(|error| causes(&error))
+    built.map_err(|error| root_cause(&error))
 }
 
 fn http_error(error: reqwest::Error) -> HttpError {
     let connecting = error.is_connect();
     let late = error.is_timeout();
-    let why = causes(&error.without_url());
+    let why = root_cause(&error.without_url());
     match (connecting, late) {
         (true, _) => HttpError::NotSent(format!("no connection: {why}")),
         (false, true) => HttpError::Lost("no answer in time".to_owned()),
@@ -177,8 +170,8 @@ fn http_error(error: reqwest::Error) -> HttpError {
     }
 }
 
-/// Returns an error with its causes, the innermost last, because it is the most useful one.
-fn causes(error: &dyn std::error::Error) -> String {
+/// Returns the innermost cause of an error, because it is the most useful one.
+fn root_cause(error: &dyn std::error::Error) -> String {
     let mut innermost = error;
     while let Some(source) = innermost.source() {
         innermost = source;

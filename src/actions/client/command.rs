@@ -7,34 +7,33 @@
 
 use super::{
     error::{ClientError, Sent},
+    http::path_prefix,
     waits::with_wait_message,
 };
-use async_trait::async_trait;
-use aurora::admin::{self, AdminCall, AdminError, AdminRan, AdminReply, CLUSTER};
-use aurora::api::{self, Method};
-use aurora::schema::{SetOf, Thrift as _};
-use aurora::types::{Response, ResultMember, TaskQuery};
-use aurora::value::Struct;
-use reqwest::Url;
-use std::collections::BTreeMap;
-use std::fmt::Debug;
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
-/// Runs a program on this machine.
-#[async_trait]
-pub trait RunCommand: Debug + Send + Sync {
-    /// Runs the program and kills it after this time. The error means that it was not started.
-    async fn run(
-        &self,
-        argv: Vec<String>,
-        env: BTreeMap<String, String>,
-        within: Duration,
-    ) -> Result<AdminRan, String>;
-}
+use aurora::{
+    admin::{self, AdminCall, AdminError, AdminRan, AdminReply, CLUSTER},
+    api::{self, Method},
+    schema::{SetOf, Thrift as _},
+    types::{Response, ResultMember, TaskQuery},
+    value::Struct,
+};
+use hosts::{End, Host, Quiet, Run, Stop};
+use reqwest::Url;
+use std::{
+    fs::{self, DirBuilder, OpenOptions},
+    io::{self, Write as _},
+    os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _},
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+/// Maximum size of the output of `aurora_admin`: 100,000 staged tasks need about 12 MB.
+const PRINTED_BYTES_MAX: usize = 64 << 20;
 
 /// The command and how to run it.
 #[derive(Clone, Debug)]
@@ -43,8 +42,8 @@ pub struct AdminTool {
     pub program: Vec<String>,
     /// Its `auth_mechanism`, for example `KERBEROS`.
     pub auth_mechanism: Option<String>,
-    /// Runs the program.
-    pub runner: Arc<dyn RunCommand>,
+    /// The machine that runs the program.
+    pub host: Arc<dyn Host>,
 }
 
 impl AdminTool {
@@ -83,7 +82,8 @@ impl AdminTool {
         }))
     }
 
-    /// Runs one call against the scheduler at this address.
+    /// Runs one call against the scheduler at this address. It is never stopped early, because then its result would be
+    /// unknown.
     pub(super) async fn call(
         &self,
         base: &Url,
@@ -93,15 +93,31 @@ impl AdminTool {
     ) -> Result<AdminReply, AdminError> {
         let own = OwnConfig::write(base, self.auth_mechanism.as_deref())
             .map_err(|error| AdminError::NotRun(format!("its clusters.json: {error}")))?;
-        let env = BTreeMap::from([(
-            "AURORA_CONFIG_ROOT".to_owned(),
-            own.path().display().to_string(),
-        )]);
-        let run = self
-            .runner
-            .run(call.argv(&self.program, bypass), env, within);
-        let ran = with_wait_message(&format!("aurora_admin at {base}"), within, run).await;
-        admin::read(call, &ran.map_err(AdminError::NotRun)?)
+        // Standard error is added to standard output, because only the end of standard error would be kept.
+        let shell = ["/bin/sh", "-c", "exec \"$@\" 2>&1", "sh"].map(str::to_owned);
+        let mut run = Run::new(
+            [shell.to_vec(), call.argv(&self.program, bypass)].concat(),
+            within,
+        );
+        run.env
+            .insert("AURORA_CONFIG_ROOT".to_owned(), own.0.display().to_string());
+        run.keep_bytes = PRINTED_BYTES_MAX;
+        let ran = with_wait_message(
+            &format!("aurora_admin at {base}"),
+            within,
+            self.host.exec(&run, &Quiet, &Stop::never()),
+        )
+        .await
+        .map_err(|error| AdminError::NotRun(error.into()))?;
+        let ran = AdminRan {
+            code: match ran.end {
+                End::Exited(code) if !ran.stdout_cut => Some(code),
+                _ => None,
+            },
+            out: String::from_utf8_lossy(&ran.stdout).into_owned(),
+            err: String::from_utf8_lossy(&ran.stderr).into_owned(),
+        };
+        admin::read(call, &ran)
     }
 }
 
@@ -114,23 +130,21 @@ fn refused(why: &str) -> ClientError {
 
 /// Converts the output to the form of an HTTP answer.
 pub(super) fn response(call: &AdminCall, reply: AdminReply, query: &TaskQuery) -> Response {
-    let AdminReply {
-        response,
-        names,
-        tasks,
-    } = reply;
     match call {
-        AdminCall::ListBackups => {
-            response.with_result(ResultMember::ListBackups, SetOf(names).to_value())
-        }
+        AdminCall::ListBackups => reply
+            .response
+            .with_result(ResultMember::ListBackups, SetOf(reply.names).to_value()),
         AdminCall::PrintTasks => {
-            let tasks: SetOf<_> = tasks
+            let tasks: SetOf<_> = reply
+                .tasks
                 .into_iter()
                 .filter(|task| query.matches(task))
                 .collect();
-            response.with_result(ResultMember::QueryRecovery, tasks.to_value())
+            reply
+                .response
+                .with_result(ResultMember::QueryRecovery, tasks.to_value())
         }
-        _ => response,
+        _ => reply.response,
     }
 }
 
@@ -153,36 +167,25 @@ impl From<AdminError> for ClientError {
 struct OwnConfig(PathBuf);
 
 impl OwnConfig {
-    fn write(base: &Url, auth_mechanism: Option<&str>) -> std::io::Result<Self> {
+    fn write(base: &Url, auth_mechanism: Option<&str>) -> io::Result<Self> {
         static MADE: AtomicU64 = AtomicU64::new(0);
         let at = MADE.fetch_add(1, Ordering::Relaxed);
         let path = std::env::temp_dir().join(format!("{CLUSTER}-{}-{at}", std::process::id()));
-        std::fs::DirBuilder::new().mode(0o700).create(&path)?;
+        DirBuilder::new().mode(0o700).create(&path)?;
         let own = Self(path);
-        let prefix = base.path().trim_end_matches('/');
-        let prefix = prefix.strip_suffix("/api").unwrap_or(prefix);
-        // Only `scheme://host:port` is used.
-        let uri = format!("{}{prefix}", base.origin().ascii_serialization());
-        let mut file = std::fs::OpenOptions::new();
-        let mut file = file
+        let uri = base.origin().ascii_serialization() + path_prefix(base);
+        OpenOptions::new()
             .write(true)
             .create_new(true)
             .mode(0o600)
-            .open(own.0.join("clusters.json"))?;
-        std::io::Write::write_all(
-            &mut file,
-            admin::clusters_json(&uri, auth_mechanism).as_bytes(),
-        )?;
+            .open(own.0.join("clusters.json"))?
+            .write_all(admin::clusters_json(&uri, auth_mechanism).as_bytes())?;
         Ok(own)
-    }
-
-    fn path(&self) -> &Path {
-        &self.0
     }
 }
 
 impl Drop for OwnConfig {
     fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.0));
+        drop(fs::remove_dir_all(&self.0));
     }
 }

@@ -3,153 +3,106 @@
 //! They are read when a client is created and only kept in its memory. Files that others can read are refused,
 //! and errors never contain what was read.
 
-use super::netrc::{NETRC_BYTES_MAX, Netrc};
-use super::options::Login;
-use ::text::decode;
+use super::{
+    netrc::{self, NETRC_BYTES_MAX},
+    options::Login,
+};
 use aurora::secret::Secret;
-use std::io::Read as _;
-use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
-use thiserror::Error;
+use runbook::inventory::Password;
+use std::{
+    env,
+    fs::File,
+    io::{self, Read as _},
+    os::unix::fs::MetadataExt as _,
+    path::{Path, PathBuf},
+};
+use text::decode;
 
 /// Maximum size of a password file.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
 /// Permission bits that let others read or change a file.
 const OPEN_BITS: u32 = 0o077;
 
-/// The place of a secret.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SecretSource {
-    /// From this environment variable.
-    Env(String),
-    /// From the first line of this file.
-    File(PathBuf),
-}
-
-/// Why a secret could not be read.
-#[derive(Debug, Error)]
-pub enum CredentialsError {
-    /// The variable is not set or is not text.
-    #[error("the environment variable {0} is not set")]
-    NoVariable(String),
-    /// The file cannot be read.
-    #[error("reading {path}: {source}")]
-    File {
-        /// Path of the file.
-        path: PathBuf,
-        /// The reason.
-        source: std::io::Error,
-    },
-    /// Others can read the file too.
-    #[error("{path} has mode {mode:03o}: others can read it; chmod 600 {path}")]
-    Open {
-        /// Path of the file.
-        path: PathBuf,
-        /// Its permissions.
-        mode: u32,
-    },
-    /// The file has no secret.
-    #[error("{0} is empty")]
-    Empty(PathBuf),
-    /// It is not a usable file.
-    #[error("{path} cannot be used: {why}")]
-    Unusable {
-        /// Path of the file.
-        path: PathBuf,
-        /// The reason.
-        why: String,
-    },
-}
-
-/// Reads a secret.
-pub fn read_secret(source: &SecretSource) -> Result<Secret, CredentialsError> {
-    match source {
-        SecretSource::Env(name) => match std::env::var(name) {
+/// Reads a secret from a variable, or from the first line of a file that only its owner may read.
+pub fn read_secret(place: &Password) -> Result<Secret, String> {
+    match place {
+        Password::Env(name) => match env::var(name) {
             Ok(value) if !value.is_empty() => Ok(Secret::new(value)),
-            _ => Err(CredentialsError::NoVariable(name.clone())),
+            _ => Err(format!("the environment variable {name} is not set")),
         },
-        SecretSource::File(path) => {
-            let text = read_own(path, SECRET_BYTES_MAX)?;
-            let first = text.lines().next().unwrap_or_default();
-            if first.is_empty() {
-                return Err(CredentialsError::Empty(path.clone()));
+        Password::File(path) => {
+            let (bytes, mode) = check_size(
+                read_start(path.as_ref(), SECRET_BYTES_MAX),
+                path,
+                SECRET_BYTES_MAX,
+            )?;
+            check_mode(path, mode)?;
+            let bytes = decode::whole(&bytes);
+            let text = str::from_utf8(&bytes)
+                .map_err(|_| format!("{path} cannot be used: it is not text"))?;
+            match text.lines().next() {
+                None | Some("") => Err(format!("{path} is empty")),
+                Some(first) => Ok(Secret::new(first.to_owned())),
             }
-            Ok(Secret::new(first.to_owned()))
         }
     }
 }
 
-/// Reads a file that only its owner may read.
-fn read_own(path: &Path, limit: u64) -> Result<String, CredentialsError> {
-    let (bytes, mode) = read_bytes(path, limit)?;
-    if mode & OPEN_BITS != 0 {
-        return Err(CredentialsError::Open {
-            path: path.to_owned(),
-            mode,
-        });
-    }
-    String::from_utf8(decode::whole(&bytes).into_owned()).map_err(|_| CredentialsError::Unusable {
-        path: path.to_owned(),
-        why: "it is not text".to_owned(),
-    })
-}
+/// The content of a file, and its permissions.
+type Content = (Vec<u8>, u32);
 
-/// Returns a file's content and permissions.
-fn read_bytes(path: &Path, limit: u64) -> Result<(Vec<u8>, u32), CredentialsError> {
-    let (bytes, mode) = read_start(path, limit + 1).map_err(|source| CredentialsError::File {
-        path: path.to_owned(),
-        source,
-    })?;
-    if bytes.len() as u64 > limit {
-        return Err(CredentialsError::Unusable {
-            path: path.to_owned(),
-            why: format!("it has more than {limit} bytes"),
-        });
-    }
-    Ok((bytes, mode))
-}
-
-fn read_start(path: &Path, limit: u64) -> std::io::Result<(Vec<u8>, u32)> {
-    let file = std::fs::File::open(path)?;
+/// Reads one byte more than the limit, so that a longer file is noticed.
+fn read_start(path: &Path, limit: u64) -> io::Result<Content> {
+    let file = File::open(path)?;
     let mode = file.metadata()?.mode() & 0o777;
     let mut bytes = Vec::new();
-    file.take(limit).read_to_end(&mut bytes)?;
+    file.take(limit + 1).read_to_end(&mut bytes)?;
     Ok((bytes, mode))
+}
+
+fn check_size(read: io::Result<Content>, path: &str, limit: u64) -> Result<Content, String> {
+    let (bytes, mode) = read.map_err(|error| format!("reading {path}: {error}"))?;
+    if bytes.len() as u64 > limit {
+        return Err(format!(
+            "{path} cannot be used: it has more than {limit} bytes"
+        ));
+    }
+    Ok((bytes, mode))
+}
+
+fn check_mode(path: &str, mode: u32) -> Result<(), String> {
+    if mode & OPEN_BITS != 0 {
+        return Err(format!(
+            "{path} has mode {mode:03o}: others can read it; chmod 600 {path}"
+        ));
+    }
+    Ok(())
 }
 
 /// Returns the entry for a host in `$NETRC` or `~/.netrc`. A missing file means no credentials.
 pub(super) fn from_netrc(host: &str) -> Result<Option<Login>, String> {
-    let path = std::env::var_os("NETRC")
+    let path = env::var_os("NETRC")
         .filter(|path| !path.is_empty())
         .map(PathBuf::from)
-        .or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".netrc")));
+        .or_else(|| Some(PathBuf::from(env::var_os("HOME")?).join(".netrc")));
     path.map_or(Ok(None), |path| netrc_login(&path, host))
 }
 
 fn netrc_login(path: &Path, host: &str) -> Result<Option<Login>, String> {
-    let (text, mode) = match read_bytes(path, NETRC_BYTES_MAX) {
-        // Invalid text only matters if it is in the entry for this host.
-        Ok((bytes, mode)) => (
-            String::from_utf8_lossy(&decode::whole(&bytes)).into_owned(),
-            mode,
-        ),
-        Err(CredentialsError::File { source, .. })
-            if source.kind() == std::io::ErrorKind::NotFound =>
-        {
-            return Ok(None);
-        }
-        Err(error) => return Err(error.to_string()),
-    };
-    let login = Netrc::parse(&text)
-        .login(host)
-        .map_err(|error| format!("{}: {error}", path.display()))?;
-    // The permissions only matter if the file has an entry for this host.
-    if login.is_some() && mode & OPEN_BITS != 0 {
-        return Err(CredentialsError::Open {
-            path: path.to_owned(),
-            mode,
-        }
-        .to_string());
+    let read = read_start(path, NETRC_BYTES_MAX);
+    if read
+        .as_ref()
+        .is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
+    {
+        return Ok(None);
+    }
+    let path = path.to_string_lossy();
+    let (bytes, mode) = check_size(read, &path, NETRC_BYTES_MAX)?;
+    // Invalid text and the permissions only matter if the file has an entry for this host.
+    let login = netrc::login(&String::from_utf8_lossy(&decode::whole(&bytes)), host)
+        .map_err(|why| format!("{path}: {why}"))?;
+    if login.is_some() {
+        check_mode(&path, mode)?;
     }
     Ok(login)
 }
@@ -171,9 +124,8 @@ mod tests {
     fn a_password_is_the_first_line_of_a_file_of_ones_own() {
         let read = |text: &str, mode| {
             let (_dir, path) = file(text, mode);
-            read_secret(&SecretSource::File(path))
+            read_secret(&Password::File(path.display().to_string()))
                 .map(|secret| secret.expose().to_owned())
-                .map_err(|error| error.to_string())
         };
         assert_eq!(read("pass word\nmore\n", 0o600), Ok("pass word".to_owned()));
         assert_eq!(read("x", 0o400), Ok("x".to_owned()));
@@ -191,10 +143,10 @@ mod tests {
                 .unwrap_err()
                 .contains("more than")
         );
-        let missing = read_secret(&SecretSource::Env(
+        let missing = read_secret(&Password::Env(
             "FIRSTLIGHT_TEST_NO_SUCH_VARIABLE".to_owned(),
         ));
-        assert!(missing.unwrap_err().to_string().contains("is not set"));
+        assert!(missing.unwrap_err().contains("is not set"));
     }
 
     #[test]

@@ -1,11 +1,17 @@
 //! Sends HTTP requests with limits for time and size.
 
-use super::error::{ClientError, Sent};
-use super::options::{ClientOptions, Login};
-use super::{Trust, tls, waits::with_wait_message};
-use reqwest::header::{HeaderName, LOCATION, WWW_AUTHENTICATE};
-use reqwest::{ClientBuilder, RequestBuilder, Response, StatusCode, Url};
-use std::{error::Error as _, time::Duration};
+use super::{
+    Trust,
+    error::{ClientError, Sent},
+    options::{ClientOptions, Login},
+    tls,
+    waits::with_wait_message,
+};
+use reqwest::{
+    ClientBuilder, RequestBuilder, Response, StatusCode, Url,
+    header::{HeaderName, LOCATION, WWW_AUTHENTICATE},
+};
+use std::{error::Error as _, iter::successors, time::Duration};
 
 /// Maximum length of an unexpected body in an error.
 const QUOTED_BYTES_MAX: usize = 200;
@@ -16,7 +22,7 @@ pub(super) const NO_LEADER_PAGE: &str = "No Leader Found";
 #[derive(Clone, Debug)]
 pub(super) struct Http {
     client: reqwest::Client,
-    base: Url,
+    pub base: Url,
     login: Option<Login>,
     /// Longest wait for the next data.
     read_timeout: Duration,
@@ -24,6 +30,8 @@ pub(super) struct Http {
 
 /// One answer.
 pub(super) struct Raw {
+    /// The address that was asked.
+    pub url: Url,
     pub status: StatusCode,
     pub location: Option<String>,
     /// The authentication schemes that the server requests, in lower case.
@@ -64,17 +72,10 @@ impl Http {
         })
     }
 
-    pub fn base(&self) -> &Url {
-        &self.base
-    }
-
-    /// Returns the address of a path below the base address, which may include the prefix of a proxy. A final
-    /// `/api` of the base is ignored, so that users can enter the address of the API.
+    /// Returns the address of a path below the base address.
     pub fn url(&self, path: &str) -> Url {
-        let prefix = self.base.path().trim_end_matches('/');
-        let prefix = prefix.strip_suffix("/api").unwrap_or(prefix);
         let mut url = self.base.clone();
-        url.set_path(&format!("{prefix}{path}"));
+        url.set_path(&format!("{}{path}", path_prefix(&self.base)));
         url.set_query(None);
         url.set_fragment(None);
         url
@@ -88,12 +89,10 @@ impl Http {
     /// over TLS.
     pub async fn get(&self, path: &str, limit: usize) -> Result<Raw, ClientError> {
         let url = self.url(path);
-        let request = self.client.get(url.clone());
-        let request = if url.scheme() == "https" {
-            self.with_login(request)
-        } else {
-            request
-        };
+        let mut request = self.client.get(url.clone());
+        if url.scheme() == "https" {
+            request = self.with_login(request);
+        }
         self.send(request, &url, limit).await
     }
 
@@ -117,6 +116,13 @@ impl Http {
         )
         .await
     }
+}
+
+/// Returns the path of a base address, such as the prefix of a proxy. A final `/api` is ignored, so that users can enter
+/// the address of the API.
+pub(super) fn path_prefix(base: &Url) -> &str {
+    let prefix = base.path().trim_end_matches('/');
+    prefix.strip_suffix("/api").unwrap_or(prefix)
 }
 
 /// Creates a client that uses no proxy, follows no redirects and sends nothing twice.
@@ -149,7 +155,7 @@ fn header(response: &Response, name: HeaderName) -> Option<String> {
         .headers()
         .get_all(name)
         .iter()
-        .map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
+        .map(|value| String::from_utf8_lossy(value.as_bytes()))
         .collect();
     (!values.is_empty()).then(|| values.join(", "))
 }
@@ -181,6 +187,7 @@ async fn send(request: RequestBuilder, url: &Url, limit: usize) -> Result<Raw, C
         body.extend_from_slice(&piece);
     }
     Ok(Raw {
+        url: url.clone(),
         status: response.status(),
         location,
         asks,
@@ -190,14 +197,13 @@ async fn send(request: RequestBuilder, url: &Url, limit: usize) -> Result<Raw, C
 
 impl Raw {
     /// Converts an answer with a status other than 200 to an error.
-    pub fn status_error(&self, url: &Url) -> ClientError {
+    pub fn status_error(&self) -> ClientError {
+        let url = self.url.to_string();
         if self.status == StatusCode::UNAUTHORIZED
             && self.asks_for("negotiate")
             && !self.asks_for("basic")
         {
-            return ClientError::Negotiate {
-                url: url.to_string(),
-            };
+            return ClientError::Negotiate { url };
         }
         let start = if String::from_utf8_lossy(&self.body).contains(NO_LEADER_PAGE) {
             NO_LEADER_PAGE.to_owned()
@@ -209,7 +215,7 @@ impl Raw {
             start(&self.body)
         };
         ClientError::Status {
-            url: url.to_string(),
+            url,
             status: self.status.as_u16(),
             location: self.location.clone(),
             start,
@@ -236,15 +242,11 @@ fn transport_error(error: &reqwest::Error, url: &Url, least: Sent) -> ClientErro
 
 /// Returns the error with its causes, without the address.
 pub(super) fn chain(error: &reqwest::Error) -> String {
-    let mut text = String::new();
-    let mut cause = error.source();
-    while let Some(inner) = cause {
-        if !text.is_empty() {
-            text.push_str(": ");
-        }
-        text.push_str(&inner.to_string());
-        cause = inner.source();
-    }
+    let causes = successors(error.source(), |&cause| cause.source()).map(ToString::to_string);
+    let text = causes
+        .skip_while(String::is_empty)
+        .collect::<Vec<_>>()
+        .join(": ");
     if text.is_empty() {
         "the request failed".to_owned()
     } else {
@@ -255,13 +257,9 @@ pub(super) fn chain(error: &reqwest::Error) -> String {
 /// Returns the start of a body or a header as one printable line, because a server could send control
 /// characters for the terminal.
 pub(super) fn start(body: &[u8]) -> String {
-    let head = body
-        .get(..body.len().min(QUOTED_BYTES_MAX))
-        .unwrap_or_default();
+    let head = body.get(..QUOTED_BYTES_MAX).unwrap_or(body);
     String::from_utf8_lossy(head)
-        .chars()
-        .map(|c| if c.is_control() { ' ' } else { c })
-        .collect::<String>()
+        .replace(char::is_control, " ")
         .trim()
         .to_owned()
 }

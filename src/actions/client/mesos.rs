@@ -11,21 +11,23 @@ use crate::client::{
     http::{chain, direct_builder},
     waits::with_wait_message,
 };
-use aurora::mesos::state::{Counted, MasterState, StateError};
+use aurora::mesos::state::{Counted, MasterState};
 use bytes::Bytes;
-use reqwest::header::LOCATION;
-use reqwest::{Client, Response, StatusCode, Url};
-use std::io::{self, Read};
-use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
-use std::time::{Duration, Instant};
+use reqwest::{Client, Response, StatusCode, Url, header::LOCATION};
+use std::{
+    io::{self, Read},
+    time::Duration,
+};
 use thiserror::Error;
+use tokio::{
+    sync::mpsc::{Receiver, channel},
+    time::timeout,
+};
 
 /// Maximum number of redirects: to the leader, and once more if it changed in between.
 pub const REDIRECTS_MAX: usize = 2;
 /// Maximum size of a state: 100,000 tasks need about 100 MB, so this is enough for a million.
 pub const STATE_BYTES_MAX: u64 = 2 << 30;
-/// Pages with the state, newest first; releases up to 0.24 only have the second one.
-const PAGES: [&str; 2] = ["/state", "/master/state.json"];
 /// Pages that a redirect may lead to.
 const LEADING_PAGES: [&str; 4] = [
     "/state",
@@ -186,19 +188,12 @@ pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<Fetched,
         }
         Ok(fetched)
     };
-    match with_wait_message(
-        base,
-        options.silence(),
-        tokio::time::timeout(options.total_timeout, asked),
-    )
-    .await
-    {
-        Ok(result) => result,
-        Err(_) => Err(MasterError::Late {
-            url: base.to_owned(),
-            within: options.total_timeout,
-        }),
-    }
+    let within = options.total_timeout;
+    let asked = with_wait_message(base, options.silence(), timeout(within, asked));
+    asked.await.map_err(|_| MasterError::Late {
+        url: base.to_owned(),
+        within,
+    })?
 }
 
 fn bad_url(url: &str, why: String) -> MasterError {
@@ -219,13 +214,13 @@ fn client(https: bool, options: &MasterOptions) -> Result<Client, String> {
 /// Returns the counters of the master that returned this page; `None` if it does not have them.
 async fn count(client: &Client, page: &str, options: &MasterOptions) -> Option<Counted> {
     let mut url = Url::parse(page).ok()?;
-    let below = LEADING_PAGES
+    let prefix = LEADING_PAGES
         .iter()
         .rev()
         .find_map(|page| url.path().strip_suffix(page))
         .unwrap_or_default()
         .to_owned();
-    url.set_path(&below);
+    url.set_path(&prefix);
     let counters = counters(client, &url, options.connect_timeout).await?;
     let active = counter(&counters, "master/frameworks_active")? as u64;
     let inactive = counter(&counters, "master/frameworks_inactive")? as u64;
@@ -240,27 +235,24 @@ fn counter(counters: &serde_json::Value, name: &str) -> Option<f64> {
     counters.get(name)?.as_f64()
 }
 
+/// Returns the address of a page below a base address.
+fn below(base: &Url, page: &str) -> Url {
+    let mut url = base.clone();
+    url.set_path(&format!("{}{page}", base.path().trim_end_matches('/')));
+    url
+}
+
 /// Reads the metrics of a master.
 async fn counters(client: &Client, base: &Url, within: Duration) -> Option<serde_json::Value> {
-    let mut url = base.clone();
-    url.set_path(&format!(
-        "{}/metrics/snapshot",
-        url.path().trim_end_matches('/')
-    ));
-    let response = tokio::time::timeout(within, client.get(url).send())
-        .await
-        .ok()?
-        .ok()?;
+    let url = below(base, "/metrics/snapshot");
+    let response = timeout(within, client.get(url).send()).await.ok()?.ok()?;
     if response
         .content_length()
         .is_some_and(|length| length > METRICS_BYTES_MAX)
     {
         return None;
     }
-    let body = tokio::time::timeout(within, response.bytes())
-        .await
-        .ok()?
-        .ok()?;
+    let body = timeout(within, response.bytes()).await.ok()?.ok()?;
     serde_json::from_slice(&body).ok()
 }
 
@@ -286,19 +278,13 @@ async fn tasks_of_leader(base: &str, options: &MasterOptions) -> Option<u64> {
 }
 
 async fn ask(client: &Client, base: &Url, options: &MasterOptions) -> Result<Fetched, MasterError> {
-    let mut missing = None;
-    for page in PAGES {
-        let mut url = base.clone();
-        url.set_path(&format!("{}{page}", base.path().trim_end_matches('/')));
-        match follow(client, url, options).await {
-            Err(MasterError::Status { status: 404, url }) => missing = Some(url),
-            other => return other,
+    match follow(client, below(base, "/state"), options).await {
+        // Releases up to 0.24 only have this page.
+        Err(MasterError::Status { status: 404, .. }) => {
+            follow(client, below(base, "/master/state.json"), options).await
         }
+        other => other,
     }
-    Err(MasterError::Status {
-        status: 404,
-        url: missing.unwrap_or_default(),
-    })
 }
 
 async fn follow(
@@ -313,7 +299,7 @@ async fn follow(
             .send()
             .await
             .map_err(|error| no_answer(&url, &error))?;
-        match response.status() {
+        let next = match response.status() {
             StatusCode::OK => {
                 let (state, bytes) = read(response, &url, options).await?;
                 if leads(&state) {
@@ -324,20 +310,18 @@ async fn follow(
                         bytes,
                     });
                 }
-                let next = leader(&url, &state, sent_on_by.len())?;
-                sent_on_by.push(std::mem::replace(&mut url, next).to_string());
+                leader(&url, &state, sent_on_by.len())?
             }
-            status if status.is_redirection() => {
-                let next = target(&url, &response, sent_on_by.len())?;
-                sent_on_by.push(std::mem::replace(&mut url, next).to_string());
-            }
+            status if status.is_redirection() => target(&url, &response, sent_on_by.len())?,
             status => {
                 return Err(MasterError::Status {
                     url: url.to_string(),
                     status: status.as_u16(),
                 });
             }
-        }
+        };
+        sent_on_by.push(url.to_string());
+        url = next;
     }
 }
 
@@ -361,14 +345,17 @@ fn leader(url: &Url, state: &MasterState, followed: usize) -> Result<Url, Master
     let next = named.split_once('@').and_then(|(_, at)| {
         let mut next = Url::parse(&format!("{}://{at}/", url.scheme())).ok()?;
         next.set_path(url.path());
-        let plain =
-            next.username().is_empty() && next.password().is_none() && next.host_str().is_some();
-        (plain && next != *url && followed < REDIRECTS_MAX).then_some(next)
+        (is_plain(&next) && next != *url && followed < REDIRECTS_MAX).then_some(next)
     });
     next.ok_or_else(|| MasterError::NotLeading {
         url: url.to_string(),
         leader: quoted(named),
     })
+}
+
+/// Returns whether an address has a host and no credentials.
+fn is_plain(url: &Url) -> bool {
+    url.has_host() && url.username().is_empty() && url.password().is_none()
 }
 
 /// Shortens a server's text for an error.
@@ -384,8 +371,8 @@ fn target(url: &Url, response: &Response, followed: usize) -> Result<Url, Master
     let to = response
         .headers()
         .get(LOCATION)
-        .map(|to| String::from_utf8_lossy(to.as_bytes()).into_owned());
-    let to = to.unwrap_or_default();
+        .map(|to| String::from_utf8_lossy(to.as_bytes()))
+        .unwrap_or_default();
     allowed_target(url, &to, followed).map_err(|why| MasterError::SentElsewhere {
         url: url.to_string(),
         to: quoted(&to),
@@ -401,8 +388,7 @@ fn allowed_target(url: &Url, to: &str, followed: usize) -> Result<Url, &'static 
     let same_page = next.path() == url.path() || LEADING_PAGES.contains(&next.path());
     if next.scheme() != url.scheme() {
         Err("it has another scheme")
-    } else if next.host_str().is_none() || !next.username().is_empty() || next.password().is_some()
-    {
+    } else if !is_plain(&next) {
         Err("it is not the address of a master")
     } else if !same_page || next.query().is_some() {
         Err("it is another page, so it does not name the leading master")
@@ -429,7 +415,7 @@ async fn read(
     {
         return Err(too_large(url, limit));
     }
-    let (sender, receiver) = sync_channel(PIECES_WAITING);
+    let (sender, receiver) = channel(PIECES_WAITING);
     let reader = tokio::task::spawn_blocking(move || {
         let pieces = Pieces {
             receiver,
@@ -438,34 +424,30 @@ async fn read(
         MasterState::from_reader(pieces)
     });
     let mut bytes = 0u64;
-    loop {
-        let piece = match response.chunk().await {
-            Ok(Some(piece)) => piece,
-            Ok(None) => break,
-            Err(error) => return Err(no_answer(url, &error)),
-        };
+    while let Some(piece) = response
+        .chunk()
+        .await
+        .map_err(|error| no_answer(url, &error))?
+    {
         bytes += piece.len() as u64;
         if bytes > limit {
             return Err(too_large(url, limit));
         }
         // The parser stops early if this is not a state.
-        if !give(&sender, piece).await {
+        if sender.send(piece).await.is_err() {
             break;
         }
     }
-    drop(sender.send(Bytes::new()));
+    drop(sender.send(Bytes::new()).await);
     drop(sender);
-    let parsed: Result<MasterState, String> = match reader.await {
-        Ok(parsed) => parsed.map_err(|error: StateError| error.to_string()),
-        Err(error) => Err(error.to_string()),
-    };
-    let why = match parsed {
+    let why = match reader.await {
         // Any JSON object would be accepted as an empty state.
-        Ok(state) if state.pid.is_none() && state.version.is_none() && state.id.is_none() => {
+        Ok(Ok(state)) if state.pid.is_none() && state.version.is_none() && state.id.is_none() => {
             "it has neither a version, nor an id, nor the address of a master".to_owned()
         }
-        Ok(state) => return Ok((state, bytes)),
-        Err(why) => why,
+        Ok(Ok(state)) => return Ok((state, bytes)),
+        Ok(Err(error)) => error.to_string(),
+        Err(error) => error.to_string(),
     };
     Err(MasterError::NotAState {
         url: url.to_string(),
@@ -480,23 +462,6 @@ fn too_large(url: &Url, limit: u64) -> MasterError {
     }
 }
 
-/// Passes on a piece without blocking the network thread; false if the parser has stopped.
-async fn give(sender: &SyncSender<Bytes>, mut piece: Bytes) -> bool {
-    let began = Instant::now();
-    loop {
-        match sender.try_send(piece) {
-            Ok(()) => return true,
-            Err(TrySendError::Disconnected(_)) => return false,
-            Err(TrySendError::Full(back)) => piece = back,
-        }
-        if began.elapsed() < Duration::from_millis(1) {
-            tokio::task::yield_now().await;
-        } else {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-    }
-}
-
 /// The received pieces as one stream. An empty piece marks the end; if it is missing, the connection was lost.
 struct Pieces {
     receiver: Receiver<Bytes>,
@@ -508,15 +473,11 @@ impl Read for Pieces {
         if self.piece.is_empty() {
             self.piece = self
                 .receiver
-                .recv()
-                .map_err(|_| io::Error::from(io::ErrorKind::UnexpectedEof))?;
+                .blocking_recv()
+                .ok_or(io::ErrorKind::UnexpectedEof)?;
         }
         let count = self.piece.len().min(into.len());
-        let now = self.piece.split_to(count);
-        into.iter_mut()
-            .zip(now.iter())
-            .for_each(|(to, from)| *to = *from);
-        Ok(count)
+        self.piece.split_to(count).as_ref().read(into)
     }
 }
 

@@ -14,12 +14,12 @@ mod options;
 mod scheduler;
 mod waits;
 
-pub use command::{AdminTool, RunCommand};
-pub use credentials::{CredentialsError, SecretSource, read_secret};
+pub use command::AdminTool;
+pub use credentials::read_secret;
 pub use ensemble::{EnsembleAccess, EnsembleError, EnsembleReader, Node, follow, serverset};
 pub use error::{ClientError, Sent};
 pub use hosts::tls::{CA_BYTES_MAX, Identity, Trust, http_builder, https_builder, tls};
-pub use netrc::{Netrc, NetrcError};
+
 pub use options::{BODY_BYTES_MAX, ClientOptions, Credentials, Login, Protocol};
 pub use scheduler::{Answer, Client, LeaderHealth};
 pub use waits::tell_waits;

@@ -6,141 +6,86 @@
 
 use super::options::Login;
 use aurora::secret::Secret;
-use std::collections::BTreeMap;
-use thiserror::Error;
 
 /// Maximum size of the file.
 pub const NETRC_BYTES_MAX: u64 = 1 << 20;
 
-/// Why the entry of a host cannot be used. Never contains its text, because that includes passwords.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum NetrcError {
-    /// A word that does not belong to an entry, such as the second half of an unquoted password.
-    #[error(
-        "line {line}: neither login, password nor account; put a password with spaces in quotes"
-    )]
-    Word {
-        /// Line number, from 1.
-        line: usize,
-    },
-    /// A keyword has no value.
-    #[error("line {line}: {keyword} has no value")]
-    NoValue {
-        /// Line number, from 1.
-        line: usize,
-        keyword: &'static str,
-    },
-    /// The text is not UTF-8.
-    #[error("the login or the password of {host} is not UTF-8: save the file as UTF-8")]
-    NotText {
-        /// Host of the entry.
-        host: String,
-    },
-}
-
-/// The entries of a file.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Netrc {
-    machines: BTreeMap<String, Entry>,
-    default: Option<Entry>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Default)]
 struct Entry {
+    /// `None` for the `default` entry.
+    machine: Option<String>,
     user: Option<String>,
-    password: Option<Secret>,
-    /// The problem with this entry.
-    odd: Option<NetrcError>,
+    password: String,
+    /// The first problem with this entry. Never contains its text, because that includes passwords.
+    odd: Option<String>,
 }
 
-/// The part to which the next words belong.
-enum Into {
-    Nothing,
-    Machine(String),
-    Default,
+/// Returns user and password for a host: from its own entry, or else from `default` if that is complete. Errors are
+/// only reported for the requested entry, because other tools may use additional keywords.
+pub fn login(text: &str, host: &str) -> Result<Option<Login>, String> {
+    let entries = entries(text);
+    let own = entries
+        .iter()
+        .rfind(|entry| entry.machine.as_deref() == Some(host));
+    let default = entries.iter().rfind(|entry| entry.machine.is_none());
+    let Some(entry) = own.or(default.filter(|entry| entry.odd.is_none())) else {
+        return Ok(None);
+    };
+    if let Some(odd) = &entry.odd {
+        return Err(odd.clone());
+    }
+    let Some(user) = entry.user.clone() else {
+        return Ok(None);
+    };
+    if [&user, &entry.password]
+        .iter()
+        .any(|text| text.contains(char::REPLACEMENT_CHARACTER))
+    {
+        return Err(format!(
+            "the login or the password of {host} is not UTF-8: save the file as UTF-8"
+        ));
+    }
+    let password = Secret::new(entry.password.clone());
+    Ok(Some(Login { user, password }))
 }
 
-impl Netrc {
-    /// Parses a file. Errors are only reported for the requested entry, because other tools may use additional
-    /// keywords.
-    pub fn parse(text: &str) -> Self {
-        let mut found = Self::default();
-        let (mut into, mut entry) = (Into::Nothing, Entry::default());
-        let mut words = words(text).into_iter().peekable();
-        while let Some((line, word)) = words.next() {
-            let keyword = match word.as_str() {
-                "machine" | "default" => {
-                    let next = if word == "machine" {
-                        let name = words.next().map(|(_, name)| name);
-                        Into::Machine(name.unwrap_or_default())
-                    } else {
-                        Into::Default
-                    };
-                    let done = std::mem::replace(&mut into, next);
-                    found.put(done, std::mem::take(&mut entry));
-                    continue;
-                }
-                "login" | "user" => "login",
-                "password" => "password",
-                "account" => "account",
-                _ => {
-                    entry.odd.get_or_insert(NetrcError::Word { line });
-                    continue;
-                }
-            };
-            // `machine` or `default` on the next line starts the next entry and is not a value.
-            let value = words.next_if(|(at, word)| {
-                *at == line || !matches!(word.as_str(), "machine" | "default")
-            });
-            match (keyword, value) {
-                (keyword, None) => drop(
-                    entry
-                        .odd
-                        .get_or_insert(NetrcError::NoValue { line, keyword }),
-                ),
-                ("login", Some((_, value))) => entry.user = Some(value),
-                ("password", Some((_, value))) => entry.password = Some(Secret::new(value)),
-                _ => {}
+fn entries(text: &str) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    // Words before the first entry belong to none.
+    let mut entry = &mut Entry::default();
+    let mut words = words(text).into_iter().peekable();
+    while let Some((line, word)) = words.next() {
+        let keyword = match word.as_str() {
+            "machine" | "default" => {
+                entry = entries.push_mut(Entry::default());
+                entry.machine = (word == "machine").then(|| words.next().unwrap_or_default().1);
+                continue;
             }
-        }
-        found.put(into, entry);
-        found
-    }
-
-    fn put(&mut self, into: Into, entry: Entry) {
-        match into {
-            Into::Nothing => {}
-            Into::Machine(name) => drop(self.machines.insert(name, entry)),
-            Into::Default => self.default = Some(entry),
-        }
-    }
-
-    /// Returns user and password for a host: from its own entry, or else from `default` if that is complete.
-    pub fn login(&self, host: &str) -> Result<Option<Login>, NetrcError> {
-        let own = self.machines.get(host);
-        let Some(entry) = own.or(self.default.as_ref().filter(|entry| entry.odd.is_none())) else {
-            return Ok(None);
+            "login" | "user" => "login",
+            "password" => "password",
+            "account" => "account",
+            _ => {
+                entry.odd.get_or_insert(format!(
+                    "line {line}: neither login, password nor account; put a password with spaces in quotes"
+                ));
+                continue;
+            }
         };
-        if let Some(odd) = &entry.odd {
-            return Err(odd.clone());
+        // `machine` or `default` on the next line starts the next entry and is not a value.
+        let value = words
+            .next_if(|(at, word)| *at == line || !matches!(word.as_str(), "machine" | "default"));
+        match (keyword, value) {
+            (_, None) => drop(
+                entry
+                    .odd
+                    .get_or_insert(format!("line {line}: {keyword} has no value")),
+            ),
+            ("login", Some((_, value))) => entry.user = Some(value),
+            ("password", Some((_, value))) => entry.password = value,
+            _ => {}
         }
-        let password = entry
-            .password
-            .clone()
-            .unwrap_or_else(|| Secret::new(String::new()));
-        let Some(user) = entry.user.clone() else {
-            return Ok(None);
-        };
-        if [user.as_str(), password.expose()]
-            .iter()
-            .any(|text| text.contains(char::REPLACEMENT_CHARACTER))
-        {
-            return Err(NetrcError::NotText {
-                host: host.to_owned(),
-            });
-        }
-        Ok(Some(Login { user, password }))
     }
+    entries
 }
 
 /// Splits the text into words with line numbers. Quotes may contain spaces, and a backslash escapes the next
@@ -179,11 +124,7 @@ fn words(text: &str) -> Vec<(usize, String)> {
 fn word(chars: &mut std::iter::Peekable<std::str::Chars<'_>>) -> String {
     let mut word = String::new();
     let quoted = chars.next_if_eq(&'"').is_some();
-    while let Some(&next) = chars.peek() {
-        if !quoted && next.is_whitespace() {
-            break;
-        }
-        chars.next();
+    while let Some(next) = chars.next_if(|next| quoted || !next.is_whitespace()) {
         match next {
             '"' if quoted => break,
             '\\' => word.extend(chars.next()),
@@ -195,10 +136,8 @@ fn word(chars: &mut std::iter::Peekable<std::str::Chars<'_>>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     fn login(text: &str, host: &str) -> Option<(String, String)> {
-        let found = Netrc::parse(text).login(host).unwrap()?;
+        let found = super::login(text, host).unwrap()?;
         Some((found.user, found.password.expose().to_owned()))
     }
 
@@ -227,9 +166,9 @@ mod tests {
             ("machine a login", "line 1: login has no value"),
             ("machine a login me password se\u{fffd}cret", "is not UTF-8"),
         ] {
-            let error = Netrc::parse(text).login("a").unwrap_err().to_string();
+            let error = super::login(text, "a").unwrap_err();
             assert!(error.contains(said) && !error.contains("secret"), "{error}");
-            assert_eq!(Netrc::parse(text).login("b"), Ok(None), "{text}");
+            assert_eq!(super::login(text, "b"), Ok(None), "{text}");
             assert_eq!(
                 login(&format!("{text} \nmachine b login me password x"), "b")
                     .map(|(_, secret)| secret)

@@ -1,10 +1,7 @@
 //! Limits, credentials and other settings of a client.
 
-use super::Trust;
-use super::command::AdminTool;
-use super::credentials;
-use aurora::secret::Secret;
-use aurora::version::AuroraVersion;
+use super::{Trust, command::AdminTool, credentials};
+use aurora::{secret::Secret, version::AuroraVersion};
 use std::time::Duration;
 
 /// Default maximum size of a body. 20,000 staged tasks need 29 MB in TJSON, so this is enough for about 170,000

@@ -10,22 +10,28 @@
 //! The time to connect, between two pieces of data and for the whole call is limited, and so is the size of the
 //! answer. Whether to repeat a call is up to the caller.
 
-use super::command::{self, AdminTool};
-use super::error::{ClientError, Sent};
-use super::http::{Http, NO_LEADER_PAGE, Raw, start};
-use super::options::{ClientOptions, Protocol};
-use aurora::admin::AdminCall;
-use aurora::api::{self, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, Commit, Method};
-use aurora::types::{
-    GetQuotaResult, HostStatus, Hosts, JobConfiguration, JobUpdateQuery, JobUpdateSummary,
-    Response, ResponseCode, RoleSummary, ScheduledTask, ServerInfo, TaskQuery,
+use super::{
+    command::{self, AdminTool},
+    error::{ClientError, Sent},
+    http::{Http, NO_LEADER_PAGE, Raw, start},
+    options::{ClientOptions, Protocol},
 };
-use aurora::value::{ApplicationException, Message, MessageKind, Struct};
-use aurora::vars::Vars;
-use aurora::version::{AuroraVersion, Feature, Support};
-use aurora::{tbinary, tjson};
-use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{StatusCode, Url};
+use aurora::{
+    admin::AdminCall,
+    api::{self, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, Commit, Method},
+    tbinary, tjson,
+    types::{
+        GetQuotaResult, HostStatus, Hosts, JobConfiguration, JobUpdateQuery, JobUpdateSummary,
+        Response, ResponseCode, RoleSummary, ScheduledTask, ServerInfo, TaskQuery,
+    },
+    value::{ApplicationException, MessageKind, Struct},
+    vars::Vars,
+    version::{AuroraVersion, Feature, Support},
+};
+use reqwest::{
+    StatusCode, Url,
+    header::{ACCEPT, CONTENT_TYPE},
+};
 
 /// Maximum size of other pages: `/vars` of a scheduler with 100,000 jobs has about 30 MB.
 const PAGE_BYTES_MAX: usize = 64 << 20;
@@ -40,6 +46,8 @@ pub struct Answer<T> {
     /// Additional text; usually empty.
     pub text: String,
 }
+
+type Answered<T> = Result<Answer<T>, ClientError>;
 
 /// Answer of `/leaderhealth`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +81,7 @@ impl Client {
 
     /// Returns the base address.
     pub fn base_url(&self) -> &str {
-        self.http.base().as_str()
+        self.http.base.as_str()
     }
 
     /// Returns what is known about the release.
@@ -94,7 +102,7 @@ impl Client {
 
     /// Returns the roles with their number of jobs. Only works when the storage is ready, so it is the cheapest
     /// check for that.
-    pub async fn get_role_summary(&self) -> Result<Answer<Vec<RoleSummary>>, ClientError> {
+    pub async fn get_role_summary(&self) -> Answered<Vec<RoleSummary>> {
         self.call_for(Method::GetRoleSummary, Struct::new(), Response::roles)
             .await
     }
@@ -103,7 +111,7 @@ impl Client {
     pub async fn get_tasks_without_configs(
         &self,
         query: &TaskQuery,
-    ) -> Result<Answer<Vec<ScheduledTask>>, ClientError> {
+    ) -> Answered<Vec<ScheduledTask>> {
         self.call_for(
             Method::GetTasksWithoutConfigs,
             self.query(query),
@@ -113,26 +121,20 @@ impl Client {
     }
 
     /// Returns complete tasks. With the data of their executors, the answer is several times larger.
-    pub async fn get_tasks_status(
-        &self,
-        query: &TaskQuery,
-    ) -> Result<Answer<Vec<ScheduledTask>>, ClientError> {
+    pub async fn get_tasks_status(&self, query: &TaskQuery) -> Answered<Vec<ScheduledTask>> {
         self.call_for(Method::GetTasksStatus, self.query(query), Response::tasks)
             .await
     }
 
     /// Returns the jobs of a role, or of all: cron jobs as stored, others assembled from their tasks.
-    pub async fn get_jobs(
-        &self,
-        role: Option<&str>,
-    ) -> Result<Answer<Vec<JobConfiguration>>, ClientError> {
+    pub async fn get_jobs(&self, role: Option<&str>) -> Answered<Vec<JobConfiguration>> {
         let args = role.map_or_else(Struct::new, |role| Struct::new().with(1, role));
         self.call_for(Method::GetJobs, args, Response::job_configurations)
             .await
     }
 
     /// Returns the quota of a role and its usage. Without a quota, all values are zero.
-    pub async fn get_quota(&self, role: &str) -> Result<Answer<GetQuotaResult>, ClientError> {
+    pub async fn get_quota(&self, role: &str) -> Answered<GetQuotaResult> {
         self.call_for(
             Method::GetQuota,
             Struct::new().with(1, role),
@@ -145,7 +147,7 @@ impl Client {
     pub async fn get_job_update_summaries(
         &self,
         query: &JobUpdateQuery,
-    ) -> Result<Answer<Vec<JobUpdateSummary>>, ClientError> {
+    ) -> Answered<Vec<JobUpdateSummary>> {
         self.call_for(
             Method::GetJobUpdateSummaries,
             Struct::new().with(1, query.to_struct()),
@@ -155,10 +157,7 @@ impl Client {
     }
 
     /// Returns the maintenance state of these hosts, without unknown ones.
-    pub async fn maintenance_status(
-        &self,
-        hosts: &[&str],
-    ) -> Result<Answer<Vec<HostStatus>>, ClientError> {
+    pub async fn maintenance_status(&self, hosts: &[&str]) -> Answered<Vec<HostStatus>> {
         let host_names = hosts.iter().map(|host| (*host).to_owned()).collect();
         let hosts = Hosts {
             host_names,
@@ -173,13 +172,13 @@ impl Client {
     }
 
     /// Returns all files in the backup directory of that host, unsorted.
-    pub async fn list_backups(&self) -> Result<Answer<Vec<String>>, ClientError> {
+    pub async fn list_backups(&self) -> Answered<Vec<String>> {
         self.call_for(Method::ListBackups, Struct::new(), Response::backups)
             .await
     }
 
     /// Stages a backup of that host. The name is checked here, because the scheduler does not check it.
-    pub async fn stage_recovery(&self, name: &str) -> Result<Answer<()>, ClientError> {
+    pub async fn stage_recovery(&self, name: &str) -> Answered<()> {
         if !api::is_backup_name(name) {
             return Err(ClientError::BadBackupName(name.to_owned()));
         }
@@ -188,10 +187,7 @@ impl Client {
     }
 
     /// Returns all tasks of the staged backup. The scheduler ignores offset and limit.
-    pub async fn query_recovery(
-        &self,
-        query: &TaskQuery,
-    ) -> Result<Answer<Vec<ScheduledTask>>, ClientError> {
+    pub async fn query_recovery(&self, query: &TaskQuery) -> Answered<Vec<ScheduledTask>> {
         self.call_for(
             Method::QueryRecovery,
             self.query(query),
@@ -201,10 +197,7 @@ impl Client {
     }
 
     /// Deletes tasks from the staged backup. Refuses a query that some release could interpret as "all tasks".
-    pub async fn delete_recovery_tasks(
-        &self,
-        query: &TaskQuery,
-    ) -> Result<Answer<()>, ClientError> {
+    pub async fn delete_recovery_tasks(&self, query: &TaskQuery) -> Answered<()> {
         if query.is_empty() || query.has_empty_set() {
             return Err(ClientError::EmptyDelete);
         }
@@ -221,18 +214,18 @@ impl Client {
     }
 
     /// Discards the staged backup. Also succeeds if there is none.
-    pub async fn unload_recovery(&self) -> Result<Answer<()>, ClientError> {
+    pub async fn unload_recovery(&self) -> Answered<()> {
         self.run(Method::UnloadRecovery, Struct::new()).await
     }
 
     /// Writes a backup. The answer does not show whether that failed: check `scheduler_backup_success` and the
     /// file.
-    pub async fn perform_backup(&self) -> Result<Answer<()>, ClientError> {
+    pub async fn perform_backup(&self) -> Answered<()> {
         self.run(Method::PerformBackup, Struct::new()).await
     }
 
     /// Writes a snapshot to the log.
-    pub async fn snapshot(&self) -> Result<Answer<()>, ClientError> {
+    pub async fn snapshot(&self) -> Answered<()> {
         self.run(Method::Snapshot, Struct::new()).await
     }
 
@@ -240,7 +233,7 @@ impl Client {
     pub async fn vars(&self) -> Result<Vars, ClientError> {
         let json = self.get("/vars.json").await?;
         if json.status == StatusCode::UNAUTHORIZED {
-            return Err(self.status_error("/vars.json", &json));
+            return Err(json.status_error());
         }
         if json.status == StatusCode::OK
             && let Ok(vars) = Vars::parse_json(&String::from_utf8_lossy(&json.body))
@@ -249,10 +242,10 @@ impl Client {
         }
         let lines = self.get("/vars").await?;
         if lines.status != StatusCode::OK {
-            return Err(self.status_error("/vars", &lines));
+            return Err(lines.status_error());
         }
         Vars::parse_lines(&String::from_utf8_lossy(&lines.body))
-            .map_err(|error| not_thrift(&self.http.url("/vars"), error.to_string(), &lines.body))
+            .map_err(|error| not_thrift(&lines.url, error.to_string(), &lines.body))
     }
 
     /// Returns whether the HTTP server is up. Says nothing about leadership or storage.
@@ -269,12 +262,12 @@ impl Client {
             503 => Ok(LeaderHealth::Follows),
             502 => Ok(LeaderHealth::NoLeader),
             404 => Ok(LeaderHealth::NotThere),
-            _ => Err(self.status_error("/leaderhealth", &raw)),
+            _ => Err(raw.status_error()),
         }
     }
 
     /// Makes a call without a result.
-    async fn run(&self, method: Method, args: Struct) -> Result<Answer<()>, ClientError> {
+    async fn run(&self, method: Method, args: Struct) -> Answered<()> {
         self.call_for(method, args, |_| Some(())).await
     }
 
@@ -283,7 +276,7 @@ impl Client {
         method: Method,
         args: Struct,
         pick: impl FnOnce(&Response) -> Option<T>,
-    ) -> Result<Answer<T>, ClientError> {
+    ) -> Answered<T> {
         let response = self.call(method, args).await?;
         let text = response.text();
         if !matches!(response.code, ResponseCode::Ok | ResponseCode::Warning) {
@@ -346,7 +339,7 @@ impl Client {
             .send(request, &url, self.options.body_bytes_max)
             .await?;
         if raw.status != StatusCode::OK {
-            return Err(raw.status_error(&url));
+            return Err(raw.status_error());
         }
         let reply = match self.options.protocol {
             Protocol::Binary => {
@@ -354,9 +347,26 @@ impl Client {
             }
             Protocol::Json => tjson::decode_message(&raw.body).map_err(|error| error.to_string()),
         };
-        reply
-            .and_then(|reply| answer_to(method, reply))
-            .map_err(|why| not_thrift(&url, why, &raw.body))?
+        let reply = reply.map_err(|why| not_thrift(&url, why, &raw.body))?;
+        let method = method.name();
+        match reply.kind {
+            MessageKind::Exception => {
+                let ApplicationException { message, code } =
+                    ApplicationException::from_body(&reply.body);
+                Err(ClientError::Exception { message, code })
+            }
+            MessageKind::Reply if reply.name == method => {
+                let response = reply.body.take_rec(0).map(Response::from_struct);
+                response.ok_or(ClientError::NoResult { method })
+            }
+            kind => {
+                let why = format!(
+                    "it is not a reply to {method}, but {kind:?} {:?}",
+                    reply.name
+                );
+                Err(not_thrift(&url, why, &raw.body))
+            }
+        }
     }
 
     /// Runs one call through the command. Its output does not name the cluster, so the name is read from the
@@ -367,15 +377,11 @@ impl Client {
         call: &AdminCall,
         query: &TaskQuery,
     ) -> Result<Response, ClientError> {
-        let vars = self.vars().await;
-        let flags = vars.ok().and_then(|vars| vars.flags());
-        let name = flags
-            .as_ref()
-            .and_then(|flags| flags.get("cluster_name"))
-            .map(str::to_owned);
+        let vars = self.vars().await.ok();
+        let name = vars.and_then(|vars| Some(vars.flags()?.get("cluster_name")?.to_owned()));
         let bypass = self.options.version.has(Feature::BypassHeader).may();
         let within = self.options.total_timeout;
-        let reply = tool.call(self.http.base(), call, bypass, within).await?;
+        let reply = tool.call(&self.http.base, call, bypass, within).await?;
         let mut response = command::response(call, reply, query);
         response.server_info = Some(ServerInfo {
             cluster_name: name,
@@ -389,10 +395,6 @@ impl Client {
             .get(path, self.options.body_bytes_max.min(PAGE_BYTES_MAX))
             .await
     }
-
-    fn status_error(&self, path: &str, raw: &Raw) -> ClientError {
-        raw.status_error(&self.http.url(path))
-    }
 }
 
 fn not_thrift(url: &Url, why: String, body: &[u8]) -> ClientError {
@@ -400,30 +402,6 @@ fn not_thrift(url: &Url, why: String, body: &[u8]) -> ClientError {
         url: url.to_string(),
         why,
         start: start(body),
-    }
-}
-
-/// Reads the answer to a call. The outer error means that the message does not belong to it.
-fn answer_to(method: Method, reply: Message) -> Result<Result<Response, ClientError>, String> {
-    match reply.kind {
-        MessageKind::Exception => {
-            let ApplicationException { message, code } =
-                ApplicationException::from_body(&reply.body);
-            Ok(Err(ClientError::Exception { message, code }))
-        }
-        MessageKind::Reply if reply.name == method.name() => Ok(reply
-            .body
-            .take_rec(0)
-            .map(Response::from_struct)
-            .ok_or(ClientError::NoResult {
-                method: method.name(),
-            })),
-        _ => Err(format!(
-            "it is not a reply to {}, but {:?} {:?}",
-            method.name(),
-            reply.kind,
-            reply.name
-        )),
     }
 }
 

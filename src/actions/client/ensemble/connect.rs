@@ -5,6 +5,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use futures_util::future::join_all;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -41,8 +42,8 @@ pub(super) async fn session(
     let until = Instant::now() + within.saturating_sub(asking);
     let mut waiting: VecDeque<HostPort> = access.ensemble.servers.clone().into();
     let first = fastrand::usize(..waiting.len().max(1));
-    waiting.rotate_left(first.min(waiting.len()));
-    let mut tries: JoinSet<Result<Client, ZkError>> = JoinSet::new();
+    waiting.rotate_left(first);
+    let mut tries = JoinSet::new();
     let mut refused = None;
     while Instant::now() < until {
         match waiting.pop_front() {
@@ -64,7 +65,7 @@ pub(super) async fn session(
         match timeout_at(next, tries.join_next()).await {
             Ok(Some(Ok(Ok(client)))) => return Ok(client),
             Ok(Some(Ok(Err(error @ ZkError::AuthFailed)))) => refused = Some(error.to_string()),
-            Ok(Some(Ok(Err(_)) | Err(_)) | None) | Err(_) => {}
+            _ => {}
         }
     }
     drop(tries);
@@ -72,10 +73,10 @@ pub(super) async fn session(
         Some(why) => why,
         None => reasons(&access.ensemble, asking).await,
     };
-    Err(EnsembleError::NoSession {
-        connect: access.ensemble.to_string(),
-        why,
-    })
+    Err(EnsembleError::Failed(format!(
+        "cannot open a session with ZooKeeper at {}: {why}",
+        access.ensemble
+    )))
 }
 
 async fn one_session(
@@ -95,23 +96,11 @@ async fn one_session(
 
 /// Asks each server why it accepts no session.
 async fn reasons(ensemble: &Ensemble, within: Duration) -> String {
-    let asked = ensemble.servers.iter().cloned().map(|server| {
-        let named = server.to_string();
-        (
-            named,
-            tokio::spawn(async move { timeout(within, reason(&server)).await }),
-        )
+    let asked = ensemble.servers.iter().map(|server| async move {
+        let why = timeout(within, reason(server)).await;
+        format!("{server} {}", why.as_deref().unwrap_or("does not answer"))
     });
-    let mut words = Vec::new();
-    for (named, why) in asked.collect::<Vec<_>>() {
-        let why = match why.await {
-            Ok(Ok(why)) => why,
-            Ok(Err(_)) => "does not answer".to_owned(),
-            Err(error) => error.to_string(),
-        };
-        words.push(format!("{named} {why}"));
-    }
-    words.join("; ")
+    join_all(asked).await.join("; ")
 }
 
 async fn reason(server: &HostPort) -> String {

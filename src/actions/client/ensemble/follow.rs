@@ -4,16 +4,16 @@
 //! how many changes were not read. The session ends if a server or the quorum is lost, if the session expires,
 //! or if this process was suspended. The time until everything is read again is reported as a gap.
 
-use std::{convert::Infallible, pin::pin, time::Duration};
+use std::{convert::Infallible, time::Duration};
 
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep},
 };
-use zookeeper_client::{EventType, SessionState, Stat, WatchedEvent};
+use zookeeper_client::{EventType, OneshotWatcher, SessionState, Stat, StateWatcher, WatchedEvent};
 
 use super::{
-    EnsembleAccess, EnsembleError, EnsembleReader, Fault, REQUEST_MAX, child_path, only_electoral,
+    EnsembleAccess, EnsembleError, EnsembleReader, REQUEST_MAX, child_path, only_electoral,
 };
 use aurora::leadership::Sighting;
 
@@ -35,9 +35,11 @@ pub async fn follow(
     loop {
         let ended = match EnsembleReader::open(access, CONNECT_MAX).await {
             Ok(reader) => one_session(reader, path, &mut tell).await,
-            Err(error) => error.to_string(),
+            Err(error) => Err(error),
         };
-        tell(Sighting::Blind(ended));
+        tell(Sighting::Blind(
+            ended.map_or_else(String::from, str::to_owned),
+        ));
         sleep(AGAIN_AFTER).await;
     }
 }
@@ -47,34 +49,25 @@ async fn one_session(
     mut reader: EnsembleReader,
     path: &str,
     tell: &mut impl FnMut(Sighting),
-) -> String {
+) -> Result<&'static str, EnsembleError> {
     let mut state = reader.client.state_watcher();
     loop {
         let mut changes = JoinSet::new();
         // The time limit applies to each read, not to the session.
         reader.until = Instant::now() + REQUEST_MAX;
-        let version = match reader.read_and_watch(path, &mut changes).await {
-            Ok((sighting, version)) => {
-                tell(sighting);
-                version
-            }
-            Err(error) => return error.to_string(),
-        };
+        let (sighting, version) = reader.read_and_watch(path, &mut changes).await?;
+        tell(sighting);
         loop {
-            let mut lost = pin!(lost(&mut state));
             let changed = tokio::select! {
                 biased;
-                why = &mut lost => return why,
+                why = lost(&mut state) => return Ok(why),
                 event = changes.join_next() => match event {
-                    Some(Ok(event)) if event.event_type == EventType::Session => return words(event.session_state).to_owned(),
+                    Some(Ok(event)) if event.event_type == EventType::Session => return Ok(words(event.session_state)),
                     _ => true,
                 },
                 () = sleep(CONFIRM_EVERY) => {
                     reader.until = Instant::now() + REQUEST_MAX;
-                    match reader.version(path).await {
-                        Ok(found) => found != version,
-                        Err(error) => return error.to_string(),
-                    }
+                    reader.version(path).await? != version
                 }
             };
             if changed {
@@ -87,13 +80,12 @@ async fn one_session(
 }
 
 /// Returns the reason when the session has lost its server. No more states follow after that.
-async fn lost(state: &mut zookeeper_client::StateWatcher) -> String {
+async fn lost(state: &mut StateWatcher) -> &'static str {
     loop {
         match state.peek_state() {
-            SessionState::SyncConnected => {}
-            other => return words(other).to_owned(),
-        }
-        state.changed().await;
+            SessionState::SyncConnected => state.changed().await,
+            other => return words(other),
+        };
     }
 }
 
@@ -132,9 +124,7 @@ impl EnsembleReader {
         self.sync(path).await?;
         loop {
             if !self.may_list(path).await? {
-                let (stat, watcher) = self
-                    .checked(path, self.client.check_and_watch_stat(path))
-                    .await?;
+                let (stat, watcher) = self.watch(path).await?;
                 // The node was created in between.
                 if stat.is_some() {
                     continue;
@@ -142,22 +132,17 @@ impl EnsembleReader {
                 changes.spawn(watcher.changed());
                 return Ok((Sighting::Missing, None));
             }
-            let (names, stat, watcher) = match self
+            let Some((names, stat, watcher)) = self
                 .in_time(path, self.client.get_and_watch_children(path))
-                .await
-            {
-                Ok(found) => found,
-                Err(Fault::Missing) => continue,
-                Err(Fault::Other(error)) => return Err(error),
+                .await?
+            else {
+                continue;
             };
             changes.spawn(watcher.changed());
             let nodes = self.with_data(path, only_electoral(names)).await?;
             // A member can change its status without leaving.
             for node in nodes.iter().filter(|node| node.is_member()) {
-                let member = child_path(path, &node.name);
-                let (_, watcher) = self
-                    .checked(&member, self.client.check_and_watch_stat(&member))
-                    .await?;
+                let (_, watcher) = self.watch(&child_path(path, &node.name)).await?;
                 changes.spawn(watcher.changed());
             }
             let version = version(&stat);
@@ -172,15 +157,11 @@ impl EnsembleReader {
         }
     }
 
-    async fn checked<T>(
-        &self,
-        path: &str,
-        asked: impl Future<Output = Result<T, zookeeper_client::Error>>,
-    ) -> Result<T, EnsembleError> {
-        match self.in_time(path, asked).await {
-            Ok(found) => Ok(found),
-            Err(Fault::Missing) => Err(self.not_given(path, "it does not exist".to_owned())),
-            Err(Fault::Other(error)) => Err(error),
-        }
+    /// Sets a watch on a node that need not exist.
+    async fn watch(&self, path: &str) -> Result<(Option<Stat>, OneshotWatcher), EnsembleError> {
+        let found = self
+            .in_time(path, self.client.check_and_watch_stat(path))
+            .await?;
+        found.ok_or_else(|| self.cannot_read(path, "it does not exist"))
     }
 }

@@ -16,7 +16,7 @@ use thiserror::Error;
 use tokio::time::{Instant, timeout_at};
 use zookeeper_client::{Client, Error as ZkError, Stat};
 
-use super::{credentials::CredentialsError, waits::with_wait_message};
+use super::waits::with_wait_message;
 use aurora::{
     ensemble::{Ensemble, EnsembleAddressError, path_fault},
     leader::Znode,
@@ -71,21 +71,6 @@ pub enum EnsembleError {
     /// The credentials cannot be read.
     #[error("no credentials for ZooKeeper: {0}")]
     Credentials(String),
-    /// The path is invalid.
-    #[error("{path:?} is not a path in ZooKeeper: {why}")]
-    BadPath {
-        path: String,
-        /// The reason.
-        why: &'static str,
-    },
-    /// No server accepted a session.
-    #[error("cannot open a session with ZooKeeper at {connect}: {why}")]
-    NoSession {
-        /// The servers.
-        connect: String,
-        /// The answer of each server.
-        why: String,
-    },
     /// The path does not exist.
     #[error(
         "ZooKeeper at {connect} has no {path}: the path or the chroot is wrong, or no scheduler ever ran"
@@ -95,21 +80,9 @@ pub enum EnsembleError {
         connect: String,
         path: String,
     },
-    /// The path cannot be read.
-    #[error("cannot read {path} from ZooKeeper at {connect}: {why}")]
-    NotGiven {
-        /// The servers.
-        connect: String,
-        path: String,
-        /// The reason.
-        why: String,
-    },
-}
-
-impl From<CredentialsError> for EnsembleError {
-    fn from(error: CredentialsError) -> Self {
-        Self::Credentials(error.to_string())
-    }
+    /// The path is invalid or cannot be read, or no server accepted a session.
+    #[error("{0}")]
+    Failed(String),
 }
 
 /// A node.
@@ -154,8 +127,9 @@ impl EnsembleReader {
         let Some(stat) = self.stat(path).await? else {
             return Ok(None);
         };
-        let data = self.data(path, &stat).await?;
-        Ok(data.map(|data| Node {
+        self.small(path, &stat)?;
+        let data = self.in_time(path, self.client.get_data(path)).await?;
+        Ok(data.map(|(data, _)| Node {
             data,
             children: usize::try_from(stat.num_children).unwrap_or(0),
         }))
@@ -182,23 +156,24 @@ impl EnsembleReader {
         if !self.may_list(path).await? {
             return Ok(None);
         }
-        if_exists(self.in_time(path, self.client.list_children(path)).await)
+        self.in_time(path, self.client.list_children(path)).await
     }
 
     /// Makes sure that the next read sees all earlier writes.
     async fn sync(&self, path: &str) -> Result<(), EnsembleError> {
         if let Some(why) = path_fault(path) {
-            return Err(EnsembleError::BadPath {
-                path: path.to_owned(),
-                why,
-            });
+            return Err(EnsembleError::Failed(format!(
+                "{path:?} is not a path in ZooKeeper: {why}"
+            )));
         }
-        if_exists(self.in_time(path, self.client.sync(path)).await).map(drop)
+        self.in_time(path, self.client.sync(path)).await.map(drop)
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>, EnsembleError> {
-        let stat = self.in_time(path, self.client.check_stat(path)).await;
-        if_exists(stat).map(Option::flatten)
+        Ok(self
+            .in_time(path, self.client.check_stat(path))
+            .await?
+            .flatten())
     }
 
     /// Returns false if the node does not exist, and an error if it has too many children.
@@ -208,9 +183,9 @@ impl EnsembleReader {
         };
         let children = usize::try_from(stat.num_children).unwrap_or(usize::MAX);
         if children > CHILDREN_MAX {
-            return Err(self.not_given(
+            return Err(self.cannot_read(
                 path,
-                format!("it has {children} children; the limit is {CHILDREN_MAX}"),
+                &format!("it has {children} children; the limit is {CHILDREN_MAX}"),
             ));
         }
         Ok(true)
@@ -232,83 +207,54 @@ impl EnsembleReader {
         for (name, stat) in names.into_iter().zip(stats) {
             let path = child_path(path, &name);
             // A child without a status was deleted in between.
-            if let Some(Some(stat)) = if_exists(self.in_time(&path, stat).await)? {
+            if let Some(Some(stat)) = self.in_time(&path, stat).await? {
                 self.small(&path, &stat)?;
                 sized.push((name, self.client.get_data(&path)));
             }
         }
         let mut nodes = Vec::new();
         for (name, data) in sized {
-            let data = self.in_time(&child_path(path, &name), data).await;
-            if let Some((data, _)) = if_exists(data)? {
+            if let Some((data, _)) = self.in_time(&child_path(path, &name), data).await? {
                 nodes.push(Znode { name, data });
             }
         }
         Ok(nodes)
     }
 
-    async fn data(&self, path: &str, stat: &Stat) -> Result<Option<Vec<u8>>, EnsembleError> {
-        self.small(path, stat)?;
-        let data = self.in_time(path, self.client.get_data(path)).await;
-        Ok(if_exists(data)?.map(|(data, _)| data))
-    }
-
     fn small(&self, path: &str, stat: &Stat) -> Result<(), EnsembleError> {
         match usize::try_from(stat.data_length) {
             Ok(bytes) if bytes <= NODE_BYTES_MAX => Ok(()),
-            _ => Err(self.not_given(path, format!("it has more than {NODE_BYTES_MAX} bytes"))),
+            _ => Err(self.cannot_read(path, &format!("it has more than {NODE_BYTES_MAX} bytes"))),
         }
     }
 
+    /// Waits for the answer to a request; `None` if the node does not exist.
     async fn in_time<T>(
         &self,
         path: &str,
         asked: impl Future<Output = Result<T, ZkError>>,
-    ) -> Result<T, Fault> {
+    ) -> Result<Option<T>, EnsembleError> {
         let until = self.until.min(Instant::now() + REQUEST_MAX);
-        match timeout_at(until, asked).await {
-            Ok(Ok(found)) => Ok(found),
-            Ok(Err(ZkError::NoNode)) => Err(Fault::Missing),
+        let why = match timeout_at(until, asked).await {
+            Ok(Ok(found)) => return Ok(Some(found)),
+            Ok(Err(ZkError::NoNode)) => return Ok(None),
             Ok(Err(ZkError::NoAuth)) if self.with_digest => {
-                let why = "the credentials in cluster.zookeeper_auth are not allowed to read it"
-                    .to_owned();
-                Err(Fault::Other(self.not_given(path, why)))
+                "the credentials in cluster.zookeeper_auth are not allowed to read it"
             }
             Ok(Err(ZkError::NoAuth)) => {
-                let why =
-                    "it can only be read with credentials: set cluster.zookeeper_auth".to_owned();
-                Err(Fault::Other(self.not_given(path, why)))
+                "it can only be read with credentials: set cluster.zookeeper_auth"
             }
-            Ok(Err(error)) => Err(Fault::Other(self.not_given(path, error.to_string()))),
-            Err(_) => Err(Fault::Other(
-                self.not_given(path, "no answer in time".to_owned()),
-            )),
-        }
+            Ok(Err(error)) => &error.to_string(),
+            Err(_) => "no answer in time",
+        };
+        Err(self.cannot_read(path, why))
     }
 
-    fn not_given(&self, path: &str, why: String) -> EnsembleError {
-        EnsembleError::NotGiven {
-            connect: self.connect.clone(),
-            path: path.to_owned(),
-            why,
-        }
-    }
-}
-
-/// How a request can fail.
-enum Fault {
-    /// The node does not exist.
-    Missing,
-    /// Any other error.
-    Other(EnsembleError),
-}
-
-/// Converts the answer about a node that may not exist.
-fn if_exists<T>(answer: Result<T, Fault>) -> Result<Option<T>, EnsembleError> {
-    match answer {
-        Ok(found) => Ok(Some(found)),
-        Err(Fault::Missing) => Ok(None),
-        Err(Fault::Other(error)) => Err(error),
+    fn cannot_read(&self, path: &str, why: &str) -> EnsembleError {
+        EnsembleError::Failed(format!(
+            "cannot read {path} from ZooKeeper at {}: {why}",
+            self.connect
+        ))
     }
 }
 
