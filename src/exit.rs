@@ -54,32 +54,83 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Every code, in order.
-    pub const ALL: [Self; 24] = [
-        Self::Done,
-        Self::Defect,
-        Self::Usage,
-        Self::BadInput,
-        Self::MissingAnswer,
-        Self::Blocked,
-        Self::InDoubt,
-        Self::Failed,
-        Self::Journal,
-        Self::EndedEarly,
-        Self::Abandoned,
-        Self::Left,
-        Self::Unfit,
-        Self::Unreadable,
-        Self::Differs,
-        Self::Kills,
-        Self::NotKnown,
-        Self::NotSound,
-        Self::Reinitialize,
-        Self::Survivor,
-        Self::OneReplica,
-        Self::NotTheLog,
-        Self::NotWell,
-        Self::NotServing,
+    /// Every code in order, with its meaning in at most 74 characters.
+    pub const ALL: [(Self, &str); 24] = [
+        (Self::Done, "done"),
+        (
+            Self::Defect,
+            "a bug in Firstlight, or an error without its own code",
+        ),
+        (Self::Usage, "the command line is wrong"),
+        (
+            Self::BadInput,
+            "a runbook, an inventory, an answers file or another input is wrong",
+        ),
+        (
+            Self::MissingAnswer,
+            "an answer or a confirmation is missing, or does not fit",
+        ),
+        (Self::Blocked, "a check did not pass within its time"),
+        (Self::InDoubt, "the result of an action is unknown"),
+        (Self::Failed, "an action failed"),
+        (
+            Self::Journal,
+            "the journal is damaged, in use by another process, or cannot be written",
+        ),
+        (
+            Self::EndedEarly,
+            "ended without a restore: you stopped, or the log was recovered",
+        ),
+        (
+            Self::Abandoned,
+            "the session was aborted, and its changes were undone",
+        ),
+        (
+            Self::Left,
+            "you left before the end: `firstlight resume` continues",
+        ),
+        (
+            Self::Unfit,
+            "a backup can be read, but must not be restored",
+        ),
+        (
+            Self::Unreadable,
+            "a file is cut off, missing or not readable, or is no backup or log",
+        ),
+        (Self::Differs, "the compared things differ"),
+        (Self::Kills, "restoring the backup would kill running tasks"),
+        (
+            Self::NotKnown,
+            "unknown: a server does not answer, or a file cannot be read",
+        ),
+        (
+            Self::NotSound,
+            "a replica's log is damaged, does not open, or does not vote",
+        ),
+        (
+            Self::Reinitialize,
+            "the replicated log is lost: reinitialize it on all replicas",
+        ),
+        (
+            Self::Survivor,
+            "the log can be recovered from what is left: initialize no replica",
+        ),
+        (
+            Self::OneReplica,
+            "a quorum is good: rename the bad replica's log directory, initialize none",
+        ),
+        (
+            Self::NotTheLog,
+            "the log is healthy: check Mesos, the registration and ZooKeeper",
+        ),
+        (
+            Self::NotWell,
+            "a health check or a dry run found something to fix",
+        ),
+        (
+            Self::NotServing,
+            "the session is over, but the cluster is not fully up",
+        ),
     ];
 
     /// The number.
@@ -87,47 +138,28 @@ impl Exit {
         self as u8
     }
 
-    /// Its meaning, in at most 74 characters.
     pub fn meaning(self) -> &'static str {
-        match self {
-            Self::Done => "done",
-            Self::Defect => "a bug in Firstlight, or an error without its own code",
-            Self::Usage => "the command line is wrong",
-            Self::BadInput => "a runbook, an inventory, an answers file or another input is wrong",
-            Self::MissingAnswer => "an answer or a confirmation is missing, or does not fit",
-            Self::Blocked => "a check did not pass within its time",
-            Self::InDoubt => "the result of an action is unknown",
-            Self::Failed => "an action failed",
-            Self::Journal => {
-                "the journal is damaged, in use by another process, or cannot be written"
-            }
-            Self::EndedEarly => "ended without a restore: you stopped, or the log was recovered",
-            Self::Abandoned => "the session was aborted, and its changes were undone",
-            Self::Left => "you left before the end: `firstlight resume` continues",
-            Self::Unfit => "a backup can be read, but must not be restored",
-            Self::Unreadable => {
-                "a file is cut off, missing or not readable, or is no backup or log"
-            }
-            Self::Differs => "the compared things differ",
-            Self::Kills => "restoring the backup would kill running tasks",
-            Self::NotKnown => "unknown: a server does not answer, or a file cannot be read",
-            Self::NotSound => "a replica's log is damaged, does not open, or does not vote",
-            Self::Reinitialize => "the replicated log is lost: reinitialize it on all replicas",
-            Self::Survivor => "the log can be recovered from what is left: initialize no replica",
-            Self::OneReplica => {
-                "a quorum is good: rename the bad replica's log directory, initialize none"
-            }
-            Self::NotTheLog => "the log is healthy: check Mesos, the registration and ZooKeeper",
-            Self::NotWell => "a health check or a dry run found something to fix",
-            Self::NotServing => "the session is over, but the cluster is not fully up",
-        }
+        Self::ALL
+            .get(self as usize)
+            .map_or("", |(_, meaning)| meaning)
     }
 
     /// The table, one line for each code.
     pub fn table() -> String {
         Self::ALL
-            .iter()
-            .map(|exit| format!("  {:>2}  {}\n", exit.code(), exit.meaning()))
-            .collect()
+            .map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()))
+            .concat()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_is_in_the_order_of_the_codes() {
+        for (at, (exit, _)) in Exit::ALL.into_iter().enumerate() {
+            assert_eq!(usize::from(exit.code()), at);
+        }
     }
 }

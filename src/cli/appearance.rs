@@ -56,11 +56,9 @@ fn variable(name: &str) -> Option<String> {
 
 /// Returns whether the locale uses UTF-8.
 fn speaks_utf8() -> bool {
-    let named = ["LC_ALL", "LC_CTYPE", "LANG"]
-        .iter()
-        .find_map(|name| variable(name));
-    named.is_some_and(|value| {
-        let value = value.to_lowercase();
-        value.contains("utf-8") || value.contains("utf8")
-    })
+    let locale = ["LC_ALL", "LC_CTYPE", "LANG"]
+        .into_iter()
+        .find_map(variable);
+    let locale = locale.unwrap_or_default().to_lowercase();
+    locale.contains("utf-8") || locale.contains("utf8")
 }

@@ -1,39 +1,25 @@
 //! The command line.
 
-use std::{path::PathBuf, process::ExitCode};
+use std::{error::Error, path::PathBuf, process::ExitCode};
 
+use anyhow::Result;
 use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
-    backup::{self, BackupCommand},
-    cluster_sessions, completions,
-    discover::{self, DiscoverArgs},
-    doctor,
-    drills::{self, DrillArgs},
-    files::{self, PlanAs, SchemaOf},
-    headless::{self, RunOptions},
-    help,
-    log::{self, LogCommand},
-    manual::{self, Topic, TopicParser},
-    output::{print, print_exact},
-    own_runbooks, pasted,
-    practice::{self, PracticeArgs, PracticeCommand},
-    practice_session::{self, Walk},
-    practice_system,
-    resume_from::From,
-    sessions::{self, SessionsError},
-    settle, start, unused_options,
+    appearance, backup, brief, cluster, completions, discover, doctor, drills, help, journal, lint,
+    log, man, manual, new, pasted, plain, plan, practice, report, resume, run, runbooks, schema,
+    sessions, settle, start, static_binary, unused_options,
 };
 use crate::{exit::Exit, headless::ANSWERS_HELP};
-use actions::client::{ClientError, EnsembleError};
+use actions::client::{ClientError, EnsembleError, tell_waits};
 use engine::journal::JournalError;
 use runbook::{Mode, Problems};
 
 /// The runbook that `start` and `plan` use if none is named.
-const DEFAULT_RUNBOOK: &str = "aurora-restore-from-backup";
+pub const DEFAULT_RUNBOOK: &str = "aurora-restore-from-backup";
 
 /// Recover Apache Aurora schedulers and etcd clusters, step by step.
-#[derive(Debug, Parser)]
+#[derive(Parser)]
 #[command(name = "firstlight", version, after_help = after_help())]
 pub struct Cli {
     /// Ask line by line instead of on the whole screen: for screen readers, serial consoles and slow connections.
@@ -44,55 +30,22 @@ pub struct Cli {
 }
 
 // In the order in which the help lists them: see `help::GROUPS`.
-#[derive(Debug, Subcommand)]
+#[derive(Subcommand)]
 enum Command {
     /// Recover a cluster in the wizard, which diagnoses first.
-    Start {
-        /// The name of a runbook (`firstlight runbooks` lists them), or a file.
-        #[arg(default_value = DEFAULT_RUNBOOK)]
-        runbook: String,
-        /// The cluster's name, or the path of its inventory.
-        #[arg(long)]
-        cluster: String,
-        /// `recovery`, or `training` on a healthy cluster.
-        #[arg(long, default_value = "recovery", value_parser = headless::parse_mode)]
-        mode: Mode,
-    },
+    Start(start::StartArgs),
     /// Continue an unfinished session.
-    Resume {
-        /// The session's id, the beginning or end of it, or `last` for the newest unfinished one. Without it, you
-        /// choose from a list.
-        id: Option<String>,
-        /// Continue with a corrected inventory: the cluster's name, or a path.
-        #[arg(long, value_name = "FILE", conflicts_with = "from")]
-        inventory: Option<String>,
-        /// Continue without a terminal, with this answers file.
-        #[arg(long)]
-        answers: Option<PathBuf>,
-        /// With --answers: print events as lines of JSON.
-        #[arg(long)]
-        json: bool,
-        /// Take over a session whose machine is lost. Name a host of its cluster: its name in an inventory, or an ssh
-        /// destination.
-        #[arg(long, value_name = "HOST", conflicts_with = "id")]
-        from: Option<String>,
-        /// With --from: the cluster's name, or the path of its inventory, if the host alone does not tell which one.
-        #[arg(long, requires = "from")]
-        cluster: Option<String>,
-        /// With --from: why you take over, for the record.
-        #[arg(long, visible_alias = "reason", value_name = "TEXT", requires = "from")]
-        because: Option<String>,
-    },
+    Resume(resume::ResumeArgs),
     /// Practise a recovery on a small broken cluster.
     #[command(after_help = practice::OWN_HELP)]
     Practice {
         #[command(flatten)]
-        args: PracticeArgs,
+        args: practice::PracticeArgs,
         #[command(subcommand)]
-        command: Option<PracticeCommand>,
+        command: Option<practice::PracticeCommand>,
     },
     /// Find and repair a hidden fault on a practice cluster.
-    Drill(DrillArgs),
+    Drill(drills::DrillArgs),
     /// List your drills, or print the debrief of one.
     Drills {
         /// The drill's session: its id, the beginning or end of it, or `last` for the newest drill.
@@ -105,66 +58,15 @@ enum Command {
         reveal: bool,
     },
     /// Print the whole procedure, with every command for every host.
-    Plan {
-        /// The name of a runbook (`firstlight runbooks` lists them), or a file.
-        #[arg(default_value = DEFAULT_RUNBOOK)]
-        runbook: String,
-        /// The cluster's name, or the path of its inventory.
-        #[arg(long)]
-        cluster: Option<String>,
-        /// `recovery` or `training`.
-        #[arg(long, value_parser = headless::parse_mode)]
-        mode: Option<Mode>,
-        /// Print Markdown.
-        #[arg(long, conflicts_with = "digest")]
-        markdown: bool,
-        /// Print only the plan's digest, which an answers file must contain.
-        #[arg(long)]
-        digest: bool,
-        /// Print an answers file for `firstlight run`, to fill in. It lists every id and its meaning, and is valid for
-        /// this plan only.
-        #[arg(long, requires_all = ["cluster", "mode"], conflicts_with_all = ["markdown", "digest"])]
-        answers: bool,
-    },
+    Plan(plan::PlanArgs),
     /// Recover without a terminal, with an answers file.
     #[command(after_help = ANSWERS_HELP)]
-    Run {
-        /// The name of a runbook (`firstlight runbooks` lists them), or a file.
-        runbook: String,
-        /// The cluster's name, or the path of its inventory.
-        #[arg(long)]
-        cluster: String,
-        /// The answers file. Its form is described below.
-        #[arg(long)]
-        answers: PathBuf,
-        /// Print events as lines of JSON.
-        #[arg(long)]
-        json: bool,
-        /// Predict every action, and change nothing.
-        #[arg(long)]
-        dry_run: bool,
-        /// Start although an unfinished session of yours left changes on the cluster. This session then takes the
-        /// changed state for the original.
-        #[arg(long, visible_alias = "ignore-unfinished")]
-        beside: bool,
-    },
+    Run(run::RunArgs),
     /// Confirm that an excluded host has been repaired.
     #[command(visible_alias = "repaired")]
-    Settle {
-        /// The host.
-        host: String,
-        /// The session. Without it, the newest one that still has something to repair on this host.
-        #[arg(long, value_name = "ID")]
-        session: Option<String>,
-        /// The host never returns: there is nothing to repair or to check.
-        #[arg(long)]
-        gone: bool,
-        /// Your repair, for the record.
-        #[arg(long, visible_alias = "reason", value_name = "HOW")]
-        because: String,
-    },
+    Settle(settle::SettleArgs),
     /// Find a cluster's hosts and write its inventory.
-    Discover(DiscoverArgs),
+    Discover(discover::DiscoverArgs),
     /// Check a cluster's health and whether it could be restored.
     Doctor {
         /// The cluster's name, or the path of its inventory.
@@ -186,43 +88,17 @@ enum Command {
     Backup {
         /// The command for backups.
         #[command(subcommand)]
-        command: BackupCommand,
+        command: backup::BackupCommand,
     },
     /// Check the replicated log, and read the schedulers' log files.
     #[command(after_help = log::after_help())]
     Log {
         /// The command for logs.
         #[command(subcommand)]
-        command: LogCommand,
+        command: log::LogCommand,
     },
     /// List your sessions, or show who is working on a cluster.
-    Sessions {
-        /// Print JSON.
-        #[arg(long)]
-        json: bool,
-        /// Ask the hosts of this cluster which session is at work, even if somebody else started it. A name, or the
-        /// path of an inventory.
-        #[arg(long)]
-        cluster: Option<String>,
-        /// With --cluster: remove the lock of a session that is over or has changed nothing. Its record is kept on this
-        /// machine.
-        #[arg(
-            long,
-            visible_alias = "unlock",
-            value_name = "ID",
-            requires = "cluster",
-            conflicts_with = "json"
-        )]
-        unmark: Option<String>,
-        /// With --unmark: why nobody will continue the session. Needed if its hosts do not know that it is over.
-        #[arg(
-            long,
-            visible_alias = "reason",
-            value_name = "TEXT",
-            requires = "unmark"
-        )]
-        because: Option<String>,
-    },
+    Sessions(sessions::SessionsArgs),
     /// Print a session's short status for the incident channel.
     #[command(visible_alias = "status")]
     Brief {
@@ -231,36 +107,17 @@ enum Command {
         id: Option<String>,
     },
     /// Print a session's record, beginning with a post-mortem page.
-    Report {
-        /// The session's id, the beginning or end of it, or `last`.
-        #[arg(default_value = "last")]
-        id: String,
-        /// Print JSON instead of Markdown.
-        #[arg(long)]
-        json: bool,
-        /// Print one self-contained HTML file with more detail: `firstlight report --html > report.html`.
-        #[arg(long, conflicts_with = "json")]
-        html: bool,
-    },
+    Report(report::ReportArgs),
     /// Check or print a session's journal.
     Journal {
         /// The command for journals.
         #[command(subcommand)]
-        command: JournalCommand,
+        command: journal::JournalCommand,
     },
     /// List the runbooks: shipped, your own and your team's.
     Runbooks,
     /// Create a runbook to fill in, with explanations.
-    New {
-        /// Its name.
-        name: String,
-        /// Create a file with surprises for a drill instead. Its name is then a path, such as monday.yaml.
-        #[arg(long)]
-        drill: bool,
-        /// Create a practice system instead, to rehearse your own procedure. Its name is then a directory.
-        #[arg(long, conflicts_with = "drill")]
-        practice: bool,
-    },
+    New(new::NewArgs),
     /// Check runbooks for errors and unsafe steps.
     Lint {
         /// Names of runbooks, files, or directories of practice systems.
@@ -271,13 +128,13 @@ enum Command {
     Schema {
         /// The kind of file that the schema describes.
         #[arg(default_value = "runbook")]
-        of: SchemaOf,
+        of: schema::SchemaOf,
     },
     /// Print the manual, or search it for a word.
     Manual {
         /// The name of a page, or a word to search for. Without it, the pages are listed.
-        #[arg(value_name = "PAGE|WORD", value_parser = TopicParser)]
-        topic: Option<Topic>,
+        #[arg(value_name = "PAGE|WORD", value_parser = manual::TopicParser)]
+        topic: Option<String>,
     },
     /// Print completions for your shell.
     Completions {
@@ -287,84 +144,95 @@ enum Command {
     /// Write man pages into a directory.
     Man {
         /// The directory, such as ~/.local/share/man/man1.
-        dir: std::path::PathBuf,
-    },
-}
-
-#[derive(Debug, Subcommand)]
-enum JournalCommand {
-    /// Check every record, its checksum and the chain of hashes.
-    Verify {
-        /// The session's id, the beginning or end of it, or `last`.
-        #[arg(default_value = "last")]
-        id: String,
-    },
-    /// Print the records in words.
-    Show {
-        /// The session's id, the beginning or end of it, or `last`.
-        #[arg(default_value = "last")]
-        id: String,
-        /// Print complete records as JSON.
-        #[arg(long)]
-        json: bool,
+        dir: PathBuf,
     },
 }
 
 fn after_help() -> String {
-    format!(
-        "Exit codes:\n{}\n{}",
-        Exit::table(),
-        super::appearance::VARIABLES
-    )
+    format!("Exit codes:\n{}\n{}", Exit::table(), appearance::VARIABLES)
+}
+
+pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {
+    match text {
+        "recovery" => Ok(Mode::Recovery),
+        "training" => Ok(Mode::Training),
+        _ => Err("the mode is recovery or training"),
+    }
 }
 
 /// Runs the program and returns its exit code.
 pub fn main() -> ExitCode {
-    let parsed = help::command().try_get_matches_from(pasted::arguments());
-    let cli = match parsed.and_then(|matches| {
-        Ok((
-            Cli::from_arg_matches(&matches)?,
-            unused_options::warnings(&matches),
-        ))
-    }) {
-        Ok((cli, warnings)) => {
-            warnings
-                .iter()
-                .for_each(|warning| tell!("firstlight: {warning}"));
-            cli
-        }
-        Err(error) => {
-            return ExitCode::from(print_usage(&error).code());
-        }
+    let code = match parse() {
+        Ok(cli) => dispatch(cli).unwrap_or_else(|error| {
+            tell!("firstlight: {error:#}");
+            exit_of(&error).code()
+        }),
+        Err(error) => print_usage(&error).code(),
     };
-    super::plain::ask_for(cli.plain);
-    let looks_up_hosts = matches!(
-        cli.command,
-        Some(
-            Command::Start { .. }
-                | Command::Resume { .. }
-                | Command::Run { .. }
-                | Command::Doctor { .. }
-                | Command::Discover(_)
-        )
-    );
-    if looks_up_hosts {
-        super::static_binary::warn();
+    code.into()
+}
+
+fn parse() -> Result<Cli, clap::Error> {
+    let matches = help::command().try_get_matches_from(pasted::arguments())?;
+    let cli = Cli::from_arg_matches(&matches)?;
+    unused_options::warn(&matches);
+    Ok(cli)
+}
+
+fn dispatch(cli: Cli) -> Result<u8> {
+    plain::ask_for(cli.plain);
+    let Some(command) = cli.command else {
+        return Ok(start::offer_unfinished()?.code());
+    };
+    // These commands look up host names.
+    if let Command::Start(_)
+    | Command::Resume(_)
+    | Command::Run(_)
+    | Command::Doctor { .. }
+    | Command::Discover(_) = command
+    {
+        static_binary::warn();
     }
     // Other commands have a screen, or say themselves what they wait for.
-    if matches!(
-        cli.command,
-        Some(Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_))
-    ) {
-        actions::client::tell_waits(|text| tell!("firstlight: {text}"));
+    if let Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_) = command {
+        tell_waits(|text| tell!("firstlight: {text}"));
     }
-    match dispatch(cli.command) {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => {
-            tell!("firstlight: {error:#}");
-            ExitCode::from(exit_of(&error).code())
+    let mut exit = Exit::Done;
+    match command {
+        Command::Start(args) => exit = start::run(&args)?,
+        Command::Resume(args) => exit = resume::run(&args)?,
+        Command::Practice { args, command } => {
+            return Ok(practice::run(args, command)?.try_into().unwrap_or(u8::MAX));
         }
+        Command::Drill(args) => exit = drills::drill(&args)?,
+        Command::Drills { id, format, reveal } => {
+            exit = drills::drills(id.as_deref(), format, reveal)?;
+        }
+        Command::Plan(args) => plan::run(&args)?,
+        Command::Run(args) => exit = run::run(&args)?,
+        Command::Settle(args) => settle::run(args)?,
+        Command::Discover(args) => exit = discover::discover(&args)?,
+        Command::Doctor {
+            cluster,
+            json,
+            metrics,
+        } => exit = doctor::doctor(&cluster, json, metrics.as_deref())?,
+        Command::Cluster { name } => cluster::run(&name)?,
+        Command::Backup { command } => exit = backup::run(command)?,
+        Command::Log { command } => exit = log::run(command)?,
+        Command::Sessions(args) => sessions::run(&args)?,
+        Command::Brief { id } => brief::run(id)?,
+        Command::Report(args) => report::run(&args)?,
+        Command::Journal { command } => journal::run(command)?,
+        Command::Runbooks => runbooks::run()?,
+        Command::New(args) => new::run(&args)?,
+        Command::Lint { files } => exit = lint::run(&files)?,
+        Command::Schema { of } => schema::run(of)?,
+        Command::Manual { topic } => manual::run(topic.as_deref())?,
+        Command::Completions { shell } => completions::run(shell)?,
+        Command::Man { dir } => man::run(&dir)?,
     }
+    Ok(exit.code())
 }
 
 /// Prints what clap returns instead of options: a usage error, or the help or version that was asked for.
@@ -396,273 +264,38 @@ impl EndsWith {
     }
 }
 
+impl Exit {
+    /// Returns an error that ends the program with this code.
+    pub(super) fn because(self, why: impl Into<String>) -> anyhow::Error {
+        EndsWith::new(self, why).into()
+    }
+}
+
 /// An error in a file or a value that the user gave.
 pub fn bad_input(why: impl Into<String>) -> anyhow::Error {
-    EndsWith::new(Exit::BadInput, why).into()
+    Exit::BadInput.because(why)
 }
 
 fn exit_of(error: &anyhow::Error) -> Exit {
-    if let Some(ends) = error
-        .chain()
-        .find_map(|cause| cause.downcast_ref::<EndsWith>())
-    {
+    if let Some(ends) = cause::<EndsWith>(error) {
         ends.exit
-    } else if error.chain().any(<dyn std::error::Error>::is::<Problems>) {
+    } else if has::<Problems>(error) {
         Exit::BadInput
-    } else if error
-        .chain()
-        .any(|cause| cause.is::<ClientError>() || cause.is::<EnsembleError>())
-    {
+    } else if has::<ClientError>(error) || has::<EnsembleError>(error) {
         Exit::NotKnown
-    } else if error
-        .chain()
-        .any(|cause| cause.is::<JournalError>() || cause.is::<SessionsError>())
-    {
+    } else if has::<JournalError>(error) || has::<sessions::SessionsError>(error) {
         Exit::Journal
-    } else if error
-        .chain()
-        .any(<dyn std::error::Error>::is::<std::io::Error>)
-    {
+    } else if has::<std::io::Error>(error) {
         Exit::BadInput
     } else {
         Exit::Defect
     }
 }
 
-#[expect(clippy::too_many_lines, reason = "one arm for each command")]
-fn dispatch(command: Option<Command>) -> anyhow::Result<u8> {
-    let exit = match command {
-        None => start::offer_unfinished()?,
-        Some(Command::Practice {
-            args,
-            command: Some(command),
-        }) => {
-            return Ok(u8::try_from(practice::run(command.after(&args)?)?).unwrap_or(u8::MAX));
-        }
-        Some(Command::Practice {
-            args: PracticeArgs { list: true, .. },
-            ..
-        }) => {
-            return Ok(u8::try_from(practice::print_list()?).unwrap_or(u8::MAX));
-        }
-        Some(Command::Practice {
-            args:
-                PracticeArgs {
-                    headless,
-                    json,
-                    fresh,
-                    cluster,
-                    ..
-                },
-            ..
-        }) => {
-            let walk = if headless {
-                Walk::Headless { json }
-            } else {
-                Walk::AsThereIs
-            };
-            practice_session::practice(&cluster, walk, fresh)?
-        }
-        Some(Command::Drill(args)) => drills::drill(&args)?,
-        Some(Command::Drills { id, format, reveal }) => {
-            drills::drills(id.as_deref(), format, reveal)?
-        }
-        Some(Command::Start {
-            runbook,
-            cluster,
-            mode,
-        }) => start::start(&runbook, &cluster, mode)?,
-        Some(Command::Resume {
-            from: Some(host),
-            cluster,
-            because,
-            answers,
-            json,
-            ..
-        }) => {
-            let from = From {
-                host: &host,
-                cluster: cluster.as_deref(),
-                because: because.as_deref(),
-            };
-            match answers {
-                Some(answers) => headless::resume_from(&from, &answers, json)?,
-                None => start::resume_from(&from)?,
-            }
-        }
-        Some(Command::Resume {
-            id,
-            inventory,
-            answers: Some(answers),
-            json,
-            ..
-        }) => headless::resume(
-            id.as_deref().unwrap_or("last"),
-            inventory.as_deref(),
-            &answers,
-            json,
-        )?,
-        Some(Command::Resume {
-            id,
-            inventory,
-            answers: None,
-            ..
-        }) => start::resume(id.as_deref(), inventory.as_deref())?,
-        Some(Command::Run {
-            runbook,
-            cluster,
-            answers,
-            json,
-            dry_run,
-            beside,
-        }) => {
-            let asked = RunOptions {
-                runbook: &runbook,
-                cluster: &cluster,
-                answers: &answers,
-                json,
-                beside,
-            };
-            if dry_run {
-                headless::dry_run(&asked)?
-            } else {
-                headless::run(&asked)?
-            }
-        }
-        Some(Command::Plan {
-            runbook,
-            cluster: Some(cluster),
-            mode: Some(mode),
-            answers: true,
-            ..
-        }) => {
-            print(&headless::print_form(&runbook, &cluster, mode)?)?;
-            Exit::Done
-        }
-        Some(Command::Plan {
-            runbook,
-            cluster,
-            mode,
-            markdown,
-            digest,
-            ..
-        }) => {
-            let how = match (markdown, digest) {
-                (true, _) => PlanAs::Markdown,
-                (false, true) => PlanAs::Digest,
-                (false, false) => PlanAs::Text,
-            };
-            print(&files::print_plan(&runbook, cluster.as_deref(), mode, how)?)?;
-            Exit::Done
-        }
-        Some(Command::Cluster { name }) => {
-            print(&super::cluster::cluster(&name)?)?;
-            Exit::Done
-        }
-        Some(Command::Settle {
-            host,
-            session,
-            gone,
-            because,
-        }) => settle::settle(
-            &super::locate::sessions()?,
-            &host,
-            session.as_deref(),
-            gone,
-            &because,
-        )?,
-        Some(Command::Doctor {
-            cluster,
-            json,
-            metrics,
-        }) => doctor::doctor(&cluster, json, metrics.as_deref())?,
-        Some(Command::Discover(args)) => discover::discover(&args)?,
-        Some(Command::Backup { command }) => backup::run(command)?,
-        Some(Command::Log { command }) => log::run(command)?,
-        Some(Command::Lint { files: names }) => {
-            let (text, exit) = files::lint(&names)?;
-            print(&text)?;
-            exit
-        }
-        Some(
-            command @ (Command::Schema { .. }
-            | Command::Completions { .. }
-            | Command::Man { .. }
-            | Command::Manual { .. }
-            | Command::Runbooks
-            | Command::New { .. }),
-        ) => reference(command)?,
-        Some(command) => records(command)?,
-    };
-    Ok(exit.code())
+fn cause<E: Error + 'static>(error: &anyhow::Error) -> Option<&E> {
+    error.chain().find_map(|cause| cause.downcast_ref())
 }
 
-/// Runs the commands that need no session and no cluster.
-fn reference(command: Command) -> anyhow::Result<Exit> {
-    match command {
-        Command::Schema { of } => print_exact(&files::schema(of))?,
-        Command::Completions { shell } => {
-            print_exact(&String::from_utf8_lossy(&completions::completions(shell)))?;
-        }
-        Command::Man { dir } => completions::man_pages(&dir)?,
-        Command::Manual { topic } => {
-            let why = "no page of the manual contains this; `firstlight manual` lists the pages"
-                .to_owned();
-            print(&manual::manual(topic.as_ref()).ok_or(EndsWith::new(Exit::Usage, why))?)?;
-        }
-        Command::Runbooks => print(&own_runbooks::list())?,
-        Command::New {
-            name, drill: true, ..
-        } => drills::new_surprises(&name)?,
-        Command::New {
-            name,
-            practice: true,
-            ..
-        } => practice_system::new(&name)?,
-        Command::New { name, .. } => own_runbooks::new(&name)?,
-        _ => {}
-    }
-    Ok(Exit::Done)
-}
-
-fn records(command: Command) -> anyhow::Result<Exit> {
-    let sessions = super::locate::sessions()?;
-    let root = sessions.root();
-    let for_programs = matches!(
-        command,
-        Command::Sessions { json: true, .. }
-            | Command::Report { json: true, .. }
-            | Command::Report { html: true, .. }
-    );
-    let text = match command {
-        Command::Sessions {
-            cluster: Some(cluster),
-            unmark: Some(id),
-            because,
-            ..
-        } => cluster_sessions::unmark(&sessions, &cluster, &id, because.as_deref())?,
-        Command::Sessions {
-            cluster: Some(cluster),
-            json,
-            ..
-        } => cluster_sessions::at_work(&sessions, &cluster, json)?,
-        Command::Sessions { json, .. } => sessions::sessions(root, json)?,
-        Command::Journal {
-            command: JournalCommand::Verify { id },
-        } => sessions::journal_verify(root, &id)?,
-        Command::Journal {
-            command: JournalCommand::Show { id, json },
-        } => sessions::journal_show(root, &id, json)?,
-        Command::Brief { id } => sessions::brief(root, id.as_deref())?,
-        Command::Report { id, json: true, .. } => sessions::report_json(root, &id)?,
-        Command::Report { id, html: true, .. } => sessions::report_html(root, &id)?,
-        Command::Report { id, .. } => sessions::report(root, &id)?,
-        _ => String::new(),
-    };
-    if for_programs {
-        print_exact(&text)?;
-    } else {
-        print(&text)?;
-    }
-    Ok(Exit::Done)
+fn has<E: Error + 'static>(error: &anyhow::Error) -> bool {
+    cause::<E>(error).is_some()
 }

@@ -1,68 +1,56 @@
 //! `cluster`: shows a cluster's leader, its address and its version. Changes nothing.
 
-use std::fmt::Write as _;
-
 use super::{
-    args::EndsWith,
     locate::{self, ClusterRef},
+    output::print,
 };
 use crate::exit::Exit;
-use ::text::clean;
 use actions::client::{Client, LeaderHealth};
 use aurora::{
     vars::Vars,
     version::{Feature, Support},
 };
+use text::clean;
 
-/// Returns the text. An answer from another cluster is an error.
-pub fn cluster(name: &str) -> anyhow::Result<String> {
+/// An answer from another cluster is an error.
+pub fn run(name: &str) -> anyhow::Result<()> {
     let found = locate::cluster(name)?;
-    let runtime = crate::cli::runtime()?;
-    runtime.block_on(look(&found))
+    let text = super::runtime()?.block_on(describe(&found))?;
+    print(&text)
 }
 
-async fn look(cluster: &ClusterRef) -> anyhow::Result<String> {
-    let mut text = String::new();
-    let mut line = |what: &str, said: &str| writeln!(text, "{what:<14} {}", clean::line(said));
-    line(
-        "cluster",
-        &format!("{}, from {}", cluster.name(), cluster.file()),
-    )?;
-    if let Some(master) = cluster.master_url() {
-        line("master", &master)?;
-    }
+async fn describe(cluster: &ClusterRef) -> anyhow::Result<String> {
+    let name = cluster.name();
     let (client, how) = cluster.leader().await?;
-    line("scheduler", &format!("{} ({how})", client.base_url()))?;
-    line("version", &client.version().to_string())?;
     let vars = client.vars().await?;
-    line(
-        "state",
-        &vars
-            .lifecycle()
-            .map_or_else(|why| why.to_string(), |state| state.to_string()),
-    )?;
-    line("/leaderhealth", leader_health(&client).await)?;
+    let state = vars
+        .lifecycle()
+        .map_or_else(|why| why.to_string(), |state| state.to_string());
+    let health = leader_health(&client).await;
     let (storage, answers_as) = storage(&client, &vars).await;
-    line("storage", &storage)?;
-    line("answers as", answers_as.as_deref().unwrap_or("unknown"))?;
-    line(
-        "reads",
-        if client.version().has(Feature::BinaryProtocol) == Support::Yes {
-            "TBinary"
-        } else {
-            "TJSON"
-        },
-    )?;
-    match answers_as {
-        Some(other) if other != cluster.name() => {
-            let why = format!(
-                "the scheduler belongs to cluster {other:?}, not to {}",
-                cluster.name()
-            );
-            Err(EndsWith::new(Exit::Differs, clean::line(why)).into())
-        }
-        _ => Ok(text),
+    if let Some(other) = &answers_as
+        && other != name
+    {
+        let why = format!("the scheduler belongs to cluster {other:?}, not to {name}");
+        return Err(Exit::Differs.because(clean::line(why)));
     }
+    let is_binary = client.version().has(Feature::BinaryProtocol) == Support::Yes;
+    let mut text = line("cluster", &format!("{name}, from {}", cluster.file()));
+    text.extend(cluster.master_url().map(|master| line("master", &master)));
+    text.extend([
+        line("scheduler", &format!("{} ({how})", client.base_url())),
+        line("version", &client.version().to_string()),
+        line("state", &state),
+        line("/leaderhealth", health),
+        line("storage", &storage),
+        line("answers as", answers_as.as_deref().unwrap_or("unknown")),
+        line("reads", if is_binary { "TBinary" } else { "TJSON" }),
+    ]);
+    Ok(text)
+}
+
+fn line(label: &str, value: &str) -> String {
+    format!("{label:<14} {}\n", clean::line(value))
 }
 
 async fn leader_health(client: &Client) -> &'static str {
@@ -83,11 +71,9 @@ async fn storage(client: &Client, vars: &Vars) -> (String, Option<String>) {
             answer.cluster_name,
         ),
         Err(error) => {
-            let flags = vars.flags();
-            let name = flags
-                .as_ref()
-                .and_then(|flags| flags.get("cluster_name"))
-                .map(str::to_owned);
+            let name = vars
+                .flags()
+                .and_then(|flags| Some(flags.get("cluster_name")?.to_owned()));
             (error.to_string(), name)
         }
     }

@@ -40,7 +40,8 @@ fn addresses(inventory: &Inventory) -> BTreeSet<String> {
         .collect()
 }
 
-fn hosts(inventory: &Inventory) -> impl Iterator<Item = &Host> {
+/// Returns the hosts of all groups.
+pub fn hosts(inventory: &Inventory) -> impl Iterator<Item = &Host> {
     inventory.groups.values().flat_map(|group| &group.hosts)
 }
 

@@ -2,21 +2,29 @@
 
 use std::{fs, path::Path, sync::Arc};
 
-use super::{args::EndsWith, locate, sessions::left_changes};
+use anyhow::Result;
+
+use super::{
+    locate,
+    output::{after, tell_all},
+    sessions::{left_changes, state_of},
+};
 use crate::exit::Exit;
-use ::text::{clean, words};
 use actions::{Begun, FoundMark, JournalCopies, MARK_GONE, MarkPlaces, SessionMark};
-use engine::journal::{Holder, JournalError, SessionDir, Sessions, read, utc_text};
-use engine::system_clock;
+use engine::{
+    journal::{JournalError, SessionDir, Sessions, read, utc_text},
+    system_clock,
+};
 use hosts::Hosts;
 use runbook::{inventory::Inventory, model::Danger};
 use session::{Event, State};
+use text::{clean, words};
 
 /// Most abandoned sessions of this user whose locks are removed before a new session begins.
 const PASSED_MAX: u32 = 16;
 
 /// The unfinished sessions of this user that do not prevent a new one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub enum UnfinishedPolicy {
     /// Sessions that have changed nothing.
     AllowUnchanged,
@@ -40,10 +48,11 @@ impl ClusterLocks {
         hosts: &Hosts,
         dir: &SessionDir,
         policy: UnfinishedPolicy,
-    ) -> anyhow::Result<Self> {
-        let runtime = crate::cli::runtime()?;
+    ) -> Result<Self> {
+        let runtime = super::runtime()?;
         let places = runtime.block_on(MarkPlaces::of(state.inventory(), hosts));
         let mark = mark_of(state.inventory(), dir)?;
+        let cluster = &state.session.opened.inventory_name;
         // False again once the locks are removed.
         let had = dir.was_claimed();
         for _ in 0..PASSED_MAX {
@@ -84,38 +93,23 @@ impl ClusterLocks {
                     ..
                 } = &found.mark;
                 dir.keep_went_on(&format!("{operator} on {machine} took it over at {since}"))?;
-                return Err(refused(
-                    sessions,
-                    &found,
-                    &state.session.opened.inventory_name,
-                ));
+                return Err(refused(sessions, &found, cluster));
             }
-            let (all, _) = runtime.block_on(places.look());
-            let all: Vec<FoundMark> = all
-                .into_iter()
-                .filter(|one| one.mark.session == found.mark.session)
-                .collect();
+            let (mut all, _) = runtime.block_on(places.look());
+            all.retain(|one| one.mark.session == found.mark.session);
             if is_past(&all) {
                 tell!(
                     "firstlight: session {} is over; removing its lock",
                     found.mark.session
                 );
             } else if !may_ignore_lock(sessions, &found, &mark, policy)? {
-                return Err(refused(
-                    sessions,
-                    &found,
-                    &state.session.opened.inventory_name,
-                ));
+                return Err(refused(sessions, &found, cluster));
             }
             for one in &all {
                 runtime.block_on(places.let_go(&one.mark));
             }
         }
-        Err(EndsWith::new(
-            Exit::Journal,
-            "other sessions keep locking this cluster; try again",
-        )
-        .into())
+        Err(Exit::Journal.because("other sessions keep locking this cluster; try again"))
     }
 
     /// Keeps copies of the session's journal next to its locks from now on.
@@ -147,11 +141,11 @@ impl ClusterLocks {
         if self.places.count() == 0 {
             return;
         }
-        let said = copies.finish().await;
-        let left = match unfinished_work(state) {
+        let mut said = copies.finish().await;
+        match unfinished_work(state) {
             // An unreachable host keeps its lock. The other hosts know that the session is over, so the next session
             // removes it.
-            None if state.is_over() && !said.is_empty() => said,
+            None if state.is_over() && !said.is_empty() => {}
             Some(left) => {
                 let id = &self.mark.session;
                 let how = if is_over_without_changes(state) {
@@ -167,20 +161,18 @@ impl ClusterLocks {
                 tell!(
                     "firstlight: the session's lock stays on the cluster's hosts, because {left}; {how}"
                 );
-                said
             }
             None => {
-                let said = self.places.let_go(&self.mark).await;
-                let forgotten = dir.forget_claim().err().map(|error| error.to_string());
-                said.into_iter().chain(forgotten).collect()
+                said = self.places.let_go(&self.mark).await;
+                said.extend(dir.forget_claim().err().map(|error| error.to_string()));
             }
-        };
-        left.iter().for_each(|text| tell!("firstlight: {text}"));
+        }
+        tell_all(said);
     }
 }
 
 /// Returns the lock for a session that this machine drives.
-pub fn mark_of(inventory: &Inventory, dir: &SessionDir) -> anyhow::Result<SessionMark> {
+pub fn mark_of(inventory: &Inventory, dir: &SessionDir) -> Result<SessionMark> {
     let session = dir
         .path()
         .file_name()
@@ -204,7 +196,7 @@ fn gone(dir: &SessionDir) -> anyhow::Error {
          session, remove {} and resume it again",
         file.display()
     );
-    EndsWith::new(Exit::Journal, why).into()
+    Exit::Journal.because(why)
 }
 
 fn tell_without(without: &[String]) {
@@ -233,8 +225,8 @@ pub fn unfinished_work(state: &State) -> Option<String> {
     }
     let acted = state.steps.iter().any(|step| {
         state
-            .step_model(&step.id)
-            .is_some_and(|(_, step)| step.danger != Danger::Reads)
+            .model(&step.id)
+            .is_some_and(|step| step.danger != Danger::Reads)
             && step.rows.iter().any(|row| row.has_acted)
     });
     (acted && !state.is_over()).then(|| "it is in the middle of its procedure".to_owned())
@@ -270,19 +262,19 @@ fn may_ignore_lock(
     found: &FoundMark,
     by: &SessionMark,
     policy: UnfinishedPolicy,
-) -> anyhow::Result<bool> {
+) -> Result<bool> {
     let id = &found.mark.session;
     let Some(dir) = driven_here(sessions, found) else {
         return Ok(false);
     };
     let now = system_clock();
-    let holder = Holder::this_process(&by.operator, &by.machine, now);
-    let (mut journal, records, _) = match sessions.open_for_writing(id, &holder) {
+
+    let (mut journal, records, _) = match sessions.open_for_writing(id, &locate::holder()) {
         Ok(opened) => opened,
         Err(JournalError::Locked { .. }) => return Ok(false),
         Err(error) => return Err(error.into()),
     };
-    let state = State::fold(records.into_iter().map(|record| (record.at, record.event)))?;
+    let state = state_of(records)?;
     let left = unfinished_work(&state);
     if left.is_some() && policy == UnfinishedPolicy::AllowUnchanged {
         return Ok(false);
@@ -330,33 +322,27 @@ pub fn state_of_copy(found: &FoundMark) -> Result<State, String> {
     if records.is_empty() {
         return Err("it has started nothing".to_owned());
     }
-    let events = records.into_iter().map(|record| (record.at, record.event));
-    State::fold(events).map_err(|error| format!("{place}: {error}"))
+    state_of(records).map_err(|error| format!("{place}: {error}"))
 }
 
 /// Describes a lock: who has it, how far the session is, and when it was last active.
 pub fn words(found: &FoundMark) -> String {
-    let mark = &found.mark;
-    let at = match state_of_copy(found) {
-        Ok(state) => {
-            let left = unfinished_work(&state)
-                .map(|left| format!("; {left}"))
-                .unwrap_or_default();
-            clean::line(format!("{}{left}", ui::report::outcome(&state)))
-        }
-        Err(why) => clean::line(why),
-    };
+    let SessionMark {
+        operator,
+        machine,
+        since,
+        session,
+        ..
+    } = &found.mark;
+    let at = clean::line(match state_of_copy(found) {
+        Ok(state) => ui::report::outcome(&state) + &after("; ", unfinished_work(&state)),
+        Err(why) => why,
+    });
     let silent = found
         .silent
-        .map(|silent| format!("; last active {} ago", words::span(silent)));
-    format!(
-        "{} on {}, since {}: session {}, {at}{}",
-        mark.operator,
-        mark.machine,
-        mark.since,
-        mark.session,
-        silent.unwrap_or_default()
-    )
+        .map(|silent| format!("; last active {} ago", words::span(silent)))
+        .unwrap_or_default();
+    format!("{operator} on {machine}, since {since}: session {session}, {at}{silent}")
 }
 
 /// Returns what to do about a session that has locked a cluster.
@@ -386,5 +372,5 @@ fn refused(sessions: &Sessions, found: &FoundMark, cluster: &str) -> anyhow::Err
         words(found),
         how_to_continue(sessions, found, cluster)
     );
-    EndsWith::new(Exit::Journal, why).into()
+    Exit::Journal.because(why)
 }

@@ -3,52 +3,55 @@
 
 use std::{collections::BTreeMap, fmt::Write as _, path::Path};
 
+use anyhow::Result;
 use serde_json::json;
 
 use super::{
-    args::{EndsWith, bad_input},
+    args::bad_input,
     cluster_locks::{how_to_continue, state_of_copy, unfinished_work, with_local_copy, words},
     connect, locate,
+    output::after,
 };
 use crate::exit::Exit;
-use ::text::clean;
 use actions::{FoundMark, MarkPlaces};
-use engine::journal::{Elsewhere, Holder, Sessions};
-use engine::system_clock;
-use session::Event;
+use engine::{
+    journal::{Elsewhere, Sessions},
+    system_clock,
+};
+use session::{Event, State};
+use text::clean;
 
 /// The locks on the hosts of a cluster, and the hosts that could not be asked.
-struct Known {
-    name: String,
+struct Locks {
+    cluster: String,
     places: MarkPlaces,
     found: Vec<FoundMark>,
     unknown: Vec<String>,
 }
 
 /// Reads the locks, and calls `then` while the hosts are still connected.
-fn asked<T>(cluster: &str, then: impl FnOnce(&Known) -> anyhow::Result<T>) -> anyhow::Result<T> {
+fn with_locks(
+    sessions: &Sessions,
+    cluster: &str,
+    then: impl FnOnce(&Locks) -> Result<String>,
+) -> Result<String> {
     let (_, inventory) = locate::inventory(cluster)?;
     let hosts = connect::hosts(&inventory)?;
-    let runtime = crate::cli::runtime()?;
-    let (places, (found, unknown)) = runtime.block_on(async {
+    let locks = super::runtime()?.block_on(async {
         let places = MarkPlaces::of(&inventory, &hosts).await;
-        let looked = places.look().await;
-        (places, looked)
-    });
-    drop(runtime);
-    let found = match locate::sessions() {
-        Ok(sessions) => found
+        let (found, unknown) = places.look().await;
+        let found = found
             .into_iter()
-            .map(|found| with_local_copy(&sessions, found))
-            .collect(),
-        Err(_) => found,
-    };
-    let done = then(&Known {
-        name: inventory.cluster.clone(),
-        places,
-        found,
-        unknown,
+            .map(|found| with_local_copy(sessions, found))
+            .collect();
+        Locks {
+            cluster: inventory.cluster,
+            places,
+            found,
+            unknown,
+        }
     });
+    let done = then(&locks);
     connect::close(&hosts)?;
     done
 }
@@ -69,9 +72,9 @@ fn by_session(found: &[FoundMark]) -> Vec<(&FoundMark, Vec<&str>)> {
 }
 
 /// Lists the sessions at work on a cluster.
-pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> anyhow::Result<String> {
-    asked(cluster, |known| {
-        let found = by_session(&known.found);
+pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<String> {
+    with_locks(sessions, cluster, |locks| {
+        let found = by_session(&locks.found);
         if as_json {
             let list: Vec<_> = found
                 .iter()
@@ -79,24 +82,24 @@ pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> anyhow::Res
                 .collect();
             return Ok(format!(
                 "{:#}\n",
-                json!({ "sessions": list, "unknown": known.unknown })
+                json!({ "sessions": list, "unknown": locks.unknown })
             ));
         }
         let mut out = String::new();
         for (found, hosts) in &found {
-            let _ = writeln!(
+            writeln!(
                 out,
                 "{}\n  locks {}. {}",
                 words(found),
                 hosts.join(", "),
                 how_to_continue(sessions, found, cluster)
-            );
+            )?;
         }
-        for why in &known.unknown {
-            let _ = writeln!(out, "unknown: {why}");
+        for why in &locks.unknown {
+            writeln!(out, "unknown: {why}")?;
         }
         if out.is_empty() {
-            let _ = writeln!(out, "no session is at work on {}", known.name);
+            writeln!(out, "no session is at work on {}", locks.cluster)?;
         }
         Ok(out)
     })
@@ -113,7 +116,7 @@ fn as_value(found: &FoundMark, hosts: &[&str]) -> serde_json::Value {
         "silent_seconds": found.silent.map(|silent| silent.as_secs()),
         "stands_at": state.as_ref().ok().map(ui::report::outcome),
         "leaves": state.as_ref().ok().and_then(unfinished_work),
-        "over": state.as_ref().ok().map(session::State::is_over),
+        "over": state.as_ref().ok().map(State::is_over),
     })
 }
 
@@ -124,47 +127,40 @@ pub fn unmark(
     cluster: &str,
     id: &str,
     because: Option<&str>,
-) -> anyhow::Result<String> {
-    asked(cluster, |known| {
-        let all = by_session(&known.found);
+) -> Result<String> {
+    with_locks(sessions, cluster, |locks| {
+        let all = by_session(&locks.found);
         let Some((newest, hosts)) = all.into_iter().find(|(found, _)| found.mark.session == id)
         else {
             let why = format!(
                 "session {id} has no lock on {}; `firstlight sessions --cluster` lists the locks",
-                known.name
+                locks.cluster
             );
             return Err(bad_input(why));
         };
         let state = state_of_copy(newest);
-        let is_over = newest.copy.is_empty() || state.as_ref().is_ok_and(session::State::is_over);
+        let is_over = newest.copy.is_empty() || state.as_ref().is_ok_and(State::is_over);
         if !is_over && because.is_none() {
             let why = format!(
                 "it is not over: {}. {}",
                 words(newest),
                 how_to_continue(sessions, newest, cluster)
             );
-            return Err(EndsWith::new(Exit::Journal, why).into());
+            return Err(Exit::Journal.because(why));
         }
-        let left = state
-            .ok()
-            .as_ref()
-            .and_then(unfinished_work)
-            .map(|left| format!("; {left}"))
-            .unwrap_or_default();
-        let because = because
-            .map(|because| format!(": {}", clean::line(because)))
-            .unwrap_or_default();
+        let left = after("; ", state.ok().as_ref().and_then(unfinished_work));
+        let because = after(": ", because.map(clean::line));
         let (operator, machine) = (locate::operator(), locate::machine());
         let text = format!(
             "its lock on {} was removed by {operator} on {machine}{because}{left}",
-            known.name
+            locks.cluster
         );
         record(sessions, newest, &text)?;
-        let runtime = crate::cli::runtime()?;
+        let runtime = super::runtime()?;
         let mut said = format!("session {id}: {text}; hosts: {}\n", hosts.join(", "));
-        for found in known.found.iter().filter(|found| found.mark.session == id) {
-            for still in runtime.block_on(known.places.let_go(&found.mark)) {
-                let _ = writeln!(said, "{still}");
+        for found in locks.found.iter().filter(|found| found.mark.session == id) {
+            for still in runtime.block_on(locks.places.let_go(&found.mark)) {
+                writeln!(said, "{still}")?;
             }
         }
         Ok(said)
@@ -172,12 +168,12 @@ pub fn unmark(
 }
 
 /// Writes a note into the session's record. Copies the record from the hosts if it is not on this machine.
-fn record(sessions: &Sessions, found: &FoundMark, text: &str) -> anyhow::Result<()> {
+fn record(sessions: &Sessions, found: &FoundMark, text: &str) -> Result<()> {
     if found.copy.is_empty() {
         return Ok(());
     }
     let (id, now) = (&found.mark.session, system_clock());
-    let holder = Holder::this_process(&locate::operator(), &locate::machine(), now);
+    let holder = locate::holder();
     let dir = sessions.dir(id)?;
     if dir.path().is_dir() && dir.claim()? == found.mark.claim {
         let (mut journal, ..) = sessions.open_for_writing(id, &holder)?;

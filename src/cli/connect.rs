@@ -7,11 +7,10 @@ use std::{
     path::Path,
 };
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
-use super::{args::EndsWith, session::at_a_terminal};
-use crate::exit::Exit;
+use super::{args::bad_input, session::at_a_terminal};
 use actions::{keep_memory_private, write_whole};
 use engine::journal::SessionDir;
 use hosts::{Hosts, Login, Person, ReachEvent, Reached, Trouble, clean};
@@ -19,12 +18,12 @@ use runbook::inventory::Inventory;
 
 /// Connects to the hosts of an inventory. Reports a host that cannot be reached. Two names for one machine are an
 /// error.
-pub fn hosts(inventory: &Inventory) -> anyhow::Result<Hosts> {
+pub fn hosts(inventory: &Inventory) -> Result<Hosts> {
     more_hosts(inventory, None)
 }
 
 /// Does the same for hosts that are found later. The user does not log in to a jump host again.
-pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> anyhow::Result<Hosts> {
+pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Hosts> {
     // From now on, this process may learn passwords.
     keep_memory_private();
     let hosts = earlier.map_or_else(
@@ -35,7 +34,7 @@ pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> anyhow::Res
         return Ok(hosts);
     }
     // ssh's control processes continue without this runtime.
-    let runtime = crate::cli::runtime()?;
+    let runtime = super::runtime()?;
     let person = if at_a_terminal() {
         Person::AtTheTerminal
     } else {
@@ -52,12 +51,12 @@ pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> anyhow::Res
     if doubles.is_empty() {
         return Ok(hosts);
     }
-    Err(EndsWith::new(Exit::BadInput, doubles.join("\n")).into())
+    Err(bad_input(doubles.join("\n")))
 }
 
 /// Refuses a resumed session if a host is another machine than before, because its changes are on the old one.
 /// Remembers machines that are reached for the first time.
-pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> anyhow::Result<()> {
+pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> Result<()> {
     let path = dir.machines();
     let mut known = read_machines(&path).with_context(|| {
         format!(
@@ -82,7 +81,7 @@ pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> anyhow::Result<()> {
         }
     }
     if !others.is_empty() {
-        return Err(EndsWith::new(Exit::BadInput, others.join("\n")).into());
+        return Err(bad_input(others.join("\n")));
     }
     if known.len() > before {
         write_whole(dir.path(), &path, &serde_json::to_vec_pretty(&known)?)?;
@@ -91,7 +90,7 @@ pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> anyhow::Result<()> {
 }
 
 /// Reads the machines by the names of their hosts. There is no file before the first one is known.
-fn read_machines(path: &Path) -> anyhow::Result<BTreeMap<String, Machine>> {
+fn read_machines(path: &Path) -> Result<BTreeMap<String, Machine>> {
     match std::fs::read(path) {
         Ok(bytes) => Ok(serde_json::from_slice(&bytes)?),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(BTreeMap::new()),
@@ -100,7 +99,7 @@ fn read_machines(path: &Path) -> anyhow::Result<BTreeMap<String, Machine>> {
 }
 
 /// Identifies a machine across reboots.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(PartialEq, Serialize, Deserialize)]
 struct Machine {
     host_name: String,
     machine_id: String,
@@ -118,35 +117,36 @@ impl Display for Machine {
 }
 
 /// Closes the connections of a command that runs no session.
-pub fn close(hosts: &Hosts) -> anyhow::Result<()> {
-    let runtime = crate::cli::runtime()?;
-    runtime.block_on(hosts.close());
+pub fn close(hosts: &Hosts) -> Result<()> {
+    super::runtime()?.block_on(hosts.close());
     Ok(())
+}
+
+/// Connects to the hosts of an inventory for one task.
+pub fn with_hosts<T>(inventory: &Inventory, task: impl AsyncFnOnce(&Hosts) -> T) -> Result<T> {
+    let hosts = hosts(inventory)?;
+    let runtime = super::runtime()?;
+    let done = runtime.block_on(task(&hosts));
+    close(&hosts)?;
+    Ok(done)
 }
 
 /// Says which machine asks whom for what, because ssh's own question may be only `Password:`.
 fn question(login: &Login<'_>) -> String {
-    let Login {
-        to,
-        user,
-        hosts,
-        is_jump_host,
-        trouble,
-        why,
-    } = login;
-    let to = to.rsplit_once('@').map_or(*to, |(_, host)| host);
-    let machine = if *is_jump_host {
-        format!("the jump host {to}")
+    let Login { hosts, why, .. } = login;
+    let to = login.to.rsplit_once('@').map_or(login.to, |(_, host)| host);
+    let (machine, once) = if login.is_jump_host {
+        (
+            format!("the jump host {to}"),
+            format!("\nYou do this once, for all hosts behind it: {hosts}."),
+        )
     } else {
-        to.to_owned()
+        (to.to_owned(), String::new())
     };
-    let once = if *is_jump_host {
-        format!("\nYou do this once, for all hosts behind it: {hosts}.")
-    } else {
-        String::new()
-    };
-    let account = user.map_or_else(String::new, |user| format!(" as {user}"));
-    match trouble {
+    let account = login
+        .user
+        .map_or_else(String::new, |user| format!(" as {user}"));
+    match login.trouble {
         Trouble::Login => {
             format!(
                 "\nLOG IN to {machine}{account}: none of your keys is accepted there.{once}\nssh asks for {to} now:"
@@ -164,20 +164,12 @@ fn question(login: &Login<'_>) -> String {
 fn tell(step: ReachEvent<'_>) {
     match step {
         ReachEvent::Asks(login) => tell!("{}", question(&login)),
-        ReachEvent::Settled(Reached {
-            name,
-            to,
-            found: Ok(found),
-        }) => {
-            let (host, user) = (clean::line(&found.host_name), clean::line(&found.user));
-            tell!("{name} ({to}): reached {host} as {user}");
-        }
-        ReachEvent::Settled(Reached {
-            name,
-            to,
-            found: Err(why),
-        }) => {
-            tell!("{name} ({to}): NOT reached: {why}");
-        }
+        ReachEvent::Settled(Reached { name, to, found }) => match found {
+            Ok(found) => {
+                let (host, user) = (clean::line(&found.host_name), clean::line(&found.user));
+                tell!("{name} ({to}): reached {host} as {user}");
+            }
+            Err(why) => tell!("{name} ({to}): NOT reached: {why}"),
+        },
     }
 }

@@ -3,22 +3,18 @@
 //! Errors, and changes that the session does not allow, are reported before anything is recorded. If the log
 //! directories change, the session's locks move with them.
 
+use anyhow::Result;
+
 use super::{
-    args::EndsWith,
-    cluster_locks::mark_of,
-    connect,
-    locate::{self},
-    session::Ready,
+    args::bad_input, cluster_locks::mark_of, connect, locate, output::tell_all, session::Ready,
 };
-use crate::exit::Exit;
 use actions::{MarkPlaces, mark_paths};
-use engine::journal::Sessions;
 use engine::system_clock;
 use runbook::inventory::Inventory;
 use session::{Command, State, decide, inventory_differences};
 
 /// A corrected inventory for a session.
-pub struct Mended {
+pub struct Corrected {
     /// The differences, in words.
     pub differs: Vec<String>,
     take: Command,
@@ -26,7 +22,7 @@ pub struct Mended {
 }
 
 /// Reads an inventory for a session, and checks that it fits what the session has done.
-pub fn load_corrected(state: &State, cluster: &str) -> anyhow::Result<Mended> {
+pub fn load_corrected(state: &State, cluster: &str) -> Result<Corrected> {
     let (name, inventory) = locate::inventory(cluster)?;
     let opened = &state.session.opened;
     locate::usable(state.runbook(), &name, &inventory, opened.mode)?;
@@ -36,13 +32,9 @@ pub fn load_corrected(state: &State, cluster: &str) -> anyhow::Result<Mended> {
         name,
         inventory: Box::new(inventory.clone()),
     };
-    decide(state, system_clock(), &take).map_err(|why| {
-        EndsWith::new(
-            Exit::BadInput,
-            format!("the session cannot use {cluster}: {why}"),
-        )
-    })?;
-    Ok(Mended {
+    decide(state, system_clock(), &take)
+        .map_err(|why| bad_input(format!("the session cannot use {cluster}: {why}")))?;
+    Ok(Corrected {
         differs,
         take,
         inventory,
@@ -50,15 +42,8 @@ pub fn load_corrected(state: &State, cluster: &str) -> anyhow::Result<Mended> {
 }
 
 /// Returns the session with another inventory. It must not run yet.
-pub fn with_inventory(
-    sessions: &Sessions,
-    mut ready: Ready,
-    cluster: Option<&str>,
-) -> anyhow::Result<Ready> {
-    let Some(cluster) = cluster else {
-        return Ok(ready);
-    };
-    let Mended {
+pub fn with_inventory(mut ready: Ready, cluster: &str) -> Result<Ready> {
+    let Corrected {
         differs,
         take,
         inventory,
@@ -68,7 +53,7 @@ pub fn with_inventory(
         return Ok(ready);
     }
     if mark_paths(ready.state.inventory()) != mark_paths(&inventory) {
-        take_marks_away(sessions, &ready)?;
+        remove_locks(&ready)?;
     }
     ready.record(&take)?;
     tell!(
@@ -79,14 +64,11 @@ pub fn with_inventory(
 }
 
 /// Removes the locks from the old directories. `serve` sets them again.
-fn take_marks_away(sessions: &Sessions, ready: &Ready) -> anyhow::Result<()> {
-    let (old, dir) = (ready.state.inventory(), sessions.dir(&ready.id)?);
-    let hosts = connect::hosts(old)?;
-    let mark = mark_of(old, &dir)?;
-    let runtime = crate::cli::runtime()?;
-    let left = runtime.block_on(async { MarkPlaces::of(old, &hosts).await.let_go(&mark).await });
-    connect::close(&hosts)?;
-    left.iter().for_each(|text| tell!("firstlight: {text}"));
-    dir.forget_claim()?;
-    Ok(())
+fn remove_locks(ready: &Ready) -> Result<()> {
+    let old = ready.state.inventory();
+    let mark = mark_of(old, &ready.dir)?;
+    tell_all(connect::with_hosts(old, async |hosts| {
+        MarkPlaces::of(old, hosts).await.let_go(&mark).await
+    })?);
+    Ok(ready.dir.forget_claim()?)
 }

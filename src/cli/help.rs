@@ -41,8 +41,7 @@ pub fn command() -> Command {
         .get_arguments()
         .find(|arg| arg.get_id() == "plain")
         .cloned();
-    let command = adjusted(command, plain.as_ref());
-    let command = command.term_width(80);
+    let command = adjusted(command, plain.as_ref()).term_width(80);
     let template = format!(
         "{{about}}.\n\n{WARNING}\n{FIRST_COMMANDS}\n\n{{usage-heading}} {{usage}}\n\n{}Options:\n{{options}}{{after-help}}",
         groups(&command)
@@ -53,10 +52,7 @@ pub fn command() -> Command {
 /// The command line for `man`, which prints no template.
 pub fn for_man() -> Command {
     let command = command();
-    let about = command
-        .get_about()
-        .map(ToString::to_string)
-        .unwrap_or_default();
+    let about = about(&command);
     command.long_about(format!("{about}.\n\n{WARNING}\n{FIRST_COMMANDS}"))
 }
 
@@ -82,6 +78,13 @@ fn with_full_stop(arg: Arg) -> Arg {
     }
 }
 
+fn about(command: &Command) -> String {
+    command
+        .get_about()
+        .map(ToString::to_string)
+        .unwrap_or_default()
+}
+
 fn groups(command: &Command) -> String {
     let mut text = String::new();
     for (title, names) in GROUPS {
@@ -93,10 +96,7 @@ fn groups(command: &Command) -> String {
             let names: Vec<_> = iter::once(below.get_name())
                 .chain(below.get_visible_aliases())
                 .collect();
-            let about = below
-                .get_about()
-                .map(ToString::to_string)
-                .unwrap_or_default();
+            let about = about(below);
             let _ = writeln!(text, "  {:<18}{about}", names.join(", "));
         }
         text.push('\n');

@@ -45,7 +45,7 @@ fn answered() -> anyhow::Result<()> {
         }
     });
     // Programs that a check starts die with the thread that started them, so everything runs on this one.
-    let runtime = crate::cli::runtime()?;
+    let runtime = super::runtime()?;
     let answer = runtime.block_on(async {
         tokio::select! {
             answer = answer(&question, Some(notes.into())) => Some(answer),

@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 
-use super::{args::EndsWith, cluster_locks, connect};
+use super::{cluster_locks, connect, page::quoted};
 use crate::exit::Exit;
 use actions::MarkPlaces;
 use engine::journal::{Damage, JournalError, Sessions};
@@ -25,7 +25,7 @@ pub fn with_copy(sessions: &Sessions, id: &str, error: JournalError) -> anyhow::
              `firstlight resume --from HOST`"
         )
     });
-    EndsWith::new(Exit::Journal, format!("{error}.\n{way_on}")).into()
+    Exit::Journal.because(format!("{error}.\n{way_on}"))
 }
 
 fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
@@ -35,15 +35,12 @@ fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
         _ => None,
     });
     let opened = opened.context("its first record is damaged, too")?;
-    let hosts = connect::hosts(&opened.inventory)?;
-    let runtime = crate::cli::runtime()?;
-    let (mut found, unknown) =
-        runtime.block_on(async { MarkPlaces::of(&opened.inventory, &hosts).await.look().await });
-    connect::close(&hosts)?;
+    let inventory = &opened.inventory;
+    let (mut found, unknown) = connect::with_hosts(inventory, async |hosts| {
+        MarkPlaces::of(inventory, hosts).await.look().await
+    })?;
     found.retain(|found| found.mark.session == id && cluster_locks::state_of_copy(found).is_ok());
-    let cluster = &opened.inventory_name;
-    let cluster =
-        shlex::try_quote(cluster).map_or_else(|_| cluster.clone(), std::borrow::Cow::into_owned);
+    let cluster = quoted(&opened.inventory_name);
     Ok(match cluster_locks::newest(&found) {
         Some(newest) => format!(
             "{host} has a complete copy. To continue the session from that copy:\n  firstlight resume --from {host} --cluster {cluster} \

@@ -2,37 +2,41 @@
 //! them.
 
 use std::{
+    env,
     ffi::OsString,
-    io::Read as _,
+    fs,
+    io::{self, ErrorKind, Read as _},
     path::{Component, Path, PathBuf},
     time::Duration,
 };
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
 
-use super::{
-    args::{EndsWith, bad_input},
-    own_runbooks,
-};
+use super::{args::bad_input, cluster_identity, own_runbooks};
 use crate::exit::Exit;
-use actions::client::{Client, ClientOptions, Credentials, EnsembleAccess, serverset};
-use actions::{client_options, tool, unreadable};
+use actions::{
+    client::{Client, ClientOptions, Credentials, EnsembleAccess, serverset},
+    client_options, tool, unreadable,
+};
 use aurora::{
     clusters::{self, ClusterEntry, Way},
     leader::{Advertised, Sight, VarsSight, advertised, by_vars},
 };
-use engine::journal::{Sessions, sessions_root};
+use engine::{
+    journal::{Holder, Sessions, sessions_root},
+    system_clock,
+};
 use hosts::{Hosts, user_name};
 use jiff::tz::TimeZone;
-use runbook::shipped::{Named, RUNBOOKS};
 use runbook::{
     Mode, Problem, Problems, Severity,
-    inventory::{Inventory, load_inventory, load_unfinished},
+    inventory::{Inventory, check_against, load_inventory, load_unfinished},
     load_runbook,
     locate::locate,
     model::Runbook,
     problem::nearest,
     scripts,
+    shipped::{Named, RUNBOOKS},
 };
 
 /// Longest silence of one of several schedulers that are asked for the leader.
@@ -46,14 +50,15 @@ const ENSEMBLE_MAX: Duration = Duration::from_secs(10);
 const SCRIPT_BYTES_MAX: usize = 100 * 1024;
 
 /// The text of a runbook.
+#[derive(Clone)]
 pub struct RunbookSource {
     /// The file name of a shipped runbook, or a path.
     pub name: String,
     pub bytes: Vec<u8>,
 }
 
-pub fn sessions() -> anyhow::Result<Sessions> {
-    let root = sessions_root(std::env::var_os("XDG_STATE_HOME"), std::env::var_os("HOME"));
+pub fn sessions() -> Result<Sessions> {
+    let root = sessions_root(env::var_os("XDG_STATE_HOME"), env::var_os("HOME"));
     Ok(Sessions::at(root.context(
         "set HOME or XDG_STATE_HOME: sessions are stored below it",
     )?))
@@ -64,7 +69,7 @@ pub fn operator() -> String {
     let names = ["SUDO_USER", "USER", "LOGNAME"];
     let named = names
         .iter()
-        .find_map(|name| std::env::var(name).ok().filter(|value| !value.is_empty()));
+        .find_map(|name| env::var(name).ok().filter(|value| !value.is_empty()));
     let uid = rustix::process::getuid().as_raw();
     named
         .or_else(|| user_name(uid))
@@ -72,33 +77,36 @@ pub fn operator() -> String {
 }
 
 pub fn machine() -> String {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let name = name.trim();
-    if name.is_empty() {
-        "this machine".to_owned()
-    } else {
-        name.to_owned()
+    let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    match name.trim() {
+        "" => "this machine",
+        name => name,
     }
+    .to_owned()
+}
+
+/// Describes this process for the lock of a journal.
+pub fn holder() -> Holder {
+    Holder::this_process(&operator(), &machine(), system_clock())
 }
 
 pub fn zone() -> TimeZone {
     TimeZone::try_system().unwrap_or_else(|_| {
         // The machine may have no list of zones, or not this one.
-        let name = std::env::var("TZ").unwrap_or_default();
+        let name = env::var("TZ").unwrap_or_default();
         text::units::zone::read(name.trim_start_matches(':')).unwrap_or(TimeZone::UTC)
     })
 }
 
 /// Reads a runbook: a shipped one, one of the user's or the team's by its name, or a file.
-pub fn runbook(name: &str) -> anyhow::Result<RunbookSource> {
+pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
         Named::Embedded(found) => Ok(RunbookSource {
             name: found.file.to_owned(),
             bytes: found.whole(),
         }),
         Named::Path(path) => {
-            let bytes =
-                std::fs::read(path).with_context(|| format!("reading the runbook {path}"))?;
+            let bytes = fs::read(path).with_context(|| format!("reading the runbook {path}"))?;
             // Tells a file in this directory from the shipped runbook with the same name.
             let is_shipped = RUNBOOKS.iter().any(|shipped| shipped.file == name);
             let name = if is_shipped {
@@ -128,7 +136,7 @@ pub fn runbook(name: &str) -> anyhow::Result<RunbookSource> {
 }
 
 /// Adds the scripts next to a runbook to its text. The loader reports a missing one, because it knows the line.
-fn with_scripts(path: &Path, bytes: Vec<u8>) -> anyhow::Result<Vec<u8>> {
+fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
     let mut found = Vec::new();
     for name in scripts::missing(&bytes) {
         let beside = Path::new(&name)
@@ -138,7 +146,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> anyhow::Result<Vec<u8>> {
         if !beside || !file.is_file() {
             continue;
         }
-        let text = std::fs::read_to_string(&file)
+        let text = fs::read_to_string(&file)
             .with_context(|| format!("reading the script {}", file.display()))?;
         if text.len() > SCRIPT_BYTES_MAX {
             let why = format!(
@@ -158,7 +166,7 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> anyhow::Result<Vec<u8>> {
 
 /// Returns the runbook for a cluster. If the default one for schedulers does not fit the inventory's groups, uses the
 /// first shipped runbook that does, and says so.
-pub fn runbook_for(name: &str, inventory: &Inventory) -> anyhow::Result<RunbookSource> {
+pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
     let fitting = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
         load_runbook(shipped.file, &shipped.whole()).is_ok_and(|runbook| {
@@ -203,28 +211,26 @@ impl ClusterRef {
     }
 
     /// Returns the credentials, certificates and time limits for calls to its schedulers.
-    pub fn options(&self) -> anyhow::Result<ClientOptions> {
+    pub fn options(&self) -> Result<ClientOptions> {
         match self {
             Self::Inventory { inventory, .. } => Ok(client_options(
                 &inventory.api,
                 &Hosts::new(inventory, None),
             )?),
             Self::Clusters { entry, .. } => {
-                let mut options = ClientOptions {
-                    credentials: Credentials::Netrc,
-                    ..ClientOptions::default()
-                };
-                if let Some(mechanism) = &entry.auth_mechanism {
+                let mut options = ClientOptions::default();
+                if entry.auth_mechanism.is_some() {
                     let nobody = Inventory {
                         cluster: entry.name.clone(),
                         ..Inventory::default()
                     };
-                    options.credentials = Credentials::None;
                     options.command = Some(tool(
                         Vec::new(),
-                        Some(mechanism.clone()),
+                        entry.auth_mechanism.clone(),
                         &Hosts::new(&nobody, None),
                     )?);
+                } else {
+                    options.credentials = Credentials::Netrc;
                 }
                 Ok(options)
             }
@@ -243,12 +249,9 @@ impl ClusterRef {
 
     /// Returns a client for the leader, and how it was found: by asking the inventory's schedulers, in ZooKeeper, or by
     /// its address in `clusters.json`. The caller has to check the cluster's name in each answer.
-    pub async fn leader(&self) -> anyhow::Result<(Client, String)> {
-        let options = self.options()?;
-        let options = ClientOptions {
-            read_timeout: options.read_timeout.min(SILENCE_MAX),
-            ..options
-        };
+    pub async fn leader(&self) -> Result<(Client, String)> {
+        let mut options = self.options()?;
+        options.read_timeout = options.read_timeout.min(SILENCE_MAX);
         let (url, how) = match self {
             Self::Inventory { inventory, file } => leader_of(inventory, file, &options).await?,
             Self::Clusters { entry, file } => leader_by(entry, file).await?,
@@ -269,79 +272,60 @@ async fn leader_of(
     inventory: &Inventory,
     file: &str,
     options: &ClientOptions,
-) -> anyhow::Result<(String, String)> {
-    let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
-    let urls = hosts.filter_map(|host| {
-        let url = inventory
-            .host_var(&host.name, "api_url")?
-            .as_str()?
-            .to_owned();
-        Some((host.name.to_string(), url))
-    });
-    let urls: Vec<(String, String)> = urls.collect();
+) -> Result<(String, String)> {
+    let urls: Vec<_> = cluster_identity::hosts(inventory)
+        .filter_map(|host| {
+            let url = inventory
+                .host_var(&host.name, "api_url")?
+                .as_str()?
+                .to_owned();
+            Some((host.name.to_string(), url))
+        })
+        .collect();
     if urls.is_empty() {
         return Err(bad_input(format!(
             "no host in {file} has the variable api_url, the address of its scheduler"
         )));
     }
-    let mut sights = Vec::new();
+    // Schedulers that are down do not matter if another one leads.
+    let (mut answered, mut silent) = (Vec::new(), Vec::new());
     for (host, url) in &urls {
         let quick = ClientOptions {
             connect_timeout: LOOK_MAX,
             read_timeout: LOOK_MAX,
             ..options.clone()
         };
-        let sight = match Client::new(url, quick)?.vars().await {
-            Ok(vars) => VarsSight::Answered(vars.lifecycle()),
-            Err(error) => VarsSight::Silent(error.to_string()),
-        };
-        sights.push((host.clone(), sight));
+        match Client::new(url, quick)?.vars().await {
+            Ok(vars) => answered.push((host.clone(), VarsSight::Answered(vars.lifecycle()))),
+            Err(error) => silent.push(format!("{host}: {error}")),
+        }
     }
-    // Schedulers that are down do not matter if another one leads.
-    let answered: Vec<_> = sights
-        .iter()
-        .filter(|(_, sight)| matches!(sight, VarsSight::Answered(_)))
-        .cloned()
-        .collect();
-    match by_vars(&answered) {
+    let seen = match by_vars(&answered) {
         Sight::Leader(host) => {
             let url = urls
                 .into_iter()
-                .find_map(|(name, url)| (name == host).then_some(url))
-                .unwrap_or_default();
-            Ok((url, format!("{host} reports that it leads")))
+                .find_map(|(name, url)| (name == host).then_some(url));
+            return Ok((
+                url.unwrap_or_default(),
+                format!("{host} reports that it leads"),
+            ));
         }
-        other => {
-            let silent = sights.iter().filter_map(|(host, sight)| match sight {
-                VarsSight::Silent(why) => Some(format!("{host}: {why}")),
-                _ => None,
-            });
-            let silent: Vec<String> = silent.collect();
-            let seen = match other {
-                Sight::Several(names) => {
-                    format!("several report that they lead: {}", names.join(", "))
-                }
-                Sight::Unknown(why) => why,
-                _ => "none of the schedulers that answer leads".to_owned(),
-            };
-            Err(not_known(format!(
-                "found no leader among the schedulers in {file}: {seen}{}",
-                tail(&silent)
-            )))
-        }
-    }
-}
-
-fn tail(lines: &[String]) -> String {
-    if lines.is_empty() {
+        Sight::Several(names) => format!("several report that they lead: {}", names.join(", ")),
+        Sight::Unknown(why) => why,
+        _ => "none of the schedulers that answer leads".to_owned(),
+    };
+    let silent = if silent.is_empty() {
         String::new()
     } else {
-        format!(" ({})", lines.join("; "))
-    }
+        format!(" ({})", silent.join("; "))
+    };
+    Err(Exit::NotKnown.because(format!(
+        "found no leader among the schedulers in {file}: {seen}{silent}"
+    )))
 }
 
 /// Finds the leader as Aurora's own client does.
-async fn leader_by(entry: &ClusterEntry, file: &str) -> anyhow::Result<(String, String)> {
+async fn leader_by(entry: &ClusterEntry, file: &str) -> Result<(String, String)> {
     match entry.way() {
         Way::Direct(uri) => Ok((uri.to_owned(), format!("{file} names it"))),
         Way::Missing(why) => Err(bad_input(format!(
@@ -349,36 +333,35 @@ async fn leader_by(entry: &ClusterEntry, file: &str) -> anyhow::Result<(String, 
             entry.name
         ))),
         Way::ZooKeeper { connect, path } => {
-            match advertised(
-                &serverset(&EnsembleAccess::open(&connect)?, path, ENSEMBLE_MAX).await?,
-                "http",
-            ) {
+            let nodes = serverset(&EnsembleAccess::open(&connect)?, path, ENSEMBLE_MAX).await?;
+            let place = format!("{path} in ZooKeeper at {connect}");
+            let why = match advertised(&nodes, "http") {
                 Advertised::Leader(member) => {
-                    let how = format!("advertised under {path} in ZooKeeper at {connect}");
-                    Ok((format!("http://{}:{}", member.host, member.port), how))
+                    return Ok((
+                        format!("http://{}:{}", member.host, member.port),
+                        format!("advertised under {place}"),
+                    ));
                 }
-                Advertised::Nobody(candidates) if candidates.is_empty() => Err(not_known(format!(
-                    "no scheduler is advertised under {path} in ZooKeeper at {connect}, and there is no candidate for the election"
-                ))),
-                Advertised::Nobody(candidates) => Err(not_known(format!(
-                    "no scheduler is advertised under {path} in ZooKeeper at {connect}. Candidates for the election: {}. A scheduler that is \
+                Advertised::Nobody(candidates) if candidates.is_empty() => format!(
+                    "no scheduler is advertised under {place}, and there is no candidate for the election"
+                ),
+                Advertised::Nobody(candidates) => format!(
+                    "no scheduler is advertised under {place}. Candidates for the election: {}. A scheduler that is \
                      isolated from Mesos is not advertised: name it with scheduler_uri instead of zk, or use an inventory",
                     candidates
                         .iter()
                         .map(text::clean::line)
                         .collect::<Vec<_>>()
                         .join(", ")
-                ))),
-                Advertised::Unclear(why) => Err(not_known(format!(
-                    "{path} in ZooKeeper at {connect} names no leader: {why}"
-                ))),
-            }
+                ),
+                Advertised::Unclear(why) => format!("{place} names no leader: {why}"),
+            };
+            Err(Exit::NotKnown.because(why))
         }
     }
 }
 
 /// The environment variables that lead to inventories and `clusters.json`.
-#[derive(Debug, Clone, Default)]
 struct Env {
     config: Option<OsString>,
     home: Option<OsString>,
@@ -387,29 +370,47 @@ struct Env {
 
 impl Env {
     fn now() -> Self {
-        let var = std::env::var_os;
         Self {
-            config: var("XDG_CONFIG_HOME"),
-            home: var("HOME"),
-            aurora_config: var("AURORA_CONFIG_ROOT"),
+            config: env::var_os("XDG_CONFIG_HOME"),
+            home: env::var_os("HOME"),
+            aurora_config: env::var_os("AURORA_CONFIG_ROOT"),
         }
+    }
+
+    /// Returns the directory of the inventories.
+    fn directory(&self) -> Option<PathBuf> {
+        let config = self
+            .config
+            .as_ref()
+            .map(PathBuf::from)
+            .filter(|path| path.is_absolute());
+        let root = config.or_else(|| Some(Path::new(self.home.as_ref()?).join(".config")))?;
+        Some(root.join("firstlight"))
+    }
+
+    /// Returns the path of a cluster's inventory, which need not exist.
+    fn inventory_path(&self, cluster: &str) -> Option<PathBuf> {
+        if is_path(cluster) {
+            return Some(cluster.into());
+        }
+        Some(self.directory()?.join(format!("{cluster}.yaml")))
     }
 }
 
 /// Finds the cluster for `--cluster`: the path of an inventory, or `$XDG_CONFIG_HOME/firstlight/NAME.yaml`, or an entry
 /// in the `clusters.json` files of Aurora's client.
-pub fn cluster(cluster: &str) -> anyhow::Result<ClusterRef> {
+pub fn cluster(cluster: &str) -> Result<ClusterRef> {
     find_cluster(cluster, Env::now())
 }
 
-fn find_cluster(cluster: &str, env: Env) -> anyhow::Result<ClusterRef> {
+fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
     let mut looked = Vec::new();
-    match inventory_path(cluster, env.config.clone(), env.home.clone()) {
+    match env.inventory_path(cluster) {
         Some(path) if is_path(cluster) || path.exists() => {
             let file = path.display().to_string();
-            let bytes = std::fs::read(&path)
+            let bytes = fs::read(&path)
                 .with_context(|| format!("reading the inventory of {cluster} from {file}"))?;
-            let inventory = Box::new(load_inventory(&file, &bytes).map_err(anyhow::Error::new)?);
+            let inventory = Box::new(load_inventory(&file, &bytes)?);
             return Ok(ClusterRef::Inventory { file, inventory });
         }
         Some(path) => looked.push(format!("{} does not exist", path.display())),
@@ -432,22 +433,16 @@ fn find_cluster(cluster: &str, env: Env) -> anyhow::Result<ClusterRef> {
 type Entries = (Option<(String, Box<ClusterEntry>)>, Vec<String>);
 
 /// Looks a name up in `clusters.json`. Adds the files that it read to `looked`.
-fn entry(cluster: &str, env: Env, looked: &mut Vec<String>) -> anyhow::Result<Entries> {
+fn entry(cluster: &str, env: Env, looked: &mut Vec<String>) -> Result<Entries> {
     let mut known = Vec::new();
     let mut found = None;
     for path in clusters::search_paths(env.aurora_config, env.home) {
         let file = path.display().to_string();
-        let bytes = match read_at_most(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-                looked.push(format!("{file} does not exist"));
-                continue;
-            }
-            Err(error) => return Err(anyhow::Error::new(error).context(format!("reading {file}"))),
+        let Some(bytes) = if_exists(read_at_most(&path), &file, looked)? else {
+            continue;
         };
-        let parsed = clusters::parse(&bytes);
-        let parsed =
-            parsed.map_err(|error| bad_input(format!("{file} cannot be used: {error}")))?;
+        let parsed = clusters::parse(&bytes)
+            .map_err(|error| bad_input(format!("{file} cannot be used: {error}")))?;
         let nameless = match parsed.nameless {
             0 => String::new(),
             count => format!(", and {count} without a name"),
@@ -460,14 +455,26 @@ fn entry(cluster: &str, env: Env, looked: &mut Vec<String>) -> anyhow::Result<En
         if let Some(why) = parsed.odd.get(cluster) {
             return Err(bad_input(format!("{file} cannot be used: {why}")));
         }
-        found = parsed
-            .clusters
-            .get(cluster)
-            .cloned()
-            .map(|entry| (file, Box::new(entry)))
-            .or(found);
+        if let Some(entry) = parsed.clusters.get(cluster) {
+            found = Some((file, Box::new(entry.clone())));
+        }
     }
     Ok((found, known))
+}
+
+/// Returns the content of a file that need not exist. Adds a missing one to `looked`.
+fn if_exists(
+    read: io::Result<Vec<u8>>,
+    file: &str,
+    looked: &mut Vec<String>,
+) -> Result<Option<Vec<u8>>> {
+    match read {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            looked.push(format!("{file} does not exist"));
+            Ok(None)
+        }
+        read => read.map(Some).with_context(|| format!("reading {file}")),
+    }
 }
 
 /// Existing information about a cluster, for `discover`.
@@ -485,26 +492,17 @@ pub struct Before {
     pub looked: Vec<String>,
 }
 
-pub fn before(cluster: &str) -> anyhow::Result<Before> {
+pub fn before(cluster: &str) -> Result<Before> {
     let env = Env::now();
-    let file = inventory_path(cluster, env.config.clone(), env.home.clone());
+    let file = env.inventory_path(cluster);
     let mut looked = Vec::new();
-    let inventory = match file
-        .as_ref()
-        .map(|path| (path.display().to_string(), std::fs::read(path)))
-    {
-        Some((file, Ok(bytes))) => {
-            Some(load_unfinished(&file, &bytes).map_err(anyhow::Error::new)?)
+    let mut inventory = None;
+    if let Some(path) = &file {
+        let file = path.display().to_string();
+        if let Some(bytes) = if_exists(fs::read(path), &file, &mut looked)? {
+            inventory = Some(load_unfinished(&file, &bytes)?);
         }
-        Some((file, Err(error))) if error.kind() == std::io::ErrorKind::NotFound => {
-            looked.push(format!("{file} does not exist"));
-            None
-        }
-        Some((file, Err(error))) => {
-            return Err(anyhow::Error::new(error).context(format!("reading {file}")));
-        }
-        None => None,
-    };
+    }
     let (entry, _) = entry(cluster, env, &mut looked)?;
     let is_replaced = inventory
         .as_ref()
@@ -537,21 +535,17 @@ fn is_other_practice(inventory: &Inventory, entry: &ClusterEntry) -> bool {
     inventory.practice && !is_same
 }
 
-fn not_known(why: String) -> anyhow::Error {
-    EndsWith::new(Exit::NotKnown, why).into()
-}
-
 /// Reads one byte more than allowed, so that the parser notices a file that is too long.
-fn read_at_most(path: &Path) -> std::io::Result<Vec<u8>> {
+fn read_at_most(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    std::fs::File::open(path)?
+    fs::File::open(path)?
         .take(clusters::CLUSTERS_BYTES_MAX as u64 + 1)
         .read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
 /// Returns the inventory of a cluster. `clusters.json` is not enough for a session, which changes files and services.
-pub fn inventory(cluster: &str) -> anyhow::Result<(String, Inventory)> {
+pub fn inventory(cluster: &str) -> Result<(String, Inventory)> {
     match self::cluster(cluster)? {
         ClusterRef::Inventory { file, inventory } => Ok((file, *inventory)),
         ClusterRef::Clusters { file, .. } => Err(bad_input(format!(
@@ -563,8 +557,7 @@ pub fn inventory(cluster: &str) -> anyhow::Result<(String, Inventory)> {
 
 /// Returns every readable inventory in the user's configuration, with its file.
 pub fn inventories() -> Vec<(String, Inventory)> {
-    let Env { config, home, .. } = Env::now();
-    let Some(Ok(entries)) = directory(config, home).map(std::fs::read_dir) else {
+    let Some(Ok(entries)) = Env::now().directory().map(fs::read_dir) else {
         return Vec::new();
     };
     let mut files: Vec<String> = entries
@@ -576,40 +569,18 @@ pub fn inventories() -> Vec<(String, Inventory)> {
     files
         .into_iter()
         .filter_map(|file| {
-            let inventory = load_inventory(&file, &std::fs::read(&file).ok()?).ok()?;
+            let inventory = load_inventory(&file, &fs::read(&file).ok()?).ok()?;
             Some((file, inventory))
         })
         .collect()
 }
 
 fn is_path(cluster: &str) -> bool {
-    cluster.contains('/')
-        || Path::new(cluster)
-            .extension()
-            .is_some_and(|end| end == "yaml" || end == "yml")
+    cluster.contains('/') || own_runbooks::is_yaml(Path::new(cluster))
 }
 
-/// Returns the path of a cluster's inventory, which need not exist.
-fn inventory_path(
-    cluster: &str,
-    config: Option<OsString>,
-    home: Option<OsString>,
-) -> Option<PathBuf> {
-    if is_path(cluster) {
-        return Some(PathBuf::from(cluster));
-    }
-    Some(directory(config, home)?.join(format!("{cluster}.yaml")))
-}
-
-/// Returns the directory of the inventories.
-fn directory(config: Option<OsString>, home: Option<OsString>) -> Option<PathBuf> {
-    let config = config.map(PathBuf::from).filter(|path| path.is_absolute());
-    let root = config.or_else(|| home.map(|home| PathBuf::from(home).join(".config")))?;
-    Some(root.join("firstlight"))
-}
-
-pub fn loaded(found: &RunbookSource) -> anyhow::Result<Runbook> {
-    runbook::load_runbook(&found.name, &found.bytes).map_err(anyhow::Error::new)
+pub fn loaded(found: &RunbookSource) -> Result<Runbook> {
+    Ok(load_runbook(&found.name, &found.bytes)?)
 }
 
 /// Loads a runbook and checks that the inventory has what it needs.
@@ -617,10 +588,9 @@ pub fn checked(
     found: &RunbookSource,
     inventory_name: &str,
     inventory: &Inventory,
-) -> anyhow::Result<Runbook> {
+) -> Result<Runbook> {
     let runbook = loaded(found)?;
-    runbook::inventory::check_against(inventory_name, &runbook, inventory)
-        .map_err(anyhow::Error::new)?;
+    check_against(inventory_name, &runbook, inventory)?;
     Ok(runbook)
 }
 
@@ -631,9 +601,8 @@ pub fn usable(
     inventory_name: &str,
     inventory: &Inventory,
     mode: Mode,
-) -> anyhow::Result<()> {
-    runbook::inventory::check_against(inventory_name, runbook, inventory)
-        .map_err(anyhow::Error::new)?;
+) -> Result<()> {
+    check_against(inventory_name, runbook, inventory)?;
     let problems = unreadable_values(runbook, inventory_name, inventory, mode);
     if problems.0.is_empty() {
         Ok(())
@@ -649,7 +618,7 @@ pub fn unreadable_values(
     inventory: &Inventory,
     mode: Mode,
 ) -> Problems {
-    let places = std::fs::read(inventory_name)
+    let places = fs::read(inventory_name)
         .ok()
         .and_then(|bytes| locate(inventory_name, &bytes).ok());
     let problems = unreadable(runbook, inventory, mode)
@@ -683,8 +652,8 @@ mod tests {
     }
 
     fn write(path: &Path, text: &str) {
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(path, text).unwrap();
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
     }
 
     const INVENTORY: &str = "format: 1\ncluster: { name: west }\ngroups: { schedulers: { hosts: [{ name: a, reach: local }] } }\n";

@@ -8,11 +8,12 @@ use clap::{
     builder::{PossibleValue, TypedValueParser},
 };
 
-use super::page::Page as Text;
+use super::{output::print, page::Page as Text};
+use crate::exit::Exit;
 
 /// A page of the manual.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Page {
+#[derive(Clone, Copy, ValueEnum)]
+enum Page {
     /// Recover a real cluster, from ssh to the last page.
     Quickstart,
     /// Find a cluster, check it, describe it.
@@ -90,33 +91,20 @@ impl Page {
     }
 }
 
-/// The argument of `firstlight manual`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Topic {
-    /// The name of a page.
-    Page(Page),
-    /// Any other word: it is searched for in all pages.
-    Word(String),
-}
-
 /// Accepts any word, and offers the names of the pages in help and completions.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct TopicParser;
+#[derive(Clone)]
+pub struct TopicParser;
 
 impl TypedValueParser for TopicParser {
-    type Value = Topic;
+    type Value = String;
 
     fn parse_ref(
         &self,
         _: &clap::Command,
         _: Option<&Arg>,
         value: &OsStr,
-    ) -> Result<Topic, clap::Error> {
-        let word = value.to_string_lossy();
-        Ok(
-            Page::from_str(&word, true)
-                .map_or_else(|_| Topic::Word(word.into_owned()), Topic::Page),
-        )
+    ) -> Result<String, clap::Error> {
+        Ok(value.to_string_lossy().into_owned())
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
@@ -128,8 +116,13 @@ impl TypedValueParser for TopicParser {
     }
 }
 
+pub fn run(topic: Option<&str>) -> anyhow::Result<()> {
+    let why = "no page of the manual contains this; `firstlight manual` lists the pages";
+    print(&manual(topic).ok_or_else(|| Exit::Usage.because(why))?)
+}
+
 /// Lists the pages, prints one, or prints the passages that contain a word. `None` if no page contains it.
-pub(super) fn manual(topic: Option<&Topic>) -> Option<String> {
+fn manual(topic: Option<&str>) -> Option<String> {
     let mut text = Text::default();
     match topic {
         None => {
@@ -143,10 +136,12 @@ pub(super) fn manual(topic: Option<&Topic>) -> Option<String> {
             text.blank();
             text.line("firstlight manual WORD searches all pages.");
         }
-        Some(Topic::Page(page)) => blocks(page.markdown())
-            .iter()
-            .for_each(|block| block.print(&mut text)),
-        Some(Topic::Word(word)) => {
+        Some(name) if let Ok(page) = Page::from_str(name, true) => {
+            for block in blocks(page.markdown()) {
+                block.print(&mut text);
+            }
+        }
+        Some(word) => {
             for page in Page::value_variants() {
                 print_passages(*page, word, &mut text);
             }
@@ -159,12 +154,10 @@ pub(super) fn manual(topic: Option<&Topic>) -> Option<String> {
 /// heading contains the word, prints its whole section.
 fn print_passages(page: Page, word: &str, text: &mut Text) {
     let wanted = word.to_lowercase();
-    let (mut heading, mut printed) = (String::new(), String::new());
+    let (mut heading, mut printed) = ("", "");
     for block in blocks(page.markdown()) {
-        if let Block::Heading(title) = &block {
-            title
-                .trim_start_matches(['#', ' '])
-                .clone_into(&mut heading);
+        if let Block::Heading(title) = block {
+            heading = title.trim_start_matches(['#', ' ']);
         }
         if !block.contains(&wanted) && !heading.to_lowercase().contains(&wanted) {
             continue;
@@ -172,7 +165,7 @@ fn print_passages(page: Page, word: &str, text: &mut Text) {
         if printed != heading {
             text.blank();
             text.words("", &format!("== {}: {heading}", page.name()));
-            printed.clone_from(&heading);
+            printed = heading;
         }
         if !matches!(block, Block::Heading(_)) {
             block.print(text);
@@ -181,22 +174,22 @@ fn print_passages(page: Page, word: &str, text: &mut Text) {
 }
 
 /// A part of a page that is printed in one way.
-enum Block {
-    Heading(String),
-    Paragraph(String),
-    Item(String),
-    Code(Vec<String>),
+enum Block<'a> {
+    Heading(&'a str),
+    Paragraph(&'a str),
+    Item(&'a str),
+    Code(Vec<&'a str>),
     /// A row of a table, each cell with the title of its column.
     Row(Vec<(String, String)>),
     Blank,
 }
 
-impl Block {
+impl Block<'_> {
     fn contains(&self, word: &str) -> bool {
-        let has = |text: &String| text.to_lowercase().contains(word);
+        let has = |text: &str| text.to_lowercase().contains(word);
         match self {
             Self::Heading(text) | Self::Paragraph(text) | Self::Item(text) => has(text),
-            Self::Code(lines) => lines.iter().any(has),
+            Self::Code(lines) => lines.iter().copied().any(has),
             Self::Row(cells) => cells.iter().any(|(_, cell)| has(cell)),
             Self::Blank => false,
         }
@@ -209,10 +202,9 @@ impl Block {
             Self::Code(lines) => lines.iter().for_each(|line| text.line(line)),
             Self::Row(cells) => {
                 let mut cells = cells.iter().filter(|(_, cell)| !cell.is_empty());
-                cells
-                    .next()
-                    .into_iter()
-                    .for_each(|(_, cell)| text.words("- ", cell));
+                if let Some((_, cell)) = cells.next() {
+                    text.words("- ", cell);
+                }
                 for (title, cell) in cells {
                     let lead = if title.is_empty() {
                         "    ".to_owned()
@@ -227,7 +219,7 @@ impl Block {
     }
 }
 
-fn blocks(markdown: &str) -> Vec<Block> {
+fn blocks(markdown: &str) -> Vec<Block<'_>> {
     let mut blocks = Vec::new();
     let mut titles: Option<Vec<String>> = None;
     let mut lines = markdown.lines();
@@ -240,15 +232,14 @@ fn blocks(markdown: &str) -> Vec<Block> {
                 lines
                     .by_ref()
                     .take_while(|line| !line.starts_with("```"))
-                    .map(str::to_owned)
                     .collect(),
             )
         } else if line.is_empty() {
             Block::Blank
         } else if line.starts_with('#') {
-            Block::Heading(line.to_owned())
+            Block::Heading(line)
         } else if let Some(item) = line.strip_prefix("- ") {
-            Block::Item(item.to_owned())
+            Block::Item(item)
         } else if line.starts_with("|---") {
             continue;
         } else if line.starts_with('|') {
@@ -259,7 +250,7 @@ fn blocks(markdown: &str) -> Vec<Block> {
             };
             Block::Row(titles.iter().cloned().zip(row).collect())
         } else {
-            Block::Paragraph(line.to_owned())
+            Block::Paragraph(line)
         });
     }
     blocks
@@ -285,7 +276,7 @@ mod tests {
                 pages.contains(&format!("firstlight manual {}", page.name())),
                 "{pages}"
             );
-            let printed = manual(Some(&Topic::Page(*page))).unwrap();
+            let printed = manual(Some(&page.name())).unwrap();
             let words = |text: &str| -> Vec<String> {
                 text.split(|c: char| !c.is_alphanumeric())
                     .filter(|word| !word.is_empty())
@@ -317,7 +308,11 @@ mod tests {
                 .parse_ref(&clap::Command::new("manual"), None, OsStr::new(word))
                 .unwrap()
         };
-        assert_eq!(parse("hosts"), Topic::Page(Page::Hosts));
+        let page = manual(Some(&parse("hosts"))).unwrap();
+        assert!(
+            page.starts_with(&format!("# {}", Page::Hosts.title())),
+            "{page}"
+        );
         let found = manual(Some(&parse("Known_Hosts"))).unwrap();
         assert!(found.starts_with("== quickstart: 1. Test ssh"), "{found}");
         assert!(found.contains("== hosts: Over ssh"), "{found}");

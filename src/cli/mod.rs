@@ -1,4 +1,4 @@
-//! The command line: one file for each command.
+//! The command line. `firstlight NAME` is in the file or folder `NAME`; `args` lists the commands.
 
 /// Prints a message on standard error.
 macro_rules! tell {
@@ -14,46 +14,64 @@ fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
         .build()
 }
 
-mod appearance;
-mod args;
+// The commands.
 mod backup;
+mod brief;
 mod cluster;
-mod cluster_identity;
-mod cluster_locks;
-mod cluster_sessions;
 mod completions;
-mod connect;
-mod corrected_inventory;
 mod discover;
 mod doctor;
 mod drills;
-mod files;
+pub mod journal;
+mod lint;
+pub mod log;
+mod man;
+mod manual;
+mod new;
+mod plan;
+mod practice;
+pub mod report;
+mod resume;
+mod run;
+mod runbooks;
+mod schema;
+pub mod sessions;
+mod settle;
+mod start;
+
+// Larger parts of single commands.
+mod cluster_sessions;
+mod dry_run;
+mod practice_session;
+mod practice_system;
+mod resume_from;
+
+// `session` opens and closes every session. In between, `wizard`, `plain` or `headless` answers its questions.
+mod appearance;
+mod cluster_identity;
+mod cluster_locks;
+mod corrected_inventory;
 mod headless;
+mod intact_copy;
+mod plain;
+mod predict;
+mod session;
+mod wizard;
+mod write_report;
+
+// Arguments, files, hosts and output for all commands.
+mod args;
+mod connect;
 mod help;
 mod helper;
-mod intact_copy;
 mod locate;
-pub mod log;
-mod manual;
 mod output;
 mod own_runbooks;
 mod page;
 mod pasted;
-mod plain;
-pub mod practice;
-mod practice_session;
-mod practice_system;
-mod predict;
-mod resume_from;
-mod session;
-pub mod sessions;
-mod settle;
-mod start;
 mod static_binary;
 mod suggested_command;
 mod unused_options;
-mod wizard;
-mod write_report;
 
 pub use args::main;
 pub use helper::helper;

@@ -1,31 +1,53 @@
 //! Prints text. Text for people is cleaned of control characters; text for programs is not changed.
 
-use std::io::Write;
+use std::io::{self, Write};
 
+use anyhow::Result;
 use serde::Serialize;
 
 use text::clean;
 
 /// Prints text for a person.
-pub(super) fn print(text: &str) -> anyhow::Result<()> {
+pub fn print(text: &str) -> Result<()> {
     print_exact(&clean::text(text))
 }
 
 /// Prints what a program may read: JSON, CSV, YAML.
-pub(super) fn print_exact(text: &str) -> anyhow::Result<()> {
-    let mut out = std::io::stdout().lock();
+pub fn print_exact(text: &str) -> Result<()> {
+    let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         // `firstlight plan | head` is no error.
-        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         other => Ok(other?),
     }
 }
 
-pub(super) fn print_json(value: &impl Serialize) -> anyhow::Result<()> {
+pub fn print_json(value: &impl Serialize) -> Result<()> {
     print_exact(&format!("{}\n", serde_json::to_string_pretty(value)?))
 }
 
 /// Prints a message on standard error. If it is closed (`firstlight … 2>&1 | head`), the program continues.
-pub(super) fn tell(text: &str) {
-    drop(writeln!(std::io::stderr().lock(), "{}", clean::text(text)));
+pub fn tell(text: &str) {
+    drop(writeln!(io::stderr().lock(), "{}", clean::text(text)));
+}
+
+/// Prints each message on standard error, after the program's name.
+pub fn tell_all(texts: impl IntoIterator<Item = String>) {
+    for text in texts {
+        tell!("firstlight: {text}");
+    }
+}
+
+/// Prints a question on standard error, and reads the answer. `None` if the input has ended.
+pub fn ask(question: &str) -> io::Result<Option<String>> {
+    io::stderr().write_all(question.as_bytes())?;
+    let mut line = String::new();
+    let read = io::stdin().read_line(&mut line)?;
+    Ok((read > 0).then(|| line.trim().to_owned()))
+}
+
+/// Returns an optional part of a sentence with the separator before it.
+pub fn after(separator: &str, part: Option<String>) -> String {
+    part.map(|part| format!("{separator}{part}"))
+        .unwrap_or_default()
 }

@@ -5,7 +5,7 @@ use unicode_width::UnicodeWidthStr as _;
 use text::{clean, cut, hang};
 
 /// Columns that every terminal has.
-pub(super) const WIDTH: usize = 80;
+pub const WIDTH: usize = 80;
 /// Columns of the names at the left of a field.
 const LABEL: usize = 12;
 
@@ -14,86 +14,76 @@ const ROOM: usize = 20;
 
 /// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Side {
+pub enum Side {
     Left,
     Right,
 }
 
 /// Text that grows line by line.
 #[derive(Debug, Default)]
-pub(super) struct Page(String);
+pub struct Page(String);
 
 impl Page {
-    pub(super) fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         &self.0
     }
 
     /// Adds an empty line, unless it would be the first.
-    pub(super) fn blank(&mut self) {
+    pub fn blank(&mut self) {
         if !self.0.is_empty() {
             self.0.push('\n');
         }
     }
 
     /// Adds one line, cut at the width.
-    pub(super) fn line(&mut self, text: &str) {
-        self.0
-            .push_str(cut(&clean::line(text), WIDTH, '…').trim_end());
-        self.0.push('\n');
+    pub fn line(&mut self, text: &str) {
+        self.push(&cut(&clean::line(text), WIDTH, '…'));
     }
 
     /// Adds a command on its own line. It is never wrapped, so that it can be copied.
-    pub(super) fn command(&mut self, words: &[&str]) {
+    pub fn command(&mut self, words: &[&str]) {
         self.push_command(&command(words));
     }
 
     /// Adds a command that is already quoted.
-    pub(super) fn push_command(&mut self, command: &str) {
-        self.push("      ", command);
+    pub fn push_command(&mut self, command: &str) {
+        self.push(&format!("      {command}"));
     }
 
     /// Adds wrapped text: `lead` before the first line, as many blanks before the others.
-    pub(super) fn words(&mut self, lead: &str, text: &str) {
+    pub fn words(&mut self, lead: &str, text: &str) {
         let below = " ".repeat(lead.width());
         for line in hang(lead, &below, &clean::line(text), WIDTH) {
-            self.push("", &line);
+            self.push(&line);
         }
     }
 
-    fn push(&mut self, lead: &str, line: &str) {
-        self.0.push_str(format!("{lead}{line}").trim_end());
+    fn push(&mut self, line: &str) {
+        self.0.push_str(line.trim_end());
         self.0.push('\n');
     }
 
     /// Adds a name and its value.
-    pub(super) fn field(&mut self, name: &str, text: &str) {
+    pub fn field(&mut self, name: &str, text: &str) {
         self.words(&format!("  {name:<LABEL$}"), text);
     }
 
     /// Adds a table. The last column is cut at the end of the line.
-    pub(super) fn table(&mut self, sides: &[Side], rows: &[Vec<String>]) {
+    pub fn table(&mut self, sides: &[Side], rows: &[Vec<String>]) {
         for line in columns(sides, rows) {
-            self.0.push_str(cut(line.trim_end(), WIDTH, '…').trim_end());
-            self.0.push('\n');
+            self.push(&cut(line.trim_end(), WIDTH, '…'));
         }
     }
 
     /// Adds a table whose last column is wrapped, so that nothing is cut.
-    pub(super) fn whole_table(&mut self, sides: &[Side], rows: &[Vec<String>]) {
+    pub fn whole_table(&mut self, sides: &[Side], rows: &[Vec<String>]) {
         let (ends, before): (Vec<String>, Vec<Vec<String>>) = rows
             .iter()
             .filter_map(|row| row.split_last())
             .map(|(last, before)| (last.clone(), before.to_vec()))
             .unzip();
-        for (lead, end) in columns(
-            sides
-                .get(..sides.len().saturating_sub(1))
-                .unwrap_or_default(),
-            &before,
-        )
-        .iter()
-        .zip(ends)
-        {
+        let sides = sides.split_last().map_or(sides, |(_, before)| before);
+        for (lead, end) in columns(sides, &before).iter().zip(ends) {
             if lead.width() + ROOM <= WIDTH {
                 self.words(&format!("{lead}  "), &end);
             } else {
@@ -128,8 +118,13 @@ fn columns(sides: &[Side], rows: &[Vec<String>]) -> Vec<String> {
     lines
 }
 
+/// Quotes one word for a shell, if that is possible.
+pub fn quoted(word: &str) -> String {
+    shlex::try_quote(word).unwrap_or(word.into()).into_owned()
+}
+
 /// Quotes a command for a shell.
-pub(super) fn command(words: &[&str]) -> String {
+pub fn command(words: &[&str]) -> String {
     let quoted: Vec<_> = words
         .iter()
         .map(|word| shlex::try_quote(word).unwrap_or("''".into()))

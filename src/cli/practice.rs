@@ -8,12 +8,13 @@ use std::{
     time::Duration,
 };
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
-    args::EndsWith,
     locate,
-    practice_session::close_replaced,
+    page::quoted,
+    practice_session::{self, close_replaced},
     practice_system::{self, System, SystemArgs},
 };
 use crate::exit::Exit;
@@ -27,7 +28,7 @@ const EXIT_STOPPED: i32 = 3;
 const EXIT_UNKNOWN: i32 = 4;
 
 /// Options of `practice` itself. Options of a cluster may also be written before the subcommand.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "each is an option of its own"
@@ -51,7 +52,7 @@ pub struct PracticeArgs {
 }
 
 /// Options for a new practice cluster.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 pub struct ClusterArgs {
     /// The damage; `firstlight practice --list` shows all. Without it, corrupt-log.
     #[arg(long, value_parser = Scenario::parse)]
@@ -75,7 +76,7 @@ pub struct ClusterArgs {
 
 impl ClusterArgs {
     /// Fills in the defaults.
-    pub fn options(&self) -> anyhow::Result<Options> {
+    pub fn options(&self) -> Result<Options> {
         let program = std::env::current_exe().context("finding this program")?;
         Ok(Options {
             dir: self.dir.clone(),
@@ -91,28 +92,24 @@ impl ClusterArgs {
     }
 
     /// Adds the options that are written before the subcommand.
-    fn after(self, before: &Self) -> anyhow::Result<Self> {
+    fn after(self, before: Self) -> Result<Self> {
         Ok(Self {
-            scenario: once("--scenario", before.scenario.as_ref(), self.scenario)?,
-            schedulers: once("--schedulers", before.schedulers.as_ref(), self.schedulers)?,
-            seed: once("--seed", before.seed.as_ref(), self.seed)?,
-            speed: once("--speed", before.speed.as_ref(), self.speed)?,
-            dir: once("--dir", before.dir.as_ref(), self.dir)?,
+            scenario: once("--scenario", before.scenario, self.scenario)?,
+            schedulers: once("--schedulers", before.schedulers, self.schedulers)?,
+            seed: once("--seed", before.seed, self.seed)?,
+            speed: once("--speed", before.speed, self.speed)?,
+            dir: once("--dir", before.dir, self.dir)?,
             no_zookeeper: before.no_zookeeper || self.no_zookeeper,
         })
     }
 }
 
 /// Merges an option that may be written in either of two places.
-fn once<T: Clone>(name: &str, before: Option<&T>, own: Option<T>) -> anyhow::Result<Option<T>> {
-    match (before, own) {
-        (Some(_), Some(_)) => Err(usage(format!("{name} is given twice"))),
-        (before, own) => Ok(own.or_else(|| before.cloned())),
+fn once<T>(name: &str, before: Option<T>, own: Option<T>) -> Result<Option<T>> {
+    if before.is_some() && own.is_some() {
+        return Err(Exit::Usage.because(format!("{name} is given twice")));
     }
-}
-
-fn usage(why: String) -> anyhow::Error {
-    EndsWith::new(Exit::Usage, why).into()
+    Ok(own.or(before))
 }
 
 /// The end of the help of `practice`.
@@ -139,25 +136,18 @@ const CLUSTER: [&str; 6] = [
 impl PracticeArgs {
     /// Returns the options on the command line.
     fn given(&self) -> impl Iterator<Item = &'static str> {
-        let ClusterArgs {
-            scenario,
-            schedulers,
-            seed,
-            speed,
-            dir,
-            no_zookeeper,
-        } = &self.cluster;
+        let cluster = &self.cluster;
         let all = [
             (self.list, "--list"),
             (self.headless, "--headless"),
             (self.json, "--json"),
             (self.fresh, "--fresh"),
-            (scenario.is_some(), "--scenario"),
-            (dir.is_some(), "--dir"),
-            (schedulers.is_some(), "--schedulers"),
-            (seed.is_some(), "--seed"),
-            (speed.is_some(), "--speed"),
-            (*no_zookeeper, "--no-zookeeper"),
+            (cluster.scenario.is_some(), "--scenario"),
+            (cluster.dir.is_some(), "--dir"),
+            (cluster.schedulers.is_some(), "--schedulers"),
+            (cluster.seed.is_some(), "--seed"),
+            (cluster.speed.is_some(), "--speed"),
+            (cluster.no_zookeeper, "--no-zookeeper"),
         ];
         all.into_iter()
             .filter_map(|(given, name)| given.then_some(name))
@@ -165,7 +155,7 @@ impl PracticeArgs {
 }
 
 /// The action on traffic from outside.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, clap::ValueEnum)]
 pub enum FirewallVerb {
     /// Block it.
     Block,
@@ -176,7 +166,7 @@ pub enum FirewallVerb {
 }
 
 /// The action on a machine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, clap::ValueEnum)]
 pub enum Power {
     /// Switch it off, as in a power failure.
     Off,
@@ -187,7 +177,7 @@ pub enum Power {
 }
 
 /// Subcommands of `practice`.
-#[derive(Debug, Clone, clap::Subcommand)]
+#[derive(clap::Subcommand)]
 pub enum PracticeCommand {
     /// Practise on an etcd cluster with three members.
     Etcd(SystemArgs),
@@ -277,7 +267,7 @@ pub enum PracticeCommand {
 }
 
 /// Options that select a cluster.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 pub struct WhereArgs {
     /// The cluster's directory.
     #[arg(long)]
@@ -288,39 +278,34 @@ pub struct WhereArgs {
 }
 
 impl WhereArgs {
-    fn dir(&self) -> anyhow::Result<PathBuf> {
-        let Some(dir) = &self.dir else {
+    /// Returns the cluster's directory, also if the options are written before the subcommand.
+    fn dir(self, before: ClusterArgs) -> Result<PathBuf> {
+        let dir = once("--dir", before.dir, self.dir)?;
+        let scenario = once("--scenario", before.scenario, self.scenario)?;
+        let Some(dir) = dir else {
             return Ok(default_dir(
-                self.scenario.unwrap_or(Scenario::CorruptLog).name(),
+                scenario.unwrap_or(Scenario::CorruptLog).name(),
             )?);
         };
         // With both options, never touch a cluster of another scenario.
-        if let Some((wanted, cluster)) = self.scenario.zip(Cluster::open(dir).ok())
+        if let Some((wanted, cluster)) = scenario.zip(Cluster::open(&dir).ok())
             && let Some(is) = cluster.plan().scenario
             && is != wanted
         {
             let (is, wanted) = (is.name(), wanted.name());
-            return Err(usage(format!(
+            return Err(Exit::Usage.because(format!(
                 "the cluster in {} has the scenario {is}, not {wanted}",
                 dir.display()
             )));
         }
-        Ok(dir.clone())
-    }
-
-    /// Adds the options that are written before the subcommand.
-    fn after(self, before: &ClusterArgs) -> anyhow::Result<Self> {
-        Ok(Self {
-            dir: once("--dir", before.dir.as_ref(), self.dir)?,
-            scenario: once("--scenario", before.scenario.as_ref(), self.scenario)?,
-        })
+        Ok(dir)
     }
 }
 
 impl PracticeCommand {
-    /// Adds the options that are written before the subcommand. Refuses those that it does not have.
-    pub fn after(self, before: &PracticeArgs) -> anyhow::Result<Self> {
-        let takes: &[&str] = match &self {
+    /// Refuses options before the subcommand that it does not have.
+    fn check_options(&self, before: &PracticeArgs) -> Result<()> {
+        let takes: &[&str] = match self {
             Self::Up(_) => &CLUSTER,
             Self::Status(_)
             | Self::Down(_)
@@ -336,56 +321,33 @@ impl PracticeCommand {
                 Self::Own(_) => "; write the options of a directory after it",
                 _ => "",
             };
-            return Err(usage(format!(
+            return Err(Exit::Usage.because(format!(
                 "this subcommand of `practice` has no option {other}{hint}"
             )));
         }
-        if let Self::Own(mut words) = self {
-            words.extend(before.given().map(OsString::from));
-            return Ok(Self::Own(words));
-        }
-        let before = &before.cluster;
-        Ok(match self {
-            Self::Up(args) => Self::Up(args.after(before)?),
-            Self::Status(place) => Self::Status(place.after(before)?),
-            Self::Down(place) => Self::Down(place.after(before)?),
-            Self::Service {
-                verb,
-                host,
-                service,
-                place,
-            } => Self::Service {
-                verb,
-                host,
-                service,
-                place: place.after(before)?,
-            },
-            Self::Firewall { verb, host, place } => Self::Firewall {
-                verb,
-                host,
-                place: place.after(before)?,
-            },
-            Self::Machine { power, host, place } => Self::Machine {
-                power,
-                host,
-                place: place.after(before)?,
-            },
-            other => other,
-        })
+        Ok(())
     }
 }
 
-/// Runs a subcommand, and returns the exit code.
-pub fn run(command: PracticeCommand) -> anyhow::Result<i32> {
+/// Runs `practice` or one of its subcommands, and returns the exit code.
+pub fn run(args: PracticeArgs, command: Option<PracticeCommand>) -> Result<i32> {
+    let Some(command) = command else {
+        if args.list {
+            return say(&list()).map(|()| 0);
+        }
+        return Ok(practice_session::practice(&args)? as i32);
+    };
+    command.check_options(&args)?;
     match command {
-        PracticeCommand::Etcd(args) => Ok(i32::from(
-            practice_system::run(&System::Etcd, &args)?.code(),
-        )),
-        PracticeCommand::Own(words) => Ok(i32::from(practice_system::run_own(&words)?.code())),
-        PracticeCommand::Up(args) => up(&args),
-        PracticeCommand::Status(place) => status(&place.dir()?),
+        PracticeCommand::Etcd(args) => Ok(practice_system::run(&System::Etcd, &args)? as i32),
+        PracticeCommand::Own(mut words) => {
+            words.extend(args.given().map(OsString::from));
+            Ok(practice_system::run_own(&words)? as i32)
+        }
+        PracticeCommand::Up(own) => up(&own.after(args.cluster)?),
+        PracticeCommand::Status(place) => status(&place.dir(args.cluster)?),
         PracticeCommand::Down(place) => {
-            let dir = place.dir()?;
+            let dir = place.dir(args.cluster)?;
             Cluster::open(&dir)?.down()?;
             say(&format!("stopped: {}\n", dir.display()))?;
             Ok(0)
@@ -395,31 +357,17 @@ pub fn run(command: PracticeCommand) -> anyhow::Result<i32> {
             host,
             service,
             place,
-        } => {
-            let reply = Cluster::open(&place.dir()?)
-                .and_then(|cluster| cluster.service(&host, service, verb));
-            serve(&host, verb, reply.map_err(anyhow::Error::from))
-        }
+        } => control(&place.dir(args.cluster)?, &host, service, verb),
         PracticeCommand::Firewall { verb, host, place } => {
-            let asked = match verb {
-                FirewallVerb::Block => Verb::Stop,
-                FirewallVerb::Unblock => Verb::Start,
-                FirewallVerb::Status => Verb::Status,
-            };
-            let cluster = Cluster::open(&place.dir()?);
-            let reply =
-                cluster.and_then(|cluster| cluster.service(&host, Service::OutsideTraffic, asked));
-            shut(&host, verb, reply.map_err(anyhow::Error::from))
+            firewall(&place.dir(args.cluster)?, &host, verb)
         }
         PracticeCommand::Machine { power, host, place } => {
-            let asked = match power {
+            let verb = match power {
                 Power::Off => Verb::Stop,
                 Power::On => Verb::Start,
                 Power::Status => Verb::Status,
             };
-            let reply = Cluster::open(&place.dir()?)
-                .and_then(|cluster| cluster.service(&host, Service::Machine, asked));
-            serve(&host, asked, reply.map_err(anyhow::Error::from))
+            control(&place.dir(args.cluster)?, &host, Service::Machine, verb)
         }
         PracticeCommand::Supervise { dir } => Ok(run_supervisor(&dir).map(|()| 0)?),
         PracticeCommand::Master { dir } => Ok(run_master(&dir).map(|()| 0)?),
@@ -440,18 +388,10 @@ pub fn run(command: PracticeCommand) -> anyhow::Result<i32> {
     }
 }
 
-/// Prints the scenarios, and returns the exit code.
-pub fn print_list() -> anyhow::Result<i32> {
-    say(&list()).map(|()| 0)
-}
-
 /// Lists the scenarios, one per line.
-pub fn list() -> String {
-    let width = Scenario::ALL
-        .iter()
-        .map(|scenario| scenario.name().len())
-        .max()
-        .unwrap_or(0);
+fn list() -> String {
+    let widths = Scenario::ALL.iter().map(|scenario| scenario.name().len());
+    let width = widths.max().unwrap_or(0);
     Scenario::ALL
         .iter()
         .map(|scenario| format!("{:width$}  {}\n", scenario.name(), scenario.about()))
@@ -461,11 +401,10 @@ pub fn list() -> String {
 /// Time between two checks whether the cluster was stopped from another terminal.
 const STOPPED_EVERY: Duration = Duration::from_secs(1);
 
-fn up(args: &ClusterArgs) -> anyhow::Result<i32> {
-    let runtime = crate::cli::runtime().context("starting")?;
+fn up(args: &ClusterArgs) -> Result<i32> {
+    let runtime = super::runtime().context("starting")?;
     // Before the cluster starts: from now on, no signal ends this process without stopping the cluster.
     let (mut interrupt, mut term) = runtime.block_on(async {
-        use tokio::signal::unix::{SignalKind, signal};
         anyhow::Ok((
             signal(SignalKind::interrupt())?,
             signal(SignalKind::terminate())?,
@@ -494,10 +433,10 @@ fn up(args: &ClusterArgs) -> anyhow::Result<i32> {
 }
 
 /// Describes a running cluster: its files, addresses and first commands.
-pub fn describe(cluster: &Cluster) -> String {
+fn describe(cluster: &Cluster) -> String {
     let plan = cluster.plan();
     let zookeeper = plan.zookeeper().unwrap_or_else(|| "none".to_owned());
-    let head = format!(
+    let mut text = format!(
         "practice cluster \"{}\" is up in {}\n\
          \x20 inventory      {}\n\
          \x20 clusters.json  {}\n\
@@ -511,18 +450,15 @@ pub fn describe(cluster: &Cluster) -> String {
         plan.speed,
         plan.master_port,
     );
-    let mut text = plan.schedulers.iter().fold(head, |mut text, scheduler| {
-        // Writing to a string does not fail.
+    for scheduler in &plan.schedulers {
         let _ = writeln!(
             text,
             "  {:<14} http://{}",
             scheduler.name,
             scheduler.http_at()
         );
-        text
-    });
-    let (dir, name) = (cluster.dir().display().to_string(), &plan.cluster);
-    let dir = shlex::try_quote(&dir).map_or_else(|_| dir.clone(), std::borrow::Cow::into_owned);
+    }
+    let (dir, name) = (quoted(&cluster.dir().to_string_lossy()), &plan.cluster);
     let _ = write!(
         text,
         "To use it like a real cluster, type in another terminal:\n\
@@ -533,7 +469,7 @@ pub fn describe(cluster: &Cluster) -> String {
     text
 }
 
-fn status(dir: &Path) -> anyhow::Result<i32> {
+fn status(dir: &Path) -> Result<i32> {
     let status = Cluster::open(dir)?.status();
     let mut text = String::new();
     for (name, pid) in &status.processes {
@@ -549,8 +485,13 @@ fn status(dir: &Path) -> anyhow::Result<i32> {
     Ok(if status.supervised { 0 } else { EXIT_STOPPED })
 }
 
-fn serve(host: &str, verb: Verb, reply: anyhow::Result<Reply>) -> anyhow::Result<i32> {
-    let reply = match reply {
+fn send(dir: &Path, host: &str, service: Service, verb: Verb) -> Result<Reply> {
+    Ok(Cluster::open(dir)?.service(host, service, verb)?)
+}
+
+/// Starts, stops or checks a service or a machine.
+fn control(dir: &Path, host: &str, service: Service, verb: Verb) -> Result<i32> {
+    let reply = match send(dir, host, service, verb) {
         Ok(reply) => reply,
         Err(error) => {
             std::io::stderr()
@@ -568,21 +509,21 @@ fn serve(host: &str, verb: Verb, reply: anyhow::Result<Reply>) -> anyhow::Result
     })
 }
 
-fn shut(host: &str, verb: FirewallVerb, reply: anyhow::Result<Reply>) -> anyhow::Result<i32> {
-    let (code, words) = match (verb, reply) {
+/// The firewall blocks by stopping the service for traffic from outside.
+fn firewall(dir: &Path, host: &str, verb: FirewallVerb) -> Result<i32> {
+    let verb = match verb {
+        FirewallVerb::Block => Verb::Stop,
+        FirewallVerb::Unblock => Verb::Start,
+        FirewallVerb::Status => Verb::Status,
+    };
+    let (code, words) = match (verb, send(dir, host, Service::OutsideTraffic, verb)) {
         (_, Err(error)) => (EXIT_UNKNOWN, format!("{error:#}")),
         (_, Ok(Reply::Refused { why })) => (EXIT_UNKNOWN, why),
-        (FirewallVerb::Block | FirewallVerb::Status, Ok(Reply::Stopped { detail })) => (0, detail),
-        (FirewallVerb::Unblock, Ok(Reply::Running { .. })) => {
-            (0, "traffic from outside is allowed".to_owned())
-        }
-        (FirewallVerb::Status, Ok(Reply::Running { .. })) => {
-            (EXIT_STOPPED, "traffic from outside is allowed".to_owned())
-        }
-        (FirewallVerb::Block, Ok(Reply::Running { .. })) => {
-            (1, "traffic from outside is still allowed".to_owned())
-        }
-        (FirewallVerb::Unblock, Ok(Reply::Stopped { detail })) => (1, detail),
+        (Verb::Start, Ok(Reply::Stopped { detail })) => (1, detail),
+        (_, Ok(Reply::Stopped { detail })) => (0, detail),
+        (Verb::Start, _) => (0, "traffic from outside is allowed".to_owned()),
+        (Verb::Status, _) => (EXIT_STOPPED, "traffic from outside is allowed".to_owned()),
+        _ => (1, "traffic from outside is still allowed".to_owned()),
     };
     say(&format!("{host}: {words}\n"))?;
     Ok(code)
@@ -597,7 +538,7 @@ fn words(reply: &Reply) -> String {
     }
 }
 
-fn say(text: &str) -> anyhow::Result<()> {
+fn say(text: &str) -> Result<()> {
     let mut out = std::io::stdout();
     out.write_all(text.as_bytes())
         .and_then(|()| out.flush())

@@ -2,89 +2,67 @@
 //!
 //! It stops everything that it started, however it ends. If it was killed, the next run cleans up.
 
-use std::{
-    io::{BufRead as _, Write as _},
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
 
 use super::{
+    args::DEFAULT_RUNBOOK,
     cluster_locks::UnfinishedPolicy,
     drills, headless,
     locate::{self, RunbookSource},
+    output::ask,
     page::Page,
     plain,
-    practice::ClusterArgs,
+    practice::PracticeArgs,
     practice_system::RunningSystem,
-    session::{Front, Ready, at_a_terminal, open, reopen, serve},
-    sessions::status_line,
-    start::LOOKED_INTO,
-    write_report,
+    session::{Front, Ready, Setup, reopen, serve_and_tell},
+    sessions::{LOOKED_INTO, status_line},
 };
 use crate::{exit::Exit, headless::load_answers};
 use engine::journal::{Listing, Sessions, Standing};
 use practice::{Cluster, Options, Scenario, default_dir};
 use runbook::{Mode, inventory::load_inventory};
 
-const RUNBOOK: &str = "aurora-restore-from-backup";
-
-/// The source of the answers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Walk {
-    /// A person if there is a terminal, or else the answers file of the scenario.
-    AsThereIs,
-    /// The answers file of the scenario.
-    Headless {
-        /// Print events as lines of JSON.
-        json: bool,
-    },
-}
-
-pub fn practice(args: &ClusterArgs, walk: Walk, fresh: bool) -> anyhow::Result<Exit> {
+/// Without a person, the answers come from the file of the scenario.
+pub fn practice(args: &PracticeArgs) -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let options = args.options()?;
-    let walk = match walk {
-        Walk::AsThereIs if !at_a_terminal() && !plain::is_asked_for() => {
-            tell!(
-                "firstlight: there is no terminal, so the answers file of this scenario is used."
-            );
-            Walk::Headless { json: false }
-        }
-        walk => walk,
-    };
-    let unfinished = if fresh {
-        None
+    let options = args.cluster.options()?;
+    let has_person = !args.headless && plain::has_person();
+    if !args.headless && !has_person {
+        tell!("firstlight: there is no terminal, so the answers file of this scenario is used.");
+    }
+    let (cluster, ready) = if !args.fresh
+        && let Some((id, cluster)) = unfinished(&sessions, &options)?
+        && (!has_person || asked_to_resume(&sessions, &id)?)
+    {
+        tell!("firstlight: continuing session {id}");
+        cluster
+            .start()
+            .context("starting the practice cluster again")?;
+        (cluster, reopen(&sessions, &id)?)
     } else {
-        unfinished(&sessions, &options)?
-    };
-    let resumed = match unfinished {
-        Some((id, _)) if walk == Walk::AsThereIs && !asked_to_resume(&sessions, &id)? => None,
-        other => other,
-    };
-    let (cluster, ready) = match resumed {
-        Some((id, cluster)) => {
-            tell!("firstlight: continuing session {id}");
-            cluster
-                .start()
-                .context("starting the practice cluster again")?;
-            (cluster, reopen(&sessions, &id)?)
-        }
-        None => begin(&sessions, &options)?,
+        begin(&sessions, &options)?
     };
     stopped_after(
         cluster.dir(),
         || Ok(cluster.down()?),
-        || walk_over(&sessions, ready, walk, options.scenario),
+        || {
+            if has_person {
+                let id = ready.id.clone();
+                return serve_and_tell(&sessions, ready, Front::Wizard)
+                    .inspect(|exit| tell_if_left(*exit, &id));
+            }
+            let (name, yaml) = options.scenario.answers();
+            let answers = load_answers(name, yaml.as_bytes())?;
+            headless::walk(&sessions, ready, answers, args.headless && args.json)
+        },
     )
 }
 
 /// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill goes
 /// on with its surprises, and ends with its debrief.
-pub fn with_its_cluster(
-    ready: Ready,
-    drive: impl FnOnce(Ready) -> anyhow::Result<Exit>,
-) -> anyhow::Result<Exit> {
+pub fn with_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
     let sessions = locate::sessions()?;
     let (id, goes_on) = (
         ready.id.clone(),
@@ -100,10 +78,7 @@ pub fn with_its_cluster(
     Ok(exit)
 }
 
-fn on_its_cluster(
-    ready: Ready,
-    drive: impl FnOnce(Ready) -> anyhow::Result<Exit>,
-) -> anyhow::Result<Exit> {
+fn on_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
     let opened = &ready.state.session.opened;
     if !opened.inventory.practice || ready.state.is_over() {
         return drive(ready);
@@ -149,9 +124,9 @@ fn on_its_cluster(
 /// Runs `drive`, and then stops the cluster, also after an error.
 pub fn stopped_after(
     cluster: &Path,
-    down: impl FnOnce() -> anyhow::Result<()>,
-    drive: impl FnOnce() -> anyhow::Result<Exit>,
-) -> anyhow::Result<Exit> {
+    down: impl FnOnce() -> Result<()>,
+    drive: impl FnOnce() -> Result<Exit>,
+) -> Result<Exit> {
     let ended = drive();
     let down = down();
     let exit = ended?;
@@ -160,32 +135,27 @@ pub fn stopped_after(
     Ok(exit)
 }
 
-fn begin(sessions: &Sessions, options: &Options) -> anyhow::Result<(Cluster, Ready)> {
+fn begin(sessions: &Sessions, options: &Options) -> Result<(Cluster, Ready)> {
     tell!(
         "firstlight: starting a practice cluster ({}) on this machine …",
         options.scenario.name()
     );
     let cluster = Cluster::create(options).context("making the practice cluster")?;
     close_replaced(sessions, &cluster.inventory_path())?;
-    match start(sessions, options, &cluster) {
-        Ok(ready) => Ok((cluster, ready)),
-        Err(error) => {
-            // The first error is the one that matters.
-            drop(cluster.down());
-            Err(error)
-        }
-    }
+    // The first error is the one that matters.
+    let ready = start(sessions, options, &cluster).inspect_err(|_| drop(cluster.down()))?;
+    Ok((cluster, ready))
 }
 
 /// Starts the cluster and opens a session on it.
-fn start(sessions: &Sessions, options: &Options, cluster: &Cluster) -> anyhow::Result<Ready> {
+fn start(sessions: &Sessions, options: &Options, cluster: &Cluster) -> Result<Ready> {
     cluster.start().context("starting the practice cluster")?;
     let mode = if options.scenario == Scenario::Healthy {
         Mode::Training
     } else {
         Mode::Recovery
     };
-    let found = locate::runbook(RUNBOOK)?;
+    let found = locate::runbook(DEFAULT_RUNBOOK)?;
     open_on(sessions, &found, &cluster.inventory_path(), mode)
 }
 
@@ -195,36 +165,17 @@ pub fn open_on(
     found: &RunbookSource,
     inventory: &Path,
     mode: Mode,
-) -> anyhow::Result<Ready> {
-    let name = inventory.display().to_string();
-    let bytes = std::fs::read(inventory).with_context(|| format!("reading {name}"))?;
-    let inventory = load_inventory(&name, &bytes).map_err(anyhow::Error::new)?;
-    let policy = UnfinishedPolicy::AllowUnchanged;
-    open(sessions, found, &name, inventory, mode, policy)
-}
-
-fn walk_over(
-    sessions: &Sessions,
-    ready: Ready,
-    walk: Walk,
-    scenario: Scenario,
-) -> anyhow::Result<Exit> {
-    match walk {
-        Walk::AsThereIs => {
-            let id = ready.id.clone();
-            let dir = sessions.dir(&id)?;
-            let exit = serve(sessions, ready, Front::Wizard)?;
-            tell!("session: {id} in {}", dir.path().display());
-            tell!("report:  {}", write_report::places(&dir));
-            tell_if_left(exit, &id);
-            Ok(exit)
-        }
-        Walk::Headless { json } => {
-            let (name, yaml) = scenario.answers();
-            let answers = load_answers(name, yaml.as_bytes()).map_err(anyhow::Error::new)?;
-            headless::walk(sessions, ready, answers, json)
-        }
-    }
+) -> Result<Ready> {
+    let inventory_name = inventory.display().to_string();
+    let bytes = std::fs::read(inventory).with_context(|| format!("reading {inventory_name}"))?;
+    let inventory = load_inventory(&inventory_name, &bytes)?;
+    let setup = Setup {
+        source: found.clone(),
+        inventory_name,
+        inventory,
+        mode,
+    };
+    setup.open(sessions, UnfinishedPolicy::AllowUnchanged)
 }
 
 /// Prints how to continue a session that was left before its end.
@@ -237,8 +188,12 @@ pub fn tell_if_left(exit: Exit, id: &str) {
 }
 
 /// Finds the newest unfinished session on this practice cluster, if the cluster's files still exist.
-fn unfinished(sessions: &Sessions, options: &Options) -> anyhow::Result<Option<(String, Cluster)>> {
-    let Ok(cluster) = Cluster::open(&place_of(options)?) else {
+fn unfinished(sessions: &Sessions, options: &Options) -> Result<Option<(String, Cluster)>> {
+    let dir = match &options.dir {
+        Some(dir) => std::path::absolute(dir)?,
+        None => default_dir(options.scenario.name())?,
+    };
+    let Ok(cluster) = Cluster::open(&dir) else {
         return Ok(None);
     };
     let found = unfinished_on(
@@ -256,7 +211,7 @@ pub fn unfinished_on(
     sessions: &Sessions,
     inventory: &Path,
     created_ms: i64,
-) -> anyhow::Result<Option<Listing>> {
+) -> Result<Option<Listing>> {
     let inventory = inventory.display().to_string();
     let all = sessions.unfinished(LOOKED_INTO)?;
     let mut on_this = all
@@ -268,7 +223,7 @@ pub fn unfinished_on(
 
 /// Closes the unfinished sessions on this inventory, because a new cluster replaces theirs. `resume` cannot continue
 /// them.
-pub fn close_replaced(sessions: &Sessions, inventory: &Path) -> anyhow::Result<()> {
+pub fn close_replaced(sessions: &Sessions, inventory: &Path) -> Result<()> {
     while let Some(replaced) = unfinished_on(sessions, inventory, i64::MIN)? {
         sessions
             .dir(&replaced.id)?
@@ -277,17 +232,8 @@ pub fn close_replaced(sessions: &Sessions, inventory: &Path) -> anyhow::Result<(
     Ok(())
 }
 
-/// Returns the directory of the cluster, which need not exist.
-fn place_of(options: &Options) -> anyhow::Result<PathBuf> {
-    match &options.dir {
-        Some(dir) => Ok(std::path::absolute(dir)?),
-        None => Ok(default_dir(options.scenario.name())?),
-    }
-}
-
 /// Asks whether to continue an unfinished session.
-pub fn asked_to_resume(sessions: &Sessions, id: &str) -> anyhow::Result<bool> {
-    let mut out = std::io::stderr().lock();
+pub fn asked_to_resume(sessions: &Sessions, id: &str) -> Result<bool> {
     let mut page = Page::default();
     page.words(
         "",
@@ -296,15 +242,11 @@ pub fn asked_to_resume(sessions: &Sessions, id: &str) -> anyhow::Result<bool> {
             status_line(sessions, id)
         ),
     );
-    write!(out, "{}", page.text())?;
-    write!(
-        out,
-        "[Enter] continues it, [n] starts a new one, [q] leaves: "
-    )?;
-    out.flush()?;
-    let mut line = String::new();
-    std::io::stdin().lock().read_line(&mut line)?;
-    match line.trim() {
+    let question = format!(
+        "{}[Enter] continues it, [n] starts a new one, [q] leaves: ",
+        page.text()
+    );
+    match ask(&question)?.unwrap_or_default().as_str() {
         "" | "y" | "r" => Ok(true),
         "n" => Ok(false),
         _ => anyhow::bail!("left; nothing was started"),

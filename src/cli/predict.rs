@@ -23,16 +23,12 @@ pub struct Foreseen {
     pub possible: Finding,
 }
 
-impl Foreseen {
-    fn said(&mut self, line: String) {
-        self.lines.push(line);
-    }
-
-    /// An action that would fail counts more than an unknown one.
-    fn found(&mut self, finding: Finding) {
-        if finding == Finding::Fails || self.possible == Finding::Holds {
-            self.possible = finding;
-        }
+/// Combines two findings. An action that would fail counts more than an unknown one.
+pub fn worse(before: Finding, now: Finding) -> Finding {
+    if now == Finding::Fails || before == Finding::Holds {
+        now
+    } else {
+        before
     }
 }
 
@@ -49,7 +45,7 @@ pub async fn step(
     };
     let local = HostName::from(LOCAL);
     if let Some(why) = left_out(state, &local, step.when.as_ref()) {
-        foreseen.said(why);
+        foreseen.lines.push(why);
         return foreseen;
     }
     let hosts = hosts(state, step).unwrap_or_else(|host| {
@@ -64,21 +60,21 @@ pub async fn step(
         let context = Context::new(state, &host);
         for action in &step.actions {
             if let Some(why) = left_out(state, &host, action.when.as_ref()) {
-                foreseen.said(format!("{host}: {why}"));
+                foreseen.lines.push(format!("{host}: {why}"));
                 continue;
             }
             let mut kind = match context.kind(&action.kind) {
                 Ok(kind) => kind,
                 Err(error) if error.not_yet() => {
-                    foreseen.said(later(state, &host, &action.kind));
+                    foreseen.lines.push(later(state, &host, &action.kind));
                     continue;
                 }
                 Err(error) => {
-                    foreseen.said(format!(
+                    foreseen.lines.push(format!(
                         "{host}: could not: {error} ({})",
                         described(state, &host, &action.kind)
                     ));
-                    foreseen.found(Finding::Fails);
+                    foreseen.possible = Finding::Fails;
                     continue;
                 }
             };
@@ -89,7 +85,7 @@ pub async fn step(
                 before.len()
             ));
             let prediction = predict(&host, &kind, before).await;
-            tell(&mut foreseen, &host, &kind, &prediction, before);
+            add_prediction(&mut foreseen, &host, &kind, &prediction, before);
             before.push((host.clone(), kind));
         }
         let programs = needed_programs(state, &host, &[step]);
@@ -102,22 +98,22 @@ pub async fn step(
                     .split(". Run this step")
                     .next()
                     .unwrap_or_default();
-                foreseen.said(format!(
+                foreseen.lines.push(format!(
                     "{host}: could not: a program is missing: {missing}"
                 ));
-                foreseen.found(Finding::Fails);
+                foreseen.possible = Finding::Fails;
             }
         }
     }
     if foreseen.lines.is_empty() {
-        foreseen.said("only checks".to_owned());
+        foreseen.lines.push("only checks".to_owned());
     }
     foreseen
 }
 
 /// Adds the prediction for one action. The result of a check does not count if an earlier action would change
 /// something.
-fn tell(
+fn add_prediction(
     foreseen: &mut Foreseen,
     host: &HostName,
     kind: &Kind,
@@ -127,24 +123,21 @@ fn tell(
     let is_early = kind.looks() && before.iter().any(|(_, kind)| !kind.looks());
     // A scheduler answers differently after the earlier steps.
     let is_certain = !is_early && kind.system().is_none();
-    let why = prediction
-        .would
-        .strip_prefix("would ")
-        .unwrap_or(&prediction.would);
-    foreseen.said(match prediction.possible {
-        Finding::Holds => format!("{host}: {}", prediction.would),
-        Finding::Fails | Finding::Unknown if is_early => format!("{host}: {}", prediction.would),
-        Finding::Fails => format!("{host}: could not: {why} ({})", describe(kind)),
-        Finding::Unknown => format!("{host}: cannot tell: {why} ({})", describe(kind)),
+    let would = &prediction.would;
+    let why = would.strip_prefix("would ").unwrap_or(would);
+    foreseen.lines.push(match prediction.possible {
+        Finding::Fails if !is_early => format!("{host}: could not: {why} ({})", describe(kind)),
+        Finding::Unknown if !is_early => format!("{host}: cannot tell: {why} ({})", describe(kind)),
+        _ => format!("{host}: {would}"),
     });
-    if is_certain && prediction.possible != Finding::Holds {
-        foreseen.found(prediction.possible);
+    if is_certain {
+        foreseen.possible = worse(foreseen.possible, prediction.possible);
     }
     // The sentence may contain the command already.
     let more = prediction
         .details
         .iter()
-        .filter(|line| !prediction.would.contains(line.as_str()));
+        .filter(|line| !would.contains(line.as_str()));
     foreseen
         .lines
         .extend(more.map(|line| format!("{INDENT}{line}")));

@@ -1,30 +1,30 @@
 //! `resume --from`: continues a session whose machine is lost, from the copy on one of its cluster's hosts.
 
-use std::{
-    collections::BTreeMap,
-    io::{BufRead as _, Write as _},
-    path::Path,
-    time::Duration,
-};
+use std::{collections::BTreeMap, io::Write as _, path::Path, time::Duration};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
 
 use super::{
-    args::{EndsWith, bad_input},
-    cluster_locks::{self, driven_here, newest, state_of_copy},
+    args::bad_input,
+    cluster_identity,
+    cluster_locks::{self, driven_here, how_to_continue, newest, state_of_copy},
     connect, drills, locate,
+    output::ask,
+    resume::ResumeArgs,
     session::{Ready, at_a_terminal, reopen},
 };
 use crate::exit::Exit;
-use ::text::clean;
 use actions::{FoundMark, MarkPlaces, SessionMark, bring_predictions};
-use engine::journal::{Elsewhere, Holder, Sessions, TAKEN_OVER, utc_text};
-use engine::system_clock;
+use engine::{
+    journal::{Elsewhere, Holder, Sessions, TAKEN_OVER, utc_text},
+    system_clock,
+};
 use hosts::{Host, Hosts, Quiet, Run, Stop};
 use runbook::{
     inventory::{self, Group, Inventory, Reach, SshReach},
     model::{GroupName, HostName},
 };
+use text::clean;
 
 /// Finds session locks on a host that is in no inventory.
 const FIND: &str = "find /var/lib /srv /opt /data /mnt -xdev -maxdepth 5 -type d -name '*.session' -prune 2> /dev/null; exit 0";
@@ -32,19 +32,10 @@ const FIND_MAX: Duration = Duration::from_secs(30);
 /// After this silence, nobody who reaches the hosts drives the session any more.
 const SILENT: Duration = Duration::from_mins(1);
 
-/// Options of `resume --from`.
-pub struct From<'a> {
-    /// A host of an inventory, or an ssh destination.
-    pub host: &'a str,
-    /// The cluster's name, or the path of its inventory, if several have such a host.
-    pub cluster: Option<&'a str>,
-    /// Why the session is taken over.
-    pub because: Option<&'a str>,
-}
-
-/// Takes a session over and copies its record to this machine.
-pub fn take_over(sessions: &Sessions, from: &From<'_>) -> anyhow::Result<Ready> {
-    let found = read_lock(from)?;
+/// Takes a session over and copies its record to this machine. `host` is in an inventory, or an ssh destination.
+pub fn take_over(sessions: &Sessions, host: &str, args: &ResumeArgs) -> Result<Ready> {
+    let cluster = args.cluster.as_deref();
+    let found = read_lock(host, cluster)?;
     let mark = &found.mark;
     if driven_here(sessions, &found).is_some() {
         tell!(
@@ -63,79 +54,69 @@ pub fn take_over(sessions: &Sessions, from: &From<'_>) -> anyhow::Result<Ready> 
         return Err(bad_input(format!(
             "there is nothing to continue: {}. {}",
             cluster_locks::words(&found),
-            cluster_locks::how_to_continue(
-                sessions,
-                &found,
-                from.cluster.unwrap_or(&found.mark.cluster)
-            )
+            how_to_continue(sessions, &found, cluster.unwrap_or(&found.mark.cluster))
         )));
     }
     tell!("firstlight: {}", cluster_locks::words(&found));
-    let because = reason(from, &found)?;
+    let because = reason(args, &found)?;
     let hosts = connect::hosts(state.inventory())?;
-    let taken = take_locks(sessions, &found, state.inventory(), &hosts, &because);
-    let id = match taken {
+    let id = match take_locks(sessions, &found, state.inventory(), &hosts, &because) {
         Ok(id) => id,
         Err(error) => {
             connect::close(&hosts)?;
             return Err(error);
         }
     };
-    let ready = reopen(sessions, &id)?.over(hosts);
+    let mut ready = reopen(sessions, &id)?;
+    ready.hosts = Some(hosts);
     drills::take_along(sessions, &ready);
     Ok(ready)
 }
 
 /// Reads the lock on the host.
-fn read_lock(from: &From<'_>) -> anyhow::Result<FoundMark> {
-    let runtime = crate::cli::runtime()?;
-    let one = inventory_of(from)?;
-    let hosts = connect::hosts(&one)?;
-    let looked = runtime.block_on(async {
-        let mut places = MarkPlaces::of(&one, &hosts).await;
+fn read_lock(host: &str, cluster: Option<&str>) -> Result<FoundMark> {
+    let one = inventory_of(host, cluster)?;
+    let (found, unknown) = connect::with_hosts(&one, async |hosts| {
+        let mut places = MarkPlaces::of(&one, hosts).await;
         if places.count() == 0 {
-            places = search_host(&one, &hosts).await;
+            places = search_host(&one, hosts).await;
         }
         places.look().await
-    });
-    connect::close(&hosts)?;
-    let (found, unknown) = looked;
+    })?;
     let what_next = "name the inventory that has this host and its log directory with `--cluster`";
     match found.into_iter().next() {
         Some(found) => Ok(found),
         None if unknown.is_empty() => Err(bad_input(format!(
-            "found no session on {}; {what_next}",
-            from.host
+            "found no session on {host}; {what_next}"
         ))),
-        None => Err(EndsWith::new(Exit::NotKnown, unknown.join("; ")).into()),
+        None => Err(Exit::NotKnown.because(unknown.join("; "))),
     }
 }
 
 /// Returns an inventory with only this host: from an inventory on this machine, or else as an ssh destination.
-fn inventory_of(from: &From<'_>) -> anyhow::Result<Inventory> {
-    let known = match from.cluster {
+fn inventory_of(host: &str, cluster: Option<&str>) -> Result<Inventory> {
+    let known = match cluster {
         Some(cluster) => vec![locate::inventory(cluster)?],
         None => locate::inventories(),
     };
     let mut having = known
         .iter()
-        .filter_map(|(file, inventory)| Some((file, only(inventory, from.host)?)));
-    match (having.next(), having.next(), from.cluster) {
+        .filter_map(|(file, inventory)| Some((file, only(inventory, host)?)));
+    match (having.next(), having.next(), cluster) {
         (Some((_, one)), None, _) => Ok(one),
         (Some((one, _)), Some((other, _)), _) => Err(bad_input(format!(
-            "{one} and {other} both have a host {}: choose one with `--cluster`",
-            from.host
+            "{one} and {other} both have a host {host}: choose one with `--cluster`"
         ))),
-        (None, _, Some(cluster)) => Err(bad_input(format!("{cluster} has no host {}", from.host))),
+        (None, _, Some(cluster)) => Err(bad_input(format!("{cluster} has no host {host}"))),
         (None, _, None) => {
             let reach = SshReach {
-                to: from.host.to_owned(),
+                to: host.to_owned(),
                 port: None,
                 sudo: None,
                 same_machine: false,
             };
-            let host = inventory::Host {
-                name: HostName::from(from.host),
+            let only = inventory::Host {
+                name: HostName::from(host),
                 reach: Reach::Ssh(reach),
                 vars: BTreeMap::new(),
             };
@@ -143,11 +124,11 @@ fn inventory_of(from: &From<'_>) -> anyhow::Result<Inventory> {
                 GroupName::from("from"),
                 Group {
                     vars: BTreeMap::new(),
-                    hosts: vec![host],
+                    hosts: vec![only],
                 },
             )];
             Ok(Inventory {
-                cluster: from.host.to_owned(),
+                cluster: host.to_owned(),
                 groups: groups.into(),
                 ..Inventory::default()
             })
@@ -169,12 +150,7 @@ fn only(inventory: &Inventory, host: &str) -> Option<Inventory> {
 
 /// Searches for a lock on a host that is in no inventory, as the login user and then as root.
 async fn search_host(one: &Inventory, hosts: &Hosts) -> MarkPlaces {
-    let names = one
-        .groups
-        .values()
-        .flat_map(|group| &group.hosts)
-        .map(|host| &host.name);
-    for name in names {
+    for inventory::Host { name, .. } in cluster_identity::hosts(one) {
         for host in [hosts.get(name), hosts.through_sudo(name, "root")]
             .into_iter()
             .flatten()
@@ -207,33 +183,24 @@ async fn search(host: &dyn Host) -> Option<String> {
 }
 
 /// Returns the reason for the takeover. Asks for it at a terminal.
-fn reason(from: &From<'_>, found: &FoundMark) -> anyhow::Result<String> {
-    if let Some(because) = from
-        .because
-        .map(str::trim)
-        .filter(|because| !because.is_empty())
-    {
+fn reason(args: &ResumeArgs, found: &FoundMark) -> Result<String> {
+    let because = args.because.as_deref().unwrap_or_default().trim();
+    if !because.is_empty() {
         return Ok(because.to_owned());
     }
     if !at_a_terminal() {
-        let why = "say why you take the session over, for the record: --because TEXT".to_owned();
-        return Err(EndsWith::new(Exit::Usage, why).into());
+        return Err(Exit::Usage
+            .because("say why you take the session over, for the record: --because TEXT"));
     }
-    let mut out = std::io::stderr().lock();
     if found.silent.is_none_or(|silent| silent < SILENT) {
         writeln!(
-            out,
+            std::io::stderr(),
             "Somebody may still be working on it. Firstlight stops them before their next change, and says so."
         )?;
     }
-    write!(out, "Why do you take it over? (an empty line cancels): ")?;
-    out.flush()?;
-    let mut line = String::new();
-    std::io::stdin().lock().read_line(&mut line)?;
-    match line.trim() {
-        "" => Err(EndsWith::new(Exit::Left, "canceled; the session was not taken over").into()),
-        because => Ok(because.to_owned()),
-    }
+    ask("Why do you take it over? (an empty line cancels): ")?
+        .filter(|because| !because.is_empty())
+        .ok_or_else(|| Exit::Left.because("canceled; the session was not taken over"))
 }
 
 /// Takes the locks over on every host. Only then is the newest copy of the journal complete.
@@ -243,8 +210,8 @@ fn take_locks(
     inventory: &Inventory,
     hosts: &Hosts,
     because: &str,
-) -> anyhow::Result<String> {
-    let runtime = crate::cli::runtime()?;
+) -> Result<String> {
+    let runtime = super::runtime()?;
     let places = runtime.block_on(MarkPlaces::of(inventory, hosts));
     let (all, unknown) = runtime.block_on(places.look());
     is_its_machine(inventory, &all, &found.mark.session)?;
@@ -258,9 +225,9 @@ fn take_locks(
         since: utc_text(now.utc_ms),
         ..found.mark.clone()
     };
-    let left_out = runtime.block_on(places.take_over(&mark));
-    let left_out =
-        left_out.map_err(|why| EndsWith::new(Exit::Journal, format!("not taken over: {why}")))?;
+    let left_out = runtime
+        .block_on(places.take_over(&mark))
+        .map_err(|why| Exit::Journal.because(format!("not taken over: {why}")))?;
     for host in &left_out {
         tell!(
             "firstlight: not taken over on this host, where the previous driver may still be at work: {host}"
@@ -298,12 +265,7 @@ fn take_locks(
 }
 
 /// Refuses a session that most hosts do not know, because it probably ended while this host was away.
-fn is_known(
-    places: &MarkPlaces,
-    all: &[FoundMark],
-    unknown: usize,
-    session: &str,
-) -> anyhow::Result<()> {
+fn is_known(places: &MarkPlaces, all: &[FoundMark], unknown: usize, session: &str) -> Result<()> {
     let having: Vec<&str> = all
         .iter()
         .filter(|found| found.mark.session == session)
@@ -321,21 +283,15 @@ fn is_known(
 }
 
 /// Refuses a session that was driven on one of the cluster's own hosts, if this is another machine.
-fn is_its_machine(inventory: &Inventory, all: &[FoundMark], session: &str) -> anyhow::Result<()> {
-    let near = inventory
-        .groups
-        .values()
-        .flat_map(|group| &group.hosts)
-        .filter(|host| host.reach == Reach::Local);
-    for host in near {
+fn is_its_machine(inventory: &Inventory, all: &[FoundMark], session: &str) -> Result<()> {
+    for inventory::Host { name, reach, .. } in cluster_identity::hosts(inventory) {
         let is_marked = all
             .iter()
-            .any(|found| found.host == host.name && found.mark.session == session);
-        if !is_marked && !inventory.practice {
+            .any(|found| found.host == *name && found.mark.session == session);
+        if *reach == Reach::Local && !is_marked && !inventory.practice {
             return Err(bad_input(format!(
-                "the session was started on {} itself, and this is another machine: continue it there. If {} is lost, start a new session \
-                 with an inventory that reaches the others over ssh",
-                host.name, host.name
+                "the session was started on {name} itself, and this is another machine: continue it there. If {name} is lost, start a new session \
+                 with an inventory that reaches the others over ssh"
             )));
         }
     }

@@ -1,17 +1,66 @@
-//! `sessions`, `brief`, `report`, `journal show` and `journal verify`: print the records of sessions, and change
-//! nothing.
+//! `sessions`: lists the sessions of this machine. Also reads and describes them for the other commands.
 
-use std::{fmt::Write, path::Path};
+use std::{fmt::Write as _, path::Path};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use thiserror::Error;
 
-use super::{drills, start::LOOKED_INTO};
-use engine::journal::{
-    self, JournalError, LineHash, Listing, Record, Sessions, Standing, Torn, utc_text,
+use super::{
+    cluster_sessions, locate,
+    output::{after, print, print_exact},
 };
+use engine::journal::{JournalError, Listing, Record, Sessions, Standing, Torn, utc_text};
 use session::{ApplyError, SEE_TO_IT, State};
 use text::clean;
+
+/// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
+/// lock on the cluster's hosts.
+pub(super) const LOOKED_INTO: usize = 300;
+
+#[derive(clap::Args)]
+pub struct SessionsArgs {
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+    /// Ask the hosts of this cluster which session is at work, even if somebody else started it. A name, or the
+    /// path of an inventory.
+    #[arg(long)]
+    cluster: Option<String>,
+    /// With --cluster: remove the lock of a session that is over or has changed nothing. Its record is kept on this
+    /// machine.
+    #[arg(
+        long,
+        visible_alias = "unlock",
+        value_name = "ID",
+        requires = "cluster",
+        conflicts_with = "json"
+    )]
+    unmark: Option<String>,
+    /// With --unmark: why nobody will continue the session. Needed if its hosts do not know that it is over.
+    #[arg(
+        long,
+        visible_alias = "reason",
+        value_name = "TEXT",
+        requires = "unmark"
+    )]
+    because: Option<String>,
+}
+
+pub fn run(args: &SessionsArgs) -> anyhow::Result<()> {
+    let all = locate::sessions()?;
+    let text = match (&args.cluster, &args.unmark) {
+        (Some(cluster), Some(id)) => {
+            cluster_sessions::unmark(&all, cluster, id, args.because.as_deref())?
+        }
+        (Some(cluster), None) => cluster_sessions::at_work(&all, cluster, args.json)?,
+        (None, _) => sessions(all.root(), args.json)?,
+    };
+    if args.json {
+        print_exact(&text)
+    } else {
+        print(&text)
+    }
+}
 
 /// Why a session cannot be shown.
 #[derive(Debug, Error)]
@@ -32,11 +81,10 @@ pub enum SessionsError {
 pub fn sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
     let listings = Sessions::at(root).list()?;
     if as_json {
-        let list: Vec<_> = listings
+        let list = listings
             .iter()
-            .map(|listing| listing_json(listing, left_by(root, listing)))
-            .collect();
-        return Ok(format!("{:#}\n", serde_json::Value::Array(list)));
+            .map(|listing| listing_json(listing, left_by(root, listing)));
+        return Ok(format!("{:#}\n", list.collect::<Value>()));
     }
     if listings.is_empty() {
         return Ok(format!("no sessions in {}\n", root.display()));
@@ -48,16 +96,18 @@ pub fn sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
     Ok(lines.collect())
 }
 
-/// Describes what an unfinished session left on its cluster.
-fn left_by(root: &Path, listing: &Listing) -> Option<String> {
-    let open = match &listing.standing {
-        _ if listing.went_on.is_some() => false,
+/// Returns whether a session is unfinished, or ended with a host to repair. Other sessions leave nothing to do.
+pub(super) fn may_leave_work(listing: &Listing) -> bool {
+    match &listing.standing {
         Standing::Unfinished => true,
-        // Other finished sessions leave nothing to do.
         Standing::Ended { outcome } => outcome.contains(SEE_TO_IT),
         Standing::Damaged { .. } => false,
-    };
-    if !open {
+    }
+}
+
+/// Describes what an unfinished session left on its cluster.
+fn left_by(root: &Path, listing: &Listing) -> Option<String> {
+    if listing.went_on.is_some() || !may_leave_work(listing) {
         return None;
     }
     match load(root, &listing.id) {
@@ -100,11 +150,9 @@ pub(super) fn left_changes(state: &State) -> Option<String> {
         )),
     };
     let down = state.says_down().map(clean::line);
-    let left: Vec<String> = down
+    let left: Vec<_> = [down, changes, others, stopped]
         .into_iter()
-        .chain(changes)
-        .chain(others)
-        .chain(stopped)
+        .flatten()
         .collect();
     (!left.is_empty()).then(|| left.join(", and "))
 }
@@ -133,17 +181,12 @@ pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
             _ if heading.practice => " on a practice cluster".to_owned(),
             _ => String::new(),
         };
-        let (mode, cluster) = (heading.mode.word(), clean::line(&heading.cluster));
+        let [cluster, runbook, operator] =
+            [&heading.cluster, &heading.runbook, &heading.operator].map(clean::line);
+        let (mode, since) = (heading.mode.word(), utc_text(heading.started.utc_ms));
         let _ = write!(
             line,
-            "  {cluster}  {mode}{practice}  {}",
-            clean::line(&heading.runbook)
-        );
-        let _ = write!(
-            line,
-            "  by {} since {}",
-            clean::line(&heading.operator),
-            utc_text(heading.started.utc_ms)
+            "  {cluster}  {mode}{practice}  {runbook}  by {operator} since {since}"
         );
     }
     let standing = match &listing.standing {
@@ -161,9 +204,8 @@ pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
         Standing::Damaged { why } => format!("DAMAGED: {}", clean::line(why)),
     };
     let _ = write!(line, "  {standing}");
-    if let Some(last) = listing
-        .last
-        .filter(|_| listing.standing == Standing::Unfinished)
+    if let Some(last) = listing.last
+        && listing.standing == Standing::Unfinished
     {
         let _ = write!(line, ", last record {}", utc_text(last.utc_ms));
     }
@@ -176,7 +218,7 @@ pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
     line + "\n"
 }
 
-fn listing_json(listing: &Listing, leaves: Option<String>) -> serde_json::Value {
+fn listing_json(listing: &Listing, leaves: Option<String>) -> Value {
     let (standing, said) = match &listing.standing {
         Standing::Ended { outcome } => ("ended", Some(outcome)),
         Standing::Unfinished => ("unfinished", None),
@@ -202,70 +244,6 @@ fn listing_json(listing: &Listing, leaves: Option<String>) -> serde_json::Value 
     })
 }
 
-/// Prints the records of a session, one per line, in words or as JSON. Damage is reported at the end. Records that
-/// contradict each other are printed as JSON.
-pub fn journal_show(root: &Path, word: &str, as_json: bool) -> Result<String, SessionsError> {
-    let sessions = Sessions::at(root);
-    let session = sessions.resolve(word)?;
-    let (records, end) = sessions.salvage(&session)?;
-    let mut out = String::new();
-    let mut wrong = end.map(|error| error.to_string());
-    match fold(&session, &records) {
-        Ok(state) if !as_json => {
-            for told in ui::report::tell(&records, &state).timeline {
-                let _ = writeln!(
-                    out,
-                    "{:>6}  {}  {}",
-                    told.seq,
-                    told.at.at,
-                    clean::line(&told.words)
-                );
-            }
-        }
-        folded => {
-            for record in &records {
-                let event =
-                    serde_json::to_string(&record.event).unwrap_or_else(|error| error.to_string());
-                let _ = writeln!(
-                    out,
-                    "{:>6}  {}  {}",
-                    record.seq,
-                    utc_text(record.at.utc_ms),
-                    escaped(&event)
-                );
-            }
-            wrong = wrong.or(folded.err().map(|error| error.to_string()));
-        }
-    }
-    if let Some(wrong) = wrong {
-        let _ = writeln!(out, "{wrong}");
-    }
-    Ok(out)
-}
-
-/// Checks a journal. `what` is a session, or the path of a journal or of a session's directory.
-pub fn journal_verify(root: &Path, what: &str) -> Result<String, SessionsError> {
-    let path = Path::new(what);
-    let verified = if what.contains('/') && path.exists() {
-        journal::verify(path)?
-    } else {
-        let sessions = Sessions::at(root);
-        journal::verify(sessions.dir(&sessions.resolve(what)?)?.path())?
-    };
-    let (first, last) = (
-        utc_text(verified.first.utc_ms),
-        utc_text(verified.last.utc_ms),
-    );
-    let mut out = format!(
-        "complete: {} records from {first} to {last}\nhead: {}\n",
-        verified.records, verified.head
-    );
-    if let Some(torn) = &verified.torn {
-        let _ = writeln!(out, "{}", torn_line(torn));
-    }
-    Ok(out)
-}
-
 /// Describes an incomplete last record.
 pub fn torn_line(torn: &Torn) -> String {
     let (len, offset, what) = (torn.bytes.len(), torn.offset, &torn.what);
@@ -275,55 +253,20 @@ pub fn torn_line(torn: &Torn) -> String {
     )
 }
 
-/// Returns the report of a session as Markdown.
-pub fn report(root: &Path, word: &str) -> Result<String, SessionsError> {
+/// Reads a session for a person. Warns if it was continued on another machine, so that the record on this one is old.
+pub(super) fn load_and_warn(
+    root: &Path,
+    word: &str,
+) -> anyhow::Result<(Vec<Record>, State, Listing)> {
     let (records, state) = load(root, word)?;
-    tell_if_old(root, &state);
-    Ok(ui::report::markdown(&drills::story(root, &records, &state)))
-}
-
-/// Returns the report of a session as HTML.
-pub fn report_html(root: &Path, word: &str) -> Result<String, SessionsError> {
-    let (records, state) = load(root, word)?;
-    tell_if_old(root, &state);
-    Ok(ui::report::html(&drills::story(root, &records, &state)))
-}
-
-/// Warns if the session was continued on another machine, so that the record on this one is old.
-fn tell_if_old(root: &Path, state: &State) {
-    if let Some(why) = Sessions::at(root)
-        .listing(&state.session.opened.session)
-        .went_on
-    {
+    let listing = Sessions::at(root).listing(&state.session.opened.session);
+    if let Some(why) = &listing.went_on {
         tell!(
             "firstlight: THIS RECORD IS OLD. The cluster may be in another state: {}",
             clean::line(why)
         );
     }
-}
-
-/// Returns the status of a session in about ten lines.
-pub fn brief(root: &Path, word: Option<&str>) -> Result<String, SessionsError> {
-    let word = word
-        .map(str::to_owned)
-        .or_else(|| Some(Sessions::at(root).unfinished(LOOKED_INTO).ok()?.next()?.id))
-        .unwrap_or_else(|| "last".to_owned());
-    let (_, state) = load(root, &word)?;
-    tell_if_old(root, &state);
-    let driven = Sessions::at(root)
-        .listing(&state.session.opened.session)
-        .held_by
-        .is_some();
-    Ok(ui::report::brief(&state, engine::system_clock(), driven))
-}
-
-/// Returns the report of a session as JSON.
-pub fn report_json(root: &Path, word: &str) -> Result<String, SessionsError> {
-    let (records, state) = load(root, word)?;
-    Ok(format!(
-        "{:#}\n",
-        ui::report::json(&drills::story(root, &records, &state))
-    ))
+    Ok((records, state, listing))
 }
 
 /// Reads the records of a session, and its state.
@@ -339,16 +282,19 @@ pub fn load(root: &Path, word: &str) -> Result<(Vec<Record>, State), SessionsErr
 pub(super) fn status_line(sessions: &Sessions, id: &str) -> String {
     match load(sessions.root(), id) {
         Ok((_, state)) => {
-            let left = left_changes(&state)
-                .map(|left| format!("; {left}"))
-                .unwrap_or_default();
-            format!("{}{left}", clean::line(ui::report::outcome(&state)))
+            clean::line(ui::report::outcome(&state)) + &after("; ", left_changes(&state))
         }
         Err(error) => clean::line(error.to_string()),
     }
 }
 
-fn fold(session: &str, records: &[Record]) -> Result<State, SessionsError> {
+/// Returns the state after these records.
+pub(super) fn state_of(records: Vec<Record>) -> Result<State, ApplyError> {
+    State::fold(records.into_iter().map(|record| (record.at, record.event)))
+}
+
+/// Does the same for records that are still needed. The error names the session.
+pub(super) fn fold(session: &str, records: &[Record]) -> Result<State, SessionsError> {
     let events = records
         .iter()
         .map(|record| (record.at, record.event.clone()));
@@ -356,25 +302,4 @@ fn fold(session: &str, records: &[Record]) -> Result<State, SessionsError> {
         session: session.to_owned(),
         source,
     })
-}
-
-/// Returns the last hash, which identifies the whole journal.
-pub fn head(records: &[Record]) -> LineHash {
-    records.last().map_or(LineHash::NONE, |record| record.hash)
-}
-
-/// Escapes characters in JSON that a terminal would interpret or hide.
-fn escaped(json: &str) -> String {
-    let mut units = [0; 2];
-    let mut out = String::with_capacity(json.len());
-    for char in json.chars() {
-        if char.is_control() || clean::is_hidden(char) {
-            for unit in char.encode_utf16(&mut units) {
-                let _ = write!(out, "\\u{unit:04x}");
-            }
-        } else {
-            out.push(char);
-        }
-    }
-    out
 }

@@ -1,27 +1,43 @@
 //! `settle` (`repaired`): confirms that an excluded host has been repaired, after checking it.
 
-use super::{args::bad_input, doctor::on_return, locate, sessions::load, write_report};
-use crate::exit::Exit;
-use engine::journal::{Holder, JournalError, Sessions, Standing};
-use engine::system_clock;
+use super::{
+    args::bad_input,
+    doctor::on_return,
+    locate,
+    sessions::{load, may_leave_work, state_of},
+    write_report,
+};
+use engine::{
+    journal::{JournalError, Sessions},
+    system_clock,
+};
 use runbook::model::HostName;
-use session::{Command, SEE_TO_IT, State, decide};
+use session::{Command, State, decide};
+
+#[derive(clap::Args)]
+pub struct SettleArgs {
+    /// The host.
+    host: String,
+    /// The session. Without it, the newest one that still has something to repair on this host.
+    #[arg(long, value_name = "ID")]
+    session: Option<String>,
+    /// The host never returns: there is nothing to repair or to check.
+    #[arg(long)]
+    gone: bool,
+    /// Your repair, for the record.
+    #[arg(long, visible_alias = "reason", value_name = "HOW")]
+    because: String,
+}
 
 /// Writes the confirmation into the record of the session, which may be over.
-pub fn settle(
-    sessions: &Sessions,
-    host: &str,
-    session: Option<&str>,
-    gone: bool,
-    how: &str,
-) -> anyhow::Result<Exit> {
-    let host = HostName::from(host);
-    let id = match session {
+pub fn run(args: SettleArgs) -> anyhow::Result<()> {
+    let sessions = locate::sessions()?;
+    let host = HostName(args.host);
+    let id = match &args.session {
         Some(word) => sessions.resolve(word)?,
-        None => waiting(sessions, &host)?,
+        None => waiting(&sessions, &host)?,
     };
-    let holder = Holder::this_process(&locate::operator(), &locate::machine(), system_clock());
-    let (mut journal, records, _) = match sessions.open_for_writing(&id, &holder) {
+    let (mut journal, records, _) = match sessions.open_for_writing(&id, &locate::holder()) {
         Err(JournalError::Locked { by, .. }) => {
             return Err(bad_input(format!(
                 "session {id} is open in process {} of {} on {}: leave it there (x closes its last page), and repeat this command",
@@ -30,8 +46,8 @@ pub fn settle(
         }
         opened => opened?,
     };
-    let state = State::fold(records.into_iter().map(|record| (record.at, record.event)))?;
-    let log = if gone {
+    let state = state_of(records)?;
+    let log = if args.gone {
         Vec::new()
     } else {
         not_done(&state, &host).map_err(bad_input)?
@@ -39,13 +55,13 @@ pub fn settle(
     let now = system_clock();
     let command = Command::SeenTo {
         host: host.clone(),
-        how: how.to_owned(),
+        how: args.because,
     };
     let decision =
         decide(&state, now, &command).map_err(|refusal| bad_input(refusal.to_string()))?;
     journal.append(now, &decision.events)?;
     // The report lists it as a task, too.
-    write_report::renew(sessions, &id);
+    write_report::renew(&sessions, &id);
     tell!("session {id}: {host} is marked as repaired");
     for words in log {
         let cluster = &state.session.opened.inventory_name;
@@ -53,7 +69,7 @@ pub fn settle(
             "firstlight: {words}. This is normal while it copies from the others; check it later with `firstlight doctor {cluster}`"
         );
     }
-    Ok(Exit::Done)
+    Ok(())
 }
 
 /// Refuses a host that has not been repaired. Returns other problems of its log, which may disappear without a repair.
@@ -74,12 +90,7 @@ pub(super) fn not_done(state: &State, host: &HostName) -> Result<Vec<String>, St
 /// Finds the newest session with something to repair on the host.
 fn waiting(sessions: &Sessions, host: &HostName) -> anyhow::Result<String> {
     for listing in sessions.list()? {
-        let may = match &listing.standing {
-            Standing::Ended { outcome } => outcome.contains(SEE_TO_IT),
-            Standing::Unfinished => true,
-            Standing::Damaged { .. } => false,
-        };
-        if may
+        if may_leave_work(&listing)
             && let Ok((_, state)) = load(sessions.root(), &listing.id)
             && state.open_ends().iter().any(|end| &end.host == host)
         {

@@ -1,31 +1,26 @@
-//! `firstlight`, `start` and `resume`: run a session with the wizard.
+//! `start`, and `firstlight` without a command: offer unfinished sessions, and run a session with the wizard.
 
-use std::io::{BufRead as _, Write as _};
+use std::io::{Write as _, stderr, stdout};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, Result};
 
 use super::{
-    args::EndsWith,
+    args::{DEFAULT_RUNBOOK, parse_mode},
     cluster_identity,
     cluster_locks::UnfinishedPolicy,
-    corrected_inventory::with_inventory,
     locate,
+    output::ask,
     page::Page,
     plain,
     practice_session::with_its_cluster,
-    resume_from::{From, take_over},
-    session::{Front, at_a_terminal, open, reopen, serve},
-    sessions::{listing_line, status_line},
-    write_report,
+    session::{Front, Ready, Setup, at_a_terminal, reopen, serve_and_tell},
+    sessions::{LOOKED_INTO, listing_line, status_line},
 };
 use crate::exit::Exit;
-use ::text::clean;
 use engine::journal::{Sessions, Standing, Unfinished};
 use runbook::Mode;
+use text::clean;
 
-/// Number of old sessions that are read before a new one begins. Older ones that changed something still have their
-/// lock on the cluster's hosts.
-pub(super) const LOOKED_INTO: usize = 300;
 /// Most sessions in the list to choose from.
 const OFFERED: usize = 9;
 
@@ -39,16 +34,27 @@ const WAYS_IN: &str = "
   firstlight --help                    all commands
 ";
 
+#[derive(clap::Args)]
+pub struct StartArgs {
+    /// The name of a runbook (`firstlight runbooks` lists them), or a file.
+    #[arg(default_value = DEFAULT_RUNBOOK)]
+    runbook: String,
+    /// The cluster's name, or the path of its inventory.
+    #[arg(long)]
+    cluster: String,
+    /// `recovery`, or `training` on a healthy cluster.
+    #[arg(long, default_value = "recovery", value_parser = parse_mode)]
+    mode: Mode,
+}
+
 /// Starts a session on a cluster. Offers unfinished ones first.
-pub fn start(runbook: &str, cluster: &str, mode: Mode) -> anyhow::Result<Exit> {
-    terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
+pub fn run(args: &StartArgs) -> Result<Exit> {
+    need_terminal("run RUNBOOK --cluster CLUSTER --answers FILE")?;
     let sessions = locate::sessions()?;
-    let (name, inventory) = locate::inventory(cluster)?;
-    let named = unfinished(&sessions, |one| {
-        one.opened.inventory.cluster == inventory.cluster
-    })?;
-    let (same, others): (Vec<_>, Vec<_>) = named
+    let (inventory_name, inventory) = locate::inventory(&args.cluster)?;
+    let (same, others): (Vec<_>, Vec<_>) = unfinished(&sessions)?
         .into_iter()
+        .filter(|one| one.opened.inventory.cluster == inventory.cluster)
         .partition(|one| cluster_identity::may_be_same(&one.opened.inventory, &inventory));
     if let Some(other) = others.first() {
         tell!(
@@ -62,56 +68,26 @@ pub fn start(runbook: &str, cluster: &str, mode: Mode) -> anyhow::Result<Exit> {
     if let Some(id) = choose(&sessions, &same)? {
         return with_its_cluster(reopen(&sessions, &id)?, |ready| drive(&sessions, ready));
     }
-    let found = locate::runbook_for(runbook, &inventory)?;
-    let ready = open(
-        &sessions,
-        &found,
-        &name,
+    let source = locate::runbook_for(&args.runbook, &inventory)?;
+    let setup = Setup {
+        source,
+        inventory_name,
         inventory,
-        mode,
-        UnfinishedPolicy::AllowUnchanged,
-    )?;
-    drive(&sessions, ready)
-}
-
-/// Continues a session by its id, a part of it, or `last`.
-pub fn resume(word: Option<&str>, inventory: Option<&str>) -> anyhow::Result<Exit> {
-    terminal(&format!("resume {} --answers FILE", word.unwrap_or("ID")))?;
-    let sessions = locate::sessions()?;
-    let id = match word {
-        Some(word) => sessions.resolve_to_resume(word)?,
-        None => {
-            let open = unfinished(&sessions, |_| true)?;
-            match choose(&sessions, &open)? {
-                Some(id) => id,
-                None if open.is_empty() => {
-                    bail!("there is no unfinished session; `firstlight sessions` lists all of them")
-                }
-                None => bail!("no session was continued; `firstlight sessions` lists them"),
-            }
-        }
+        mode: args.mode,
     };
-    let ready = with_inventory(&sessions, reopen(&sessions, &id)?, inventory)?;
-    with_its_cluster(ready, |ready| drive(&sessions, ready))
-}
-
-/// Takes over a session whose machine is lost.
-pub fn resume_from(from: &From<'_>) -> anyhow::Result<Exit> {
-    terminal("resume --from HOST --because TEXT --answers FILE")?;
-    let sessions = locate::sessions()?;
-    with_its_cluster(take_over(&sessions, from)?, |ready| drive(&sessions, ready))
+    drive(
+        &sessions,
+        setup.open(&sessions, UnfinishedPolicy::AllowUnchanged)?,
+    )
 }
 
 /// Offers an unfinished session, or else lists the first commands.
-pub fn offer_unfinished() -> anyhow::Result<Exit> {
+pub fn offer_unfinished() -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let open_ones = unfinished(&sessions, |_| true)?;
-    let chosen = if at_a_terminal() {
-        choose(&sessions, &open_ones)?
-    } else {
-        None
-    };
-    if let Some(id) = chosen {
+    let open_ones = unfinished(&sessions)?;
+    if at_a_terminal()
+        && let Some(id) = choose(&sessions, &open_ones)?
+    {
         return with_its_cluster(reopen(&sessions, &id)?, |ready| drive(&sessions, ready));
     }
     let first = match open_ones.len() {
@@ -119,16 +95,14 @@ pub fn offer_unfinished() -> anyhow::Result<Exit> {
         1 => "One session is not finished: `firstlight resume` continues it.".to_owned(),
         many => format!("{many} sessions are not finished: `firstlight sessions` lists them."),
     };
-    std::io::stdout().write_all(format!("{first}\n{WAYS_IN}").as_bytes())?;
+    stdout().write_all(format!("{first}\n{WAYS_IN}").as_bytes())?;
     Ok(Exit::Done)
 }
 
-fn drive(sessions: &Sessions, ready: super::session::Ready) -> anyhow::Result<Exit> {
+/// Runs a session with the wizard.
+pub fn drive(sessions: &Sessions, ready: Ready) -> Result<Exit> {
     let id = ready.id.clone();
-    let dir = sessions.dir(&id)?;
-    let exit = serve(sessions, ready, Front::Wizard)?;
-    tell!("session: {id} in {}", dir.path().display());
-    tell!("report:  {}", write_report::places(&dir));
+    let exit = serve_and_tell(sessions, ready, Front::Wizard)?;
     if exit == Exit::Left {
         tell!("It is not finished. Continue it with `firstlight resume {id}`.");
     }
@@ -136,29 +110,25 @@ fn drive(sessions: &Sessions, ready: super::session::Ready) -> anyhow::Result<Ex
 }
 
 /// Refuses to run the wizard without a terminal. `without` is the command that does the same with an answers file.
-fn terminal(without: &str) -> anyhow::Result<()> {
-    if at_a_terminal() || plain::is_asked_for() {
+pub fn need_terminal(without: &str) -> Result<()> {
+    if plain::has_person() {
         return Ok(());
     }
     let why = format!(
         "the wizard needs a terminal. Without one, use an answers file: `firstlight {without}`"
     );
-    Err(EndsWith::new(Exit::Usage, why).into())
+    Err(Exit::Usage.because(why))
 }
 
-fn unfinished(
-    sessions: &Sessions,
-    wanted: impl Fn(&Unfinished) -> bool,
-) -> anyhow::Result<Vec<Unfinished>> {
+pub fn unfinished(sessions: &Sessions) -> Result<Vec<Unfinished>> {
     Ok(sessions
         .unfinished(LOOKED_INTO)
         .context("listing the sessions")?
-        .filter(wanted)
         .collect())
 }
 
 /// Asks which of these sessions to continue. Returns none if there are none, or if a new one is wanted.
-fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> anyhow::Result<Option<String>> {
+pub fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> Result<Option<String>> {
     // Damaged sessions cannot be continued.
     let whole = open_ones.iter().map(|one| (one, sessions.listing(&one.id)));
     let mut offered: Vec<_> = whole
@@ -170,7 +140,7 @@ fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> anyhow::Result<Optio
     if offered.is_empty() {
         return Ok(None);
     }
-    let mut out = std::io::stderr().lock();
+    let mut out = stderr();
     writeln!(out, "Unfinished sessions:")?;
     for (at, (one, listing)) in offered.iter().enumerate() {
         let cluster = clean::line(cluster_identity::words(&one.opened.inventory));
@@ -188,16 +158,9 @@ fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> anyhow::Result<Optio
         )?;
     }
     loop {
-        write!(
-            out,
-            "Continue which one? A number, [Enter] for the first, [n] for none: "
-        )?;
-        out.flush()?;
-        let mut line = String::new();
-        if std::io::stdin().lock().read_line(&mut line)? == 0 {
-            bail!("no session was chosen; name it with `firstlight resume ID`");
-        }
-        let chosen = match line.trim() {
+        let line = ask("Continue which one? A number, [Enter] for the first, [n] for none: ")?
+            .context("no session was chosen; name it with `firstlight resume ID`")?;
+        let chosen = match line.as_str() {
             "n" => return Ok(None),
             "" => Some(1),
             line => line.parse::<usize>().ok(),

@@ -5,8 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ::text::clean;
 use aurora::snapshot::BACKUP_NAME_PREFIX;
+use text::clean;
 
 /// Levels of directories to search.
 const LEVELS: usize = 3;
@@ -104,18 +104,14 @@ fn looked(dir: &Path, kept: Kept) -> (bool, Vec<PathBuf>) {
 /// Suggests a command for a directory without the wanted contents.
 pub fn way_on(dir: &str, wanted: Kept) -> Option<String> {
     let path = Path::new(dir);
-    let own = Kept::ALL
-        .into_iter()
-        .filter(|kept| *kept != wanted)
-        .find(|kept| holds(path, *kept));
-    if let Some(kept) = own {
+    let others = Kept::ALL.into_iter().filter(|kept| *kept != wanted);
+    if let Some(kept) = others.clone().find(|kept| holds(path, *kept)) {
         return Some(format!(
             "{dir} contains {}: use `firstlight {} {dir}`",
             kept.words(),
             kept.command()
         ));
     }
-    let others = Kept::ALL.into_iter().filter(|kept| *kept != wanted);
     let (kept, places) = [wanted]
         .into_iter()
         .chain(others)

@@ -3,49 +3,42 @@
 
 use clap::{ArgMatches, parser::ValueSource};
 
-/// Command, option, and the option without which the first one has no effect.
-const NEEDS: [(&[&str], &str, &str); 5] = [
-    (&["resume"], "json", "answers"),
-    (&["practice"], "json", "headless"),
-    (&["practice", "etcd"], "json", "headless"),
-    (&["log", "scan"], "for", "follow"),
-    (&["log", "scan"], "lines", "follow"),
-];
-/// Command, option, and another option with which the first one has no effect.
-const OVERRIDDEN: [(&[&str], &str, &str); 4] = [
-    (&["run"], "json", "dry-run"),
-    (&["practice"], "headless", "list"),
-    (&["practice"], "fresh", "list"),
-    (&["practice"], "scenario", "list"),
+/// Command, option, and the option `with` or `without` which the first one has no effect.
+const NO_EFFECT: [(&str, &str, &str, &str); 9] = [
+    ("resume", "json", "without", "answers"),
+    ("practice", "json", "without", "headless"),
+    ("practice etcd", "json", "without", "headless"),
+    ("log scan", "for", "without", "follow"),
+    ("log scan", "lines", "without", "follow"),
+    ("run", "json", "with", "dry-run"),
+    ("practice", "headless", "with", "list"),
+    ("practice", "fresh", "with", "list"),
+    ("practice", "scenario", "with", "list"),
 ];
 
-/// Returns a warning for each option that has no effect.
-pub fn warnings(matches: &ArgMatches) -> Vec<String> {
+/// Prints a warning for each option that has no effect.
+pub fn warn(matches: &ArgMatches) {
     let (mut path, mut leaf) = (Vec::new(), matches);
     while let Some((name, below)) = leaf.subcommand() {
         path.push(name);
         leaf = below;
     }
-    let given = |option: &str| {
-        let id = if option == "for" {
-            "lasts".to_owned()
-        } else {
-            option.replace('-', "_")
-        };
-        leaf.try_contains_id(&id).is_ok()
-            && leaf.value_source(&id) == Some(ValueSource::CommandLine)
+    for (command, option, when, other) in NO_EFFECT {
+        if command == path.join(" ")
+            && is_given(leaf, option)
+            && is_given(leaf, other) == (when == "with")
+        {
+            tell!("firstlight: --{option} has no effect {when} --{other}");
+        }
+    }
+}
+
+fn is_given(matches: &ArgMatches, option: &str) -> bool {
+    let id = if option == "for" {
+        "lasts"
+    } else {
+        &option.replace('-', "_")
     };
-    let needs = NEEDS
-        .iter()
-        .filter(|(of, option, other)| *of == path && given(option) && !given(other));
-    let needs =
-        needs.map(|(_, option, other)| format!("--{option} has no effect without --{other}"));
-    let overridden = OVERRIDDEN
-        .iter()
-        .filter(|(of, option, other)| *of == path && given(option) && given(other));
-    needs
-        .chain(
-            overridden.map(|(_, option, other)| format!("--{option} has no effect with --{other}")),
-        )
-        .collect()
+    matches.try_contains_id(id).is_ok()
+        && matches.value_source(id) == Some(ValueSource::CommandLine)
 }

@@ -11,94 +11,56 @@ use tokio::{
 };
 
 use super::{
-    appearance,
-    corrected_inventory::load_corrected,
-    doctor::restores_of,
-    drills, predict,
-    session::{finish_what_runs, signalled},
-    settle, write_report,
+    appearance, corrected_inventory::load_corrected, doctor::restores_of, drills, predict,
+    session::Running, settle, write_report,
 };
 use crate::{exit::Exit, headless::ended_exit};
-use ::text::clean;
-use actions::{ClusterWatch, Evidence, LeaderWatch, Secrets, World};
+use actions::{ClusterWatch, Evidence, LeaderWatch, World};
 use aurora::leadership::{History, LeaderStanding};
-use engine::journal::SessionDir;
-use engine::{Handle, LeaderBoard, LeaderSeen, LeaderTone, Perform, system_clock};
-use runbook::{Mode, kind::Kind, model::HostName};
-use session::Command;
-use ui::{self, TuiEnd, TuiOptions};
+use engine::{LeaderBoard, LeaderSeen, LeaderTone, Perform, journal::SessionDir, system_clock};
+use runbook::Mode;
+use text::clean;
 
-/// How the wizard ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LeftTo {
-    Exit(Exit),
-    /// This process has to resume the session with the corrected inventory.
-    Mended,
-}
+use ui::{TuiEnd, TuiOptions};
 
-/// Runs the wizard until it is left, the session is over, or the terminal is gone.
-pub async fn run(
-    handle: Handle,
-    world: Option<&Arc<dyn Perform>>,
-    secrets: &Secrets,
-    resumed: bool,
-    warning: Option<String>,
-    dir: &SessionDir,
-) -> anyhow::Result<LeftTo> {
+/// Runs the wizard until it is left, the session is over, or the terminal is gone. Returns `None` if this process has
+/// to resume the session with the corrected inventory.
+pub async fn run(running: &Running) -> anyhow::Result<Option<Exit>> {
     let (remote, wakes) = ui::remote();
-    let watching = watch_leader(&handle, secrets);
-    let reread = world.map(|_| reread());
-    let still_to_do: ui::StillToDo = Arc::new(|state, host| settle::not_done(state, host).err());
-    let options = TuiOptions {
-        resumed,
-        warning,
-        foresee: world.map(predict_step),
-        reread,
-        still_to_do: Some(still_to_do),
-        ..options(&handle, wakes, secrets, dir)
-    };
+    let watching = watch_leader(running);
+    let options = options(running, wakes);
     let redrawing = tokio::spawn(redraw_after_stops(remote.clone()));
-    let (ended, end) = oneshot::channel();
-    let views = handle.clone();
+    let (ended, mut end) = oneshot::channel();
+    let handle = running.handle.clone();
     std::thread::Builder::new()
         .name("wizard".to_owned())
-        .spawn(move || drop(ended.send(ui::run(views, options))))
+        .spawn(move || drop(ended.send(ui::run(handle, options))))
         .context("starting the wizard")?;
-    let mut end = std::pin::pin!(end);
-    let end = tokio::select! {
-        end = &mut end => end,
-        signal = signalled() => {
-            finish_what_runs(&handle, world).await;
-            let why = format!("stopped by {signal}; the session can be resumed");
-            drop(handle.ask(Command::Leave { why: why.clone() }).await);
+    let end = match running.until_signal(&mut end).await {
+        Ok(end) => end,
+        Err(why) => {
+            running.leave(&why).await;
             remote.quit(&why);
             end.await
         }
     };
     watching.abort();
     redrawing.abort();
-    let over = handle.snapshots.borrow().state.is_over();
-    match end
-        .context("the wizard crashed")?
-        .context("drawing on the terminal")?
-    {
-        TuiEnd::Over | TuiEnd::Left | TuiEnd::Mended if over => {
-            Ok(LeftTo::Exit(ended_exit(&handle.snapshots.borrow().state)))
-        }
-        TuiEnd::Mended => Ok(LeftTo::Mended),
-        TuiEnd::Over | TuiEnd::Left => Ok(LeftTo::Exit(Exit::Left)),
-        TuiEnd::TerminalLost => {
-            finish_what_runs(&handle, world).await;
-            drop(
-                handle
-                    .ask(Command::Leave {
-                        why: "the terminal is gone".to_owned(),
-                    })
-                    .await,
-            );
-            Ok(LeftTo::Exit(Exit::Left))
-        }
-    }
+    let state = running.state();
+    Ok(
+        match end
+            .context("the wizard crashed")?
+            .context("drawing on the terminal")?
+        {
+            TuiEnd::TerminalLost => {
+                running.finish_actions().await;
+                Some(running.leave("the terminal is gone").await)
+            }
+            _ if state.is_over() => Some(ended_exit(&state)),
+            TuiEnd::Mended => None,
+            TuiEnd::Over | TuiEnd::Left => Some(Exit::Left),
+        },
+    )
 }
 
 /// Draws the wizard again each time someone has stopped and continued this process, as with `kill -STOP` and
@@ -114,12 +76,12 @@ async fn redraw_after_stops(remote: ui::Remote) {
 
 /// Reads the session's inventory again, and lists the differences.
 fn reread() -> ui::Reread {
-    Arc::new(|state| {
-        let found = load_corrected(state, &state.session.opened.inventory_name);
-        found
-            .map(|mended| mended.differs)
-            .map_err(|error| format!("{error:#}"))
-    })
+    Arc::new(
+        |state| match load_corrected(state, &state.session.opened.inventory_name) {
+            Ok(corrected) => Ok(corrected.differs),
+            Err(error) => Err(format!("{error:#}")),
+        },
+    )
 }
 
 /// Shortest time between two counts of schedulers and tasks.
@@ -127,11 +89,11 @@ const COUNTED_MOST: Duration = Duration::from_millis(500);
 
 /// Keeps the leader and the number of running tasks up to date for the wizard. The leader needs a ZooKeeper in the
 /// inventory.
-pub fn watch_leader(handle: &Handle, secrets: &Secrets) -> JoinHandle<()> {
-    let inventory = Arc::new(handle.snapshots.borrow().state.inventory().clone());
-    let world = World::new(inventory, secrets.clone());
-    let board = handle.leader.clone();
-    let mut snapshots = handle.snapshots.clone();
+pub fn watch_leader(running: &Running) -> JoinHandle<()> {
+    let inventory = Arc::new(running.state().inventory().clone());
+    let world = World::new(inventory, running.secrets.clone());
+    let board = running.handle.leader.clone();
+    let mut snapshots = running.handle.snapshots.clone();
     tokio::spawn(async move {
         let changed = Notify::new();
         let counting = async {
@@ -170,7 +132,7 @@ async fn watch(world: &World, board: &LeaderBoard, changed: &Notify) {
         }
         Some(Err(why)) => {
             board.put(nothing_seen(
-                clean::line(format!("unknown: {why}").as_bytes()),
+                clean::line(format!("unknown: {why}")),
                 LeaderTone::Unknown,
             ));
         }
@@ -207,35 +169,40 @@ fn leader_seen(history: &History) -> Option<LeaderSeen> {
         .last()
         .filter(|_| tone == LeaderTone::Unknown);
     Some(LeaderSeen {
-        words: clean::line(span.standing.brief().as_bytes()),
+        words: clean::line(span.standing.brief()),
         tone,
         since: span.from,
         longer: !span.began,
         confirmed: span.to,
-        before: before.map(|span| clean::line(span.standing.brief().as_bytes())),
+        before: before.map(|span| clean::line(span.standing.brief())),
         elections: history.elections(),
         beside: None,
     })
 }
 
-fn options(handle: &Handle, wakes: ui::Wakes, secrets: &Secrets, dir: &SessionDir) -> TuiOptions {
-    let theme = appearance::theme();
-    let snapshot = handle.snapshots.borrow();
-    let inventory = snapshot.state.inventory();
-    let secrets = secrets.clone();
+fn options(running: &Running, wakes: ui::Wakes) -> TuiOptions {
+    let Running { world, dir, .. } = running;
+    let state = running.state();
+    let inventory = state.inventory();
+    let secrets = running.secrets.clone();
     let speed = inventory.cluster_var("speed").map(|speed| match speed {
         serde_json::Value::String(text) => text,
         other => other.to_string(),
     });
     TuiOptions {
-        theme,
+        resumed: running.resumed,
+        warning: running.warning.clone(),
+        foresee: world.as_ref().map(predict_step),
+        reread: world.is_some().then(reread),
+        still_to_do: Some(Arc::new(|state, host| settle::not_done(state, host).err())),
+        theme: appearance::theme(),
         ask_colours: appearance::ask_colours(),
         window: !appearance::is_console(),
         practice: speed.filter(|_| inventory.practice).map(|speed| {
             let speed = speed.strip_suffix(".0").unwrap_or(&speed);
             format!("Waits are {speed} times shorter than on a real cluster.")
         }),
-        outage: (snapshot.state.session.opened.mode == Mode::Training && !inventory.practice)
+        outage: (state.session.opened.mode == Mode::Training && !inventory.practice)
             .then(|| restores_of(&inventory.cluster).words()),
         report: Some(write_report::places(dir)),
         open_table: Some(open_table(dir)),
@@ -251,20 +218,14 @@ fn options(handle: &Handle, wakes: ui::Wakes, secrets: &Secrets, dir: &SessionDi
 fn predict_step(world: &Arc<dyn Perform>) -> ui::Foresee {
     let (world, runtime) = (Arc::clone(world), tokio::runtime::Handle::current());
     Arc::new(move |state, id| {
-        let Some((_, step)) = state.step_model(id) else {
+        let Some(step) = state.model(id) else {
             return Vec::new();
         };
-        let predict = async |host: &HostName, kind: &Kind, before: &predict::Before| {
+        let mut before = Vec::new();
+        let foreseen = predict::step(state, step, &mut before, async |host, kind, before| {
             world.foresee(host, kind, before).await
-        };
-        runtime
-            .block_on(predict::step(
-                state,
-                step,
-                &mut predict::Before::new(),
-                predict,
-            ))
-            .lines
+        });
+        runtime.block_on(foreseen).lines
     })
 }
 
@@ -274,10 +235,7 @@ fn open_table(dir: &SessionDir) -> ui::OpenTable {
     let place = dir.path().to_owned();
     Arc::new(move |value| {
         let bytes = evidence.read(value).map_err(|error| error.to_string())?;
-        let file = value
-            .get("file")
-            .and_then(serde_json::Value::as_str)
-            .unwrap_or_default();
+        let file = value["file"].as_str().unwrap_or_default();
         text::table::read(&mut bytes.as_slice())
             .map_err(|error| format!("{}: {error}", place.join(file).display()))
     })

@@ -17,8 +17,10 @@ use anyhow::Context as _;
 use tokio::{sync::watch, task::JoinHandle};
 
 use super::{drills, sessions::load};
-use engine::Snapshot;
-use engine::journal::{SessionDir, Sessions};
+use engine::{
+    Snapshot,
+    journal::{SessionDir, Sessions},
+};
 use session::{State, StepStatus};
 
 /// Shortest time between two reports of a running session.
@@ -33,7 +35,7 @@ const ROOM_MIN: u64 = 64 << 20;
 const LAST_MAX: Duration = Duration::from_secs(5);
 
 /// The report of a running session.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Report {
     sessions: Sessions,
     id: String,
@@ -64,13 +66,11 @@ impl Report {
                     told = Some(now);
                     let (began, report) = (Instant::now(), report.clone());
                     let written = tokio::task::spawn_blocking(move || {
-                        if room(report.dir.path()) < ROOM_MIN {
-                            Ok(())
-                        } else {
-                            report.write()
+                        // Only the last report prints its error.
+                        if room(report.dir.path()) >= ROOM_MIN {
+                            drop(report.write());
                         }
                     });
-                    // Only the last report prints its error.
                     drop(written.await);
                     tokio::time::sleep((began.elapsed() * REST).min(REST_MAX)).await;
                 }

@@ -10,7 +10,7 @@ use runbook::{
     check::{Document, merge, read},
     checker::Checker,
     duration_ms,
-    model::{HostName, InputId, ItemId, StepId},
+    model::{HostName, InputId, StepId},
     problem::DocPath,
 };
 use text::{decode, phrase};
@@ -42,43 +42,75 @@ The format:
   retries: 1                      how often a failed action runs again
   wait: 10min                     longest wait for the checks of one step, even if a check allows more";
 
+/// The `plan` of answers that count for any plan, but only on a practice cluster.
+pub const PRACTICE_PLAN: &str = "practice";
+
+/// How the schema sees a map from ids to texts.
+type Texts = BTreeMap<String, String>;
+
 /// Everything that a person would type, prepared in a file.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Answers {
+    /// Version of this format: 1.
+    format: u64,
     /// The id of the runbook.
     pub runbook: String,
-    /// Recovery or training.
+    /// `recovery` or `training`.
     pub mode: Mode,
-    /// The plan to which the phrases belong.
-    pub plan: PlanBinding,
-    /// Accepted consequences.
-    pub acknowledge: Which<ItemId>,
-    /// Answers to questions.
+    /// SHA-256 of the plan, as `firstlight plan` prints it, or `practice`.
+    pub plan: String,
+    /// Accepted consequences: `all`, or their ids.
+    #[serde(default)]
+    pub acknowledge: Which,
+    /// The answer to each question, by its id. An empty text is no answer.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
     pub inputs: BTreeMap<InputId, String>,
-    /// The places of secrets. The file itself does not contain them.
+    /// The place of the secret for each question, by its id.
+    #[serde(default)]
+    #[schemars(with = "BTreeMap<String, SecretPlace>")]
     pub secrets: BTreeMap<InputId, SecretPlace>,
-    /// Steps that may run without a phrase.
-    pub run: Which<StepId>,
-    /// Phrases of the steps that ask for one.
+    /// Steps that may run without a phrase: `all`, or their ids.
+    #[serde(default)]
+    pub run: Which,
+    /// The phrase for each step that asks for one, by its id. An empty text is no phrase.
+    #[serde(default, rename = "type")]
+    #[schemars(with = "Texts")]
     pub phrases: BTreeMap<StepId, String>,
-    /// Ticked checklist items.
-    pub tick: Which<ItemId>,
-    /// Steps to skip, with the reasons.
+    /// Checklist items that are true: `all`, or their ids.
+    #[serde(default)]
+    pub tick: Which,
+    /// Why each of these steps is skipped, by its id.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
     pub skip: BTreeMap<StepId, String>,
-    /// Steps whose failed checks count as passed, with the reasons.
+    /// Why the failed checks of each of these steps count as passed, by its id.
+    #[serde(default, rename = "override")]
+    #[schemars(with = "Texts")]
     pub overrides: BTreeMap<StepId, String>,
-    /// Dead hosts to exclude, with the reasons.
+    /// Why each of these dead hosts is excluded, by its name.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
     pub leave_out: BTreeMap<HostName, String>,
-    /// Hosts where SIGKILL may end a service that ignores its stop command, with the reasons.
+    /// Why SIGKILL may end a service on each of these hosts if it ignores its stop command. A file that it is writing
+    /// may be incomplete afterwards.
+    #[serde(default)]
+    #[schemars(with = "Texts")]
     pub kill: BTreeMap<HostName, String>,
-    /// How often a failed action runs again.
+    /// How often a failed action runs again. The default is 0.
+    #[serde(default)]
     pub retries: u32,
-    /// Longest wait for the checks of one step, even if a check allows more; `None` if the file does not say it.
+    /// Longest wait for the checks of one step, such as `10min`, even if a check allows more.
+    #[serde(default, rename = "wait")]
+    wait_text: String,
+    /// The same as a duration; `None` if the file does not say it.
+    #[serde(skip)]
     pub wait: Option<Duration>,
 }
 
 /// The place of a secret.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SecretPlace {
     /// In this environment variable.
@@ -87,102 +119,10 @@ pub enum SecretPlace {
     File(String),
 }
 
-/// The plan to which the phrases belong.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum PlanBinding {
-    /// The plan with this SHA-256 in hex, as `firstlight plan` prints it.
-    Digest(String),
-    /// Any plan, but only on a practice cluster.
-    Practice,
-}
-
 /// All entries, or only some of them.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Which<T> {
-    /// All.
-    All,
-    /// Only these.
-    Of(Vec<T>),
-}
-
-impl<T: PartialEq> Which<T> {
-    /// True if an entry is included.
-    pub fn has(&self, item: &T) -> bool {
-        match self {
-            Self::All => true,
-            Self::Of(items) => items.contains(item),
-        }
-    }
-
-    /// Returns the entries that are named one by one.
-    pub(super) fn named<'a>(&'a self, id: fn(&'a T) -> &'a str) -> Vec<&'a str> {
-        match self {
-            Self::All => Vec::new(),
-            Self::Of(items) => items.iter().map(id).collect(),
-        }
-    }
-}
-
-/// Answers for `firstlight run` and `firstlight practice --headless`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct RawAnswers {
-    /// Version of this format: 1.
-    format: u64,
-    /// The id of the runbook.
-    runbook: String,
-    /// `recovery` or `training`.
-    mode: Mode,
-    /// SHA-256 of the plan, as `firstlight plan` prints it, or `practice`.
-    plan: String,
-    /// Accepted consequences: `all`, or their ids.
-    #[serde(default)]
-    acknowledge: RawSome,
-    /// The answer to each question, by its id. An empty text is no answer.
-    #[serde(default)]
-    inputs: BTreeMap<String, String>,
-    /// The place of the secret for each question, by its id.
-    #[serde(default)]
-    secrets: BTreeMap<String, SecretPlace>,
-    /// Steps that may run without a phrase: `all`, or their ids.
-    #[serde(default)]
-    run: RawSome,
-    /// The phrase for each step that asks for one, by its id. An empty text is no phrase.
-    #[serde(default)]
-    r#type: BTreeMap<String, String>,
-    /// Checklist items that are true: `all`, or their ids.
-    #[serde(default)]
-    tick: RawSome,
-    /// Why each of these steps is skipped, by its id.
-    #[serde(default)]
-    skip: BTreeMap<String, String>,
-    /// Why the failed checks of each of these steps count as passed, by its id.
-    #[serde(default)]
-    r#override: BTreeMap<String, String>,
-    /// Why each of these dead hosts is excluded, by its name.
-    #[serde(default)]
-    leave_out: BTreeMap<String, String>,
-    /// Why SIGKILL may end a service on each of these hosts if it ignores its stop command. A file that it is writing
-    /// may be incomplete afterwards.
-    #[serde(default)]
-    kill: BTreeMap<String, String>,
-    /// How often a failed action runs again. The default is 0.
-    #[serde(default)]
-    retries: u32,
-    /// Longest wait for the checks of one step, such as `10min`, even if a check allows more.
-    #[serde(default)]
-    wait: String,
-}
-
-fn with_ids<Id: Ord, V>(map: BTreeMap<String, V>, id: fn(String) -> Id) -> BTreeMap<Id, V> {
-    map.into_iter()
-        .map(|(key, value)| (id(key), value))
-        .collect()
-}
-
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct RawSome {
+pub struct Which {
     /// True for all.
     #[serde(default)]
     all: bool,
@@ -191,100 +131,74 @@ struct RawSome {
     only: Vec<String>,
 }
 
-impl RawSome {
-    fn of<T>(self, make: impl Fn(String) -> T) -> Which<T> {
-        if self.all {
-            Which::All
-        } else {
-            Which::Of(self.only.into_iter().map(make).collect())
-        }
+impl Which {
+    pub(super) fn has(&self, id: &String) -> bool {
+        self.all || self.only.contains(id)
+    }
+
+    /// Returns the entries that are named one by one.
+    pub(super) fn named(&self) -> impl Iterator<Item = &String> {
+        self.only.iter().filter(|_| !self.all)
     }
 }
 
 /// Reads and checks an answers file.
 pub fn load_answers(name: &str, bytes: &[u8]) -> Result<Answers, Problems> {
-    let schema = serde_json::Value::from(schemars::schema_for!(RawAnswers));
+    let schema = serde_json::Value::from(schemars::schema_for!(Answers));
     // Answers may be pasted from pages with unusual spaces.
     let whole = decode::whole(bytes);
     let plain = std::str::from_utf8(&whole).map(phrase::typed);
     let bytes = plain.as_ref().map_or(&*whole, |text| text.as_bytes());
     let Document { node, value, shape } = read(name, bytes, "an answers file", &schema)?;
     let mut checker = Checker::new(name, &node);
-    let raw = match serde_json::from_value::<RawAnswers>(value) {
-        Ok(raw) => Some(raw),
-        Err(error) => {
-            if shape.problems.0.is_empty() {
-                checker.report(
-                    &DocPath::root(),
-                    format!("it does not have the shape of an answers file: {error}"),
-                    None,
-                );
-            }
-            None
+    let mut answers = serde_json::from_value::<Answers>(value);
+    match &mut answers {
+        Ok(answers) => answers.check(&mut checker),
+        Err(error) if shape.problems.0.is_empty() => {
+            let what = format!("it does not have the shape of an answers file: {error}");
+            checker.report(&DocPath::root(), what, None);
         }
-    };
-    let answers = raw.map(|raw| checked(&mut checker, raw));
+        Err(_) => {}
+    }
     let problems = merge(shape, checker.problems);
     match answers {
-        Some(answers) if problems.0.is_empty() => Ok(answers),
+        Ok(answers) if problems.0.is_empty() => Ok(answers),
         _ => Err(problems),
     }
 }
 
-fn checked(checker: &mut Checker<'_>, mut raw: RawAnswers) -> Answers {
-    let root = DocPath::root();
-    if raw.format != 1 {
-        checker.report(
-            &root.key("format"),
-            format!(
+impl Answers {
+    /// Checks what the schema cannot, and brings the values into their normal form.
+    fn check(&mut self, checker: &mut Checker<'_>) {
+        let root = DocPath::root();
+        if self.format != 1 {
+            let what = format!(
                 "format {} is not known; this version reads format 1",
-                raw.format
-            ),
-            None,
-        );
-    }
-    let plan = if raw.plan == "practice" {
-        PlanBinding::Practice
-    } else {
-        if raw.plan.len() != 64 || !raw.plan.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+                self.format
+            );
+            checker.report(&root.key("format"), what, None);
+        }
+        let is_digest =
+            self.plan.len() == 64 && self.plan.bytes().all(|byte| byte.is_ascii_hexdigit());
+        if !is_digest && self.plan != PRACTICE_PLAN {
             let what = "the plan is `practice`, or the 64 hex digits that `firstlight plan` prints";
             checker.report(&root.key("plan"), what, None);
         }
-        PlanBinding::Digest(raw.plan.to_lowercase())
-    };
-    let wait = if raw.wait.is_empty() {
-        None
-    } else {
-        Some(duration_ms(&raw.wait).map(Duration::from_millis))
-    };
-    let wait = wait.transpose().unwrap_or_else(|why| {
-        checker.report(&root.key("wait"), why, None);
-        None
-    });
-    // An empty text is no answer.
-    for texts in [
-        &mut raw.inputs,
-        &mut raw.r#type,
-        &mut raw.leave_out,
-        &mut raw.kill,
-    ] {
-        texts.retain(|_, text| !text.trim().is_empty());
+        self.plan.make_ascii_lowercase();
+        if !self.wait_text.is_empty() {
+            match duration_ms(&self.wait_text) {
+                Ok(ms) => self.wait = Some(Duration::from_millis(ms)),
+                Err(why) => checker.report(&root.key("wait"), why, None),
+            }
+        }
+        drop_empty(&mut self.inputs);
+        drop_empty(&mut self.phrases);
+        drop_empty(&mut self.leave_out);
+        drop_empty(&mut self.kill);
     }
-    Answers {
-        runbook: raw.runbook,
-        mode: raw.mode,
-        plan,
-        acknowledge: raw.acknowledge.of(ItemId),
-        inputs: with_ids(raw.inputs, InputId),
-        secrets: with_ids(raw.secrets, InputId),
-        run: raw.run.of(StepId),
-        phrases: with_ids(raw.r#type, StepId),
-        tick: raw.tick.of(ItemId),
-        skip: with_ids(raw.skip, StepId),
-        overrides: with_ids(raw.r#override, StepId),
-        leave_out: with_ids(raw.leave_out, HostName),
-        kill: with_ids(raw.kill, HostName),
-        retries: raw.retries,
-        wait,
-    }
+}
+
+/// An empty text is no answer.
+fn drop_empty(texts: &mut BTreeMap<impl Ord, String>) {
+    texts.retain(|_, text| !text.trim().is_empty());
 }

@@ -5,16 +5,20 @@ use std::{
     time::Duration,
 };
 
-use super::{Answers, answers::WAIT_DEFAULT, event_line, gaps::is_another};
+use super::{
+    Answers,
+    answers::WAIT_DEFAULT,
+    gaps::{given_text, is_another},
+};
 use crate::exit::Exit;
-use engine::{Clock, Handle, Health, Snapshot};
+use engine::{Handle, Health, Snapshot, system_clock};
 use runbook::{
     kind::MISSING_PROGRAMS,
-    model::{Confirm, HostName, Step, StepId, Target},
+    model::{Confirm, HostName, Input, Step, StepId, Target},
 };
 use session::{
-    Answer, AttemptId, Closing, Command, Context, Ending, Event, Given, Life, Row, RowStatus,
-    Serves, State, StepState, StepStatus, blocks, row_gates,
+    AttemptId, Command, Context, Ending, Event, GateState, Given, Life, Row, RowStatus, Serves,
+    State, StepState, StepStatus, blocks, row_gates,
 };
 use text::units::Stamp;
 
@@ -30,42 +34,29 @@ const LOOK_TIME: Duration = Duration::from_secs(10);
 /// How often Firstlight checks whether an action has happened before it needs a person.
 const DOUBT_LOOKS_MAX: u32 = 5;
 
-/// How the session ended.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ended {
-    /// The exit code.
-    pub exit: Exit,
-    /// The reason in words.
-    pub why: String,
-}
-
-/// Something that happens during the session.
-#[derive(Debug)]
-pub enum Told<'a> {
-    /// An event with its number and time, and the state after it.
-    Event(u64, Stamp, &'a Event, &'a State),
-}
+/// A step and one of its hosts.
+type RowKey = (StepId, HostName);
 
 /// The commands that were already tried.
 #[derive(Default)]
 struct Tried {
     /// Steps and hosts that an earlier process left stopped or waiting. A resume tries each of them once more.
-    left: Option<BTreeSet<(StepId, HostName)>>,
-    retries: BTreeMap<(StepId, HostName), u32>,
+    left: Option<BTreeSet<RowKey>>,
+    retries: BTreeMap<RowKey, u32>,
     looks: BTreeMap<AttemptId, u32>,
     /// Steps and hosts whose service was ended with SIGKILL.
-    killed: BTreeSet<(StepId, HostName)>,
+    killed: BTreeSet<RowKey>,
     /// When the checks of a host started, and when this process first saw them fail.
-    waits: BTreeMap<(StepId, HostName), (Stamp, Stamp)>,
+    waits: BTreeMap<RowKey, (Stamp, Stamp)>,
 }
 
 impl Tried {
-    fn was_left(&self, key: &(StepId, HostName)) -> bool {
+    fn was_left(&self, key: &RowKey) -> bool {
         self.left.as_ref().is_some_and(|left| left.contains(key))
     }
 
     /// Counts another try on a host; false if there are none left.
-    fn may_retry(&mut self, state: &State, key: &(StepId, HostName), answers: &Answers) -> bool {
+    fn may_retry(&mut self, state: &State, key: &RowKey, answers: &Answers) -> bool {
         let left = self.was_left(key);
         let most = answers
             .retries
@@ -81,50 +72,35 @@ enum Next {
     Ask(Command),
     AskAfter(Duration, Command),
     Wait,
-    End(Ended),
+    End(Exit, String),
 }
 
-/// Runs a session until it is over or an answer is missing.
+/// Runs a session until it is over or an answer is missing, and returns the exit code with its reason. `tell` gets each
+/// event with its number and time, and the state after it.
 pub async fn drive(
     mut handle: Handle,
     answers: &Answers,
-    clock: Clock,
-    mut tell: impl FnMut(Told<'_>),
-) -> Ended {
+    tell: impl Fn(&(u64, Stamp, Event), &State),
+) -> (Exit, String) {
     let mut events = handle.events.subscribe();
     let mut tried = Tried::default();
     loop {
         while let Ok(entry) = events.try_recv() {
-            let (seq, at, event) = entry.as_ref();
             let state = handle.snapshots.borrow().state.clone();
-            tell(Told::Event(*seq, *at, event, &state));
+            tell(&entry, &state);
         }
         let snapshot = handle.snapshots.borrow_and_update().clone();
-        let next = next(&snapshot, answers, clock(), &mut tried);
-        match next {
-            Next::End(ended) => return ended,
-            Next::Wait => {
-                // Wait for a change or for the next round.
-                drop(tokio::time::timeout(LOOK_EVERY, handle.snapshots.changed()).await);
-            }
+        match next(&snapshot, answers, system_clock(), &mut tried) {
+            Next::End(exit, why) => return (exit, why),
+            Next::Wait => drop(tokio::time::timeout(LOOK_EVERY, handle.snapshots.changed()).await),
             Next::Ask(command) => {
-                if let Some(ended) = ask(&handle, command).await {
-                    return ended;
+                let what = command_name(&command);
+                if let Err(refusal) = handle.ask(command).await {
+                    return (Exit::MissingAnswer, format!("{what}: {refusal}"));
                 }
             }
             Next::AskAfter(pause, command) => ask_after(&handle, pause, command).await,
         }
-    }
-}
-
-async fn ask(handle: &Handle, command: Command) -> Option<Ended> {
-    let what = command_name(&command);
-    match handle.ask(command).await {
-        Ok(_) => None,
-        Err(refusal) => Some(Ended {
-            exit: Exit::MissingAnswer,
-            why: format!("{what}: {refusal}"),
-        }),
     }
 }
 
@@ -160,28 +136,28 @@ fn command_name(command: &Command) -> String {
 }
 
 fn missing(what: String) -> Next {
-    Next::End(Ended {
-        exit: Exit::MissingAnswer,
-        why: what,
+    Next::End(Exit::MissingAnswer, what)
+}
+
+fn give(input: &Input, given: Given) -> Next {
+    Next::Ask(Command::Answer {
+        input: input.id.clone(),
+        given,
     })
 }
 
 fn next(snapshot: &Snapshot, answers: &Answers, now: Stamp, tried: &mut Tried) -> Next {
-    if let Health::ReadOnly(why) = &snapshot.health {
-        return Next::End(Ended {
-            exit: Exit::Journal,
-            why: why.clone(),
-        });
-    }
     let state = &snapshot.state;
-    match &state.life {
-        Life::Ended { outcome, .. } => Next::End(Ended {
-            exit: ended_exit(state),
-            why: outcome.clone(),
-        }),
-        _ if dead(state, answers).is_some() => dead(state, answers).unwrap_or(Next::Wait),
-        Life::Opening => opening(state, answers),
-        Life::Walking | Life::Ending { .. } => walking(state, answers, now, tried),
+    if let Health::ReadOnly(why) = &snapshot.health {
+        Next::End(Exit::Journal, why.clone())
+    } else if let Life::Ended { outcome, .. } = &state.life {
+        Next::End(ended_exit(state), outcome.clone())
+    } else if let Some(next) = exclude_dead(state, answers) {
+        next
+    } else if state.life == Life::Opening {
+        opening(state, answers)
+    } else {
+        walking(state, answers, now, tried).unwrap_or(Next::Wait)
     }
 }
 
@@ -200,7 +176,7 @@ pub fn ended_exit(state: &State) -> Exit {
 }
 
 /// Excludes a host that is dead according to the file, once no action is running there.
-fn dead(state: &State, answers: &Answers) -> Option<Next> {
+fn exclude_dead(state: &State, answers: &Answers) -> Option<Next> {
     let (host, reason) = answers
         .leave_out
         .iter()
@@ -219,71 +195,60 @@ fn dead(state: &State, answers: &Answers) -> Option<Next> {
 }
 
 fn opening(state: &State, answers: &Answers) -> Next {
-    let context = Context::here(state);
     let runbook = state.runbook();
     if let Some(item) = runbook
         .consequences
         .iter()
         .find(|item| !state.acknowledged.contains(&item.id))
     {
-        if !answers.acknowledge.has(&item.id) {
-            return missing(format!(
-                "consequence `{}` is not accepted: {}",
-                item.id,
-                context.show(&item.text)
-            ));
+        let (item, shown) = (item.id.clone(), Context::here(state).show(&item.text));
+        if !answers.acknowledge.has(&item.0) {
+            return missing(format!("consequence `{item}` is not accepted: {shown}"));
         }
-        return Next::Ask(Command::Acknowledge {
-            item: item.id.clone(),
-            shown: context.show(&item.text),
-        });
+        return Next::Ask(Command::Acknowledge { item, shown });
     }
-    for input in &runbook.inputs {
-        let asked = state.is_asked(input);
-        if !state.answers.contains_key(&input.id) && answers.secrets.contains_key(&input.id) {
-            return Next::Ask(Command::Answer {
-                input: input.id.clone(),
-                given: Given::Secret,
-            });
-        }
-        match (state.answers.get(&input.id), answers.inputs.get(&input.id)) {
-            (None, Some(text)) if asked => {
-                return Next::Ask(Command::Answer {
-                    input: input.id.clone(),
-                    given: Given::Text(text.clone()),
-                });
-            }
-            (None, None) if asked && !input.optional && context.answer(input).is_none() => {
-                return missing(format!(
-                    "input `{}` is not answered: {}",
-                    input.id, input.title
-                ));
-            }
-            _ => {}
-        }
-    }
-    Next::Ask(Command::Begin)
+    let inputs = runbook.inputs.iter();
+    inputs
+        .filter(|input| state.is_asked(input) || answers.secrets.contains_key(&input.id))
+        .find_map(|input| answer(state, input, "", answers))
+        .unwrap_or(Next::Ask(Command::Begin))
 }
 
-fn walking(state: &State, answers: &Answers, now: Stamp, tried: &mut Tried) -> Next {
+/// Answers a question that is still open. `of_step` tells in a message where it is asked.
+fn answer(state: &State, input: &Input, of_step: &str, answers: &Answers) -> Option<Next> {
+    let Input { id, title, .. } = input;
+    if state.answers.contains_key(id) {
+        None
+    } else if answers.secrets.contains_key(id) {
+        Some(give(input, Given::Secret))
+    } else if let Some(text) = answers.inputs.get(id) {
+        Some(give(input, Given::Text(text.clone())))
+    } else {
+        let is_missing = !input.optional && Context::here(state).answer(input).is_none();
+        is_missing.then(|| missing(format!("input `{id}`{of_step} is not answered: {title}")))
+    }
+}
+
+/// Returns `None` if the current step needs nothing now.
+fn walking(state: &State, answers: &Answers, now: Stamp, tried: &mut Tried) -> Option<Next> {
     tried.left.get_or_insert_with(|| left_behind(state));
-    let Some(step) = state.current() else {
-        return Next::Wait;
+    let step = state.current()?;
+    let model = state.model(&step.id)?;
+    let current = Current {
+        state,
+        step,
+        model,
+        answers,
+        now,
     };
-    let Some((_, model)) = state.step_model(&step.id) else {
-        return Next::Wait;
-    };
-    match &step.status {
-        StepStatus::Ready => ready(state, model, answers),
-        StepStatus::Active => active(state, model, answers, now, tried),
-        StepStatus::Locked
-        | StepStatus::Closed(Closing::Done | Closing::NotNeeded { .. } | Closing::Skipped { .. }) => {
-            Next::Wait
-        }
+    match step.status {
+        StepStatus::Ready => Some(current.ready()),
+        StepStatus::Active => current.active(tried),
+        StepStatus::Locked | StepStatus::Closed(_) => None,
     }
 }
 
-fn left_behind(state: &State) -> BTreeSet<(StepId, HostName)> {
+fn left_behind(state: &State) -> BTreeSet<RowKey> {
     let steps = state.steps.iter();
     let rows = steps.flat_map(|step| step.rows.iter().map(|row| (&step.id, row)));
     rows.filter(|(_, row)| {
@@ -296,342 +261,284 @@ fn left_behind(state: &State) -> BTreeSet<(StepId, HostName)> {
     .collect()
 }
 
-/// A changed answer in the file, if only checks have used the old one.
-fn mended(state: &State, model: &Step, answers: &Answers) -> Option<Next> {
-    state.asked_by(model).find_map(|input| {
-        let text = answers.inputs.get(&input.id)?;
-        let (Answer::Text(given) | Answer::Picked { value: given, .. }) =
-            state.answers.get(&input.id)?
-        else {
-            return None;
-        };
-        let is_mended = is_another(input, text, given) && state.answer_stands(&input.id).is_none();
-        is_mended.then(|| {
-            Next::Ask(Command::Answer {
-                input: input.id.clone(),
-                given: Given::Text(text.clone()),
-            })
-        })
-    })
+/// The current step, with everything that decides its next command.
+struct Current<'a> {
+    state: &'a State,
+    step: &'a StepState,
+    model: &'a Step,
+    answers: &'a Answers,
+    now: Stamp,
 }
 
-fn ready(state: &State, model: &Step, answers: &Answers) -> Next {
-    if let Some(reason) = answers.skip.get(&model.id) {
-        return Next::Ask(Command::Skip {
-            step: model.id.clone(),
-            reason: reason.clone(),
-        });
+impl Current<'_> {
+    fn skip(&self) -> Option<Command> {
+        let step = self.model.id.clone();
+        let reason = self.answers.skip.get(&step)?.clone();
+        Some(Command::Skip { step, reason })
     }
-    if let Some(next) = mended(state, model, answers) {
-        return next;
+
+    /// Gives a changed answer of the file, if only checks have used the old one.
+    fn correct_answer(&self) -> Option<Next> {
+        self.state.asked_by(self.model).find_map(|input| {
+            let text = self.answers.inputs.get(&input.id)?;
+            let given = given_text(self.state, &input.id)?;
+            let is_corrected =
+                is_another(input, text, given) && self.state.answer_stands(&input.id).is_none();
+            is_corrected.then(|| give(input, Given::Text(text.clone())))
+        })
     }
-    let Some(step) = state.step(&model.id) else {
-        return Next::Wait;
-    };
-    let context = Context::here(state);
-    for input in state.asked_by(model) {
-        if !state.answers.contains_key(&input.id) && answers.secrets.contains_key(&input.id) {
-            return Next::Ask(Command::Answer {
-                input: input.id.clone(),
-                given: Given::Secret,
-            });
+
+    fn ready(&self) -> Next {
+        let Self {
+            state,
+            model,
+            answers,
+            ..
+        } = self;
+        let step = model.id.clone();
+        let of_step = format!(" of step `{step}`");
+        if let Some(next) = self
+            .skip()
+            .map(Next::Ask)
+            .or_else(|| self.correct_answer())
+            .or_else(|| {
+                state
+                    .asked_by(model)
+                    .find_map(|input| answer(state, input, &of_step, answers))
+            })
+        {
+            return next;
         }
-        match (state.answers.get(&input.id), answers.inputs.get(&input.id)) {
-            (None, Some(text)) => {
-                return Next::Ask(Command::Answer {
-                    input: input.id.clone(),
-                    given: Given::Text(text.clone()),
-                });
-            }
-            (None, None) if !input.optional && context.answer(input).is_none() => {
+        let mut items = state.checklist(model).map(|item| item.id.clone());
+        match items.find(|item| !self.step.ticked.contains(item)) {
+            Some(item) if answers.tick.has(&item.0) => Next::Ask(Command::Tick {
+                step,
+                item,
+                on: true,
+            }),
+            Some(item) => missing(format!("checklist item `{item}`{of_step} is not ticked")),
+            None => self.run(),
+        }
+    }
+
+    /// Runs the step, with the phrase from the file.
+    fn run(&self) -> Next {
+        let Step {
+            id,
+            title,
+            why,
+            confirm,
+            ..
+        } = self.model;
+        let context = Context::here(self.state);
+        let typed = match (confirm, self.answers.phrases.get(id)) {
+            (Confirm::Key, _) if !self.answers.run.has(&id.0) => {
                 return missing(format!(
-                    "input `{}` of step `{}` is not answered: {}",
-                    input.id, model.id, input.title
+                    "step `{id}` is not allowed to run (`run:`): {title}"
                 ));
             }
-            _ => {}
-        }
-    }
-    if let Some(item) = state
-        .checklist(model)
-        .find(|item| !step.ticked.contains(&item.id))
-    {
-        if !answers.tick.has(&item.id) {
-            return missing(format!(
-                "checklist item `{}` of step `{}` is not ticked",
-                item.id, model.id
-            ));
-        }
-        return Next::Ask(Command::Tick {
-            step: model.id.clone(),
-            item: item.id.clone(),
-            on: true,
-        });
-    }
-    run(state, model, answers)
-}
-
-/// Runs a step, with the phrase from the file.
-fn run(state: &State, model: &Step, answers: &Answers) -> Next {
-    let context = Context::here(state);
-    let typed = match &model.confirm {
-        Confirm::None => None,
-        Confirm::Key if answers.run.has(&model.id) => None,
-        Confirm::Key => {
-            return missing(format!(
-                "step `{}` is not allowed to run (`run:`): {}",
-                model.id, model.title
-            ));
-        }
-        Confirm::Phrase(phrase) => match answers.phrases.get(&model.id) {
-            Some(typed) => Some(typed.clone()),
-            None => {
+            (Confirm::None | Confirm::Key, _) => None,
+            (Confirm::Phrase(_), Some(typed)) => Some(typed.clone()),
+            (Confirm::Phrase(phrase), None) => {
                 let phrase = context.show(phrase);
                 return missing(format!(
-                    "step `{}` asks for the phrase \u{201c}{phrase}\u{201d}",
-                    model.id
+                    "step `{id}` asks for the phrase \u{201c}{phrase}\u{201d}"
                 ));
             }
-        },
-    };
-    let shown = format!("{}: {}", model.title, context.show(&model.why));
-    Next::Ask(Command::Run {
-        step: model.id.clone(),
-        typed,
-        shown,
-        seen_seq: state.seq,
-    })
-}
-
-/// Why the session ends at this host, and which answer would help.
-fn stopped(model: &Step, host: &HostName, why: &str, answers: &Answers) -> String {
-    let more = answers.retries.saturating_add(1);
-    let is_one_of_several = matches!(model.on, Target::Group(_));
-    let without = format!("; if {host} is dead, `leave_out: {{ {host}: WHY }}` excludes it");
-    let without = if is_one_of_several {
-        without.as_str()
-    } else {
-        ""
-    };
-    format!(
-        "step `{}` on {host}: {why} (`retries: {more}` in the answers file allows another run{without})",
-        model.id
-    )
-}
-
-/// Why the session ends at a service that ignores its stop command, and which answer would help.
-fn ignores(model: &Step, host: &HostName, why: &str) -> String {
-    let id = &model.id;
-    format!(
-        "step `{id}` on {host}: {why} (`kill: {{ {host}: WHY }}` in the answers file ends it with SIGKILL)"
-    )
-}
-
-fn active(state: &State, model: &Step, answers: &Answers, now: Stamp, tried: &mut Tried) -> Next {
-    let Some(step) = state.step(&model.id) else {
-        return Next::Wait;
-    };
-    let is_open = step.rows.iter().any(|row| {
-        matches!(
-            row.status,
-            RowStatus::Running { .. } | RowStatus::InDoubt { .. }
-        )
-    });
-    // Some steps start without a confirmation, so this one may already be running.
-    if let Some(reason) = answers
-        .skip
-        .get(&model.id)
-        .filter(|_| model.may_skip && !is_open)
-    {
-        return Next::AskAfter(
-            LOOK_EVERY,
-            Command::Skip {
-                step: model.id.clone(),
-                reason: reason.clone(),
-            },
-        );
+        };
+        Next::Ask(Command::Run {
+            step: id.clone(),
+            typed,
+            shown: format!("{title}: {}", context.show(why)),
+            seen_seq: self.state.seq,
+        })
     }
-    if let Some(next) = mended(state, model, answers) {
-        return next;
-    }
-    if let Some(secret) = state
-        .lost_secrets(model)
-        .find(|input| answers.secrets.contains_key(&input.id))
-    {
-        return Next::Ask(Command::Answer {
-            input: secret.id.clone(),
-            given: Given::Secret,
+
+    fn active(&self, tried: &mut Tried) -> Option<Next> {
+        let Self {
+            state, step, model, ..
+        } = self;
+        let is_open = step.rows.iter().any(|row| {
+            matches!(
+                row.status,
+                RowStatus::Running { .. } | RowStatus::InDoubt { .. }
+            )
         });
-    }
-    for row in &step.rows {
-        let key = (model.id.clone(), row.host.clone());
-        match &row.status {
+        // Some steps start without a confirmation, so this one may already be running.
+        if model.may_skip
+            && !is_open
+            && let Some(skip) = self.skip()
+        {
+            return Some(Next::AskAfter(LOOK_EVERY, skip));
+        }
+        if let Some(next) = self.correct_answer() {
+            return Some(next);
+        }
+        if let Some(secret) = state
+            .lost_secrets(model)
+            .find(|input| self.answers.secrets.contains_key(&input.id))
+        {
+            return Some(give(secret, Given::Secret));
+        }
+        step.rows.iter().find_map(|row| match &row.status {
             RowStatus::InDoubt { attempt, why } => {
-                let looks = tried.looks.entry(*attempt).or_default();
-                *looks += 1;
-                let can_look = state.attempts.get(attempt).is_some_and(|known| {
-                    known.kind.did_it_happen().is_some()
-                        || model.in_doubt.is_some()
-                        || state.is_kept(known)
-                });
-                if !can_look || *looks > DOUBT_LOOKS_MAX {
-                    let why = format!(
-                        "step `{}` on {}: {why}; say in the wizard whether it happened (firstlight resume)",
-                        model.id, row.host
-                    );
-                    return Next::End(Ended {
-                        exit: Exit::InDoubt,
-                        why,
-                    });
-                }
-                // The engine is already checking whether the action has happened; give it time.
-                return Next::AskAfter(BEFORE_RETRY * 2, Command::LookAgain { attempt: *attempt });
+                Some(self.in_doubt(&row.host, *attempt, why, tried))
             }
             // Earlier results are being checked. If one has changed, its step runs first.
             RowStatus::Stopped { why, .. } if !state.is_busy() && state.looking_back.is_empty() => {
-                return after_stop(state, step, model, (row, why), answers, tried);
+                Some(self.after_stop(&row.host, why, tried))
             }
-            RowStatus::Verifying { since } => {
-                let wait = tried.waits.entry(key.clone()).or_insert((*since, now));
-                // The actions ran again, so the checks have their full time again.
-                if wait.0 != *since {
-                    *wait = (*since, now);
-                }
-                let from = wait.1;
-                let overdue = overdue_gate(model, row, from, now);
-                if let Some((gate, reason)) = overdue.zip(answers.overrides.get(&model.id)) {
-                    let (step, host, reason) = (model.id.clone(), row.host.clone(), reason.clone());
-                    return Next::Ask(Command::Override {
-                        step,
-                        host,
-                        gate,
-                        reason,
-                    });
-                }
-                if waited_enough(model, row, answers, from, now) {
-                    // The result of the action may be gone, such as a service that has crashed, so the action can run
-                    // again.
-                    let acts =
-                        model.idempotent && model.actions.iter().any(|action| !action.kind.looks());
-                    if acts
-                        && state.looking_back.is_empty()
-                        && tried.may_retry(state, &key, answers)
-                    {
-                        return again(state, step, model, row, answers);
-                    }
-                    return Next::End(Ended {
-                        exit: Exit::Blocked,
-                        why: blocked(state, model, now),
-                    });
-                }
+            RowStatus::Verifying { since } => self.verifying(row, *since, tried),
+            _ => None,
+        })
+    }
+
+    fn in_doubt(&self, host: &HostName, attempt: AttemptId, why: &str, tried: &mut Tried) -> Next {
+        let looks = tried.looks.entry(attempt).or_default();
+        *looks += 1;
+        let can_look = self.state.attempts.get(&attempt).is_some_and(|known| {
+            known.kind.did_it_happen().is_some()
+                || self.model.in_doubt.is_some()
+                || self.state.is_kept(known)
+        });
+        if !can_look || *looks > DOUBT_LOOKS_MAX {
+            let id = &self.model.id;
+            return Next::End(
+                Exit::InDoubt,
+                format!(
+                    "step `{id}` on {host}: {why}; say in the wizard whether it happened (firstlight resume)"
+                ),
+            );
+        }
+        // The engine is already checking whether the action has happened; give it time.
+        Next::AskAfter(BEFORE_RETRY * 2, Command::LookAgain { attempt })
+    }
+
+    /// Waits for the checks of a host. When their time is over, overrides one, runs the actions again, or stops here.
+    fn verifying(&self, row: &Row, since: Stamp, tried: &mut Tried) -> Option<Next> {
+        let Self {
+            state,
+            model,
+            answers,
+            ..
+        } = self;
+        let key = (model.id.clone(), row.host.clone());
+        let wait = tried.waits.entry(key.clone()).or_insert((since, self.now));
+        // The actions ran again, so the checks have their full time again.
+        if wait.0 != since {
+            *wait = (since, self.now);
+        }
+        let from = wait.1;
+        if let Some(gate) = self.overdue_gate(row, from)
+            && let Some(reason) = answers.overrides.get(&model.id).cloned()
+        {
+            let (step, host) = key;
+            return Some(Next::Ask(Command::Override {
+                step,
+                host,
+                gate,
+                reason,
+            }));
+        }
+        if !self.waited_enough(row, from) {
+            return None;
+        }
+        // The result of the action may be gone, such as a service that has crashed, so the action can run again.
+        let acts = model.idempotent && model.actions.iter().any(|action| !action.kind.looks());
+        if acts && state.looking_back.is_empty() && tried.may_retry(state, &key, answers) {
+            return Some(self.again(key));
+        }
+        Some(Next::End(Exit::Blocked, blocked(state, model, self.now)))
+    }
+
+    /// Returns the next command after a failed action: run it again, end the service with SIGKILL, or stop here.
+    fn after_stop(&self, host: &HostName, why: &str, tried: &mut Tried) -> Next {
+        let Self {
+            state,
+            model,
+            answers,
+            ..
+        } = self;
+        let key = (model.id.clone(), host.clone());
+        let hint = if why.contains(MISSING_PROGRAMS) && !tried.was_left(&key) {
+            // Another run would ignore the missing programs. Only a person may decide that.
+            String::new()
+        } else if state.ignores_stop(&model.id, host).is_some() {
+            if let Some(reason) = answers.kill.get(host).cloned()
+                && tried.killed.insert(key.clone())
+            {
+                let (step, host) = key;
+                return Next::Ask(Command::Kill { step, host, reason });
             }
-            RowStatus::Waiting
-            | RowStatus::Running { .. }
-            | RowStatus::Stopped { .. }
-            | RowStatus::LeftOut { .. }
-            | RowStatus::Done { .. } => {}
+            format!(" (`kill: {{ {host}: WHY }}` in the answers file ends it with SIGKILL)")
+        } else if tried.may_retry(state, &key, answers) {
+            return self.again(key);
+        } else {
+            let more = answers.retries.saturating_add(1);
+            let without = match model.on {
+                Target::Group(_) => {
+                    &format!("; if {host} is dead, `leave_out: {{ {host}: WHY }}` excludes it")
+                }
+                _ => "",
+            };
+            format!(" (`retries: {more}` in the answers file allows another run{without})")
+        };
+        Next::End(
+            Exit::Failed,
+            format!("step `{}` on {host}: {why}{hint}", model.id),
+        )
+    }
+
+    /// Runs a failed step again, with its phrase if it has to be typed again.
+    fn again(&self, (step, host): RowKey) -> Next {
+        if !self.step.asks_again() {
+            return Next::AskAfter(BEFORE_RETRY, Command::Retry { step, host });
+        }
+        match self.run() {
+            Next::Ask(command) => Next::AskAfter(BEFORE_RETRY, command),
+            other => other,
         }
     }
-    Next::Wait
-}
 
-/// Returns the next command after a failed action: run it again, end the service with SIGKILL, or stop here.
-fn after_stop(
-    state: &State,
-    step: &StepState,
-    model: &Step,
-    (row, why): (&Row, &str),
-    answers: &Answers,
-    tried: &mut Tried,
-) -> Next {
-    let key = (model.id.clone(), row.host.clone());
-    // Another run would ignore the missing programs. Only a person may decide that.
-    if why.contains(MISSING_PROGRAMS) && !tried.was_left(&key) {
-        let why = format!("step `{}` on {}: {why}", model.id, row.host);
-        return Next::End(Ended {
-            exit: Exit::Failed,
-            why,
-        });
-    }
-    if state.ignores_stop(&model.id, &row.host).is_some() {
-        return match answers
-            .kill
-            .get(&row.host)
-            .filter(|_| tried.killed.insert(key))
-        {
-            Some(reason) => {
-                let (step, host, reason) = (model.id.clone(), row.host.clone(), reason.clone());
-                Next::Ask(Command::Kill { step, host, reason })
-            }
-            None => Next::End(Ended {
-                exit: Exit::Failed,
-                why: ignores(model, &row.host, why),
-            }),
-        };
-    }
-    if !tried.may_retry(state, &key, answers) {
-        let why = stopped(model, &row.host, why, answers);
-        return Next::End(Ended {
-            exit: Exit::Failed,
-            why,
-        });
-    }
-    again(state, step, model, row, answers)
-}
-
-/// Runs a failed step again, with its phrase if it has to be typed again.
-fn again(state: &State, step: &StepState, model: &Step, row: &Row, answers: &Answers) -> Next {
-    if !step.asks_again() {
-        return Next::AskAfter(
-            BEFORE_RETRY,
-            Command::Retry {
-                step: model.id.clone(),
-                host: row.host.clone(),
-            },
-        );
-    }
-    match run(state, model, answers) {
-        Next::Ask(command) => Next::AskAfter(BEFORE_RETRY, command),
-        other => other,
-    }
-}
-
-/// The first check that did not pass in its time. The time counts from when this process started to wait, because
-/// nobody may have checked before. A check that has not run since then does not count.
-fn overdue_gate(model: &Step, row: &Row, from: Stamp, now: Stamp) -> Option<usize> {
-    let views = row_gates(model, row, now);
-    let mut gates = views.iter().zip(&model.gates).zip(&row.gates);
-    gates.position(|((view, gate), known)| {
-        let seen = known.seen.as_ref();
-        !view.open
-            && now.since(from) > gate.within_ms
-            && seen.is_some_and(|seen| seen.last.utc_ms >= from.utc_ms)
-    })
-}
-
-/// True if a check still fails after the time that the file allows. Before an override, the check gets the runbook's
-/// full time.
-fn waited_enough(model: &Step, row: &Row, answers: &Answers, from: Stamp, now: Stamp) -> bool {
-    let waited_ms = now.since(from);
-    let Some(most) = answers
-        .wait
-        .filter(|_| !answers.overrides.contains_key(&model.id))
-    else {
-        let most = answers.wait.unwrap_or(WAIT_DEFAULT);
-        return waited_ms > millis(most) && overdue_gate(model, row, from, now).is_some();
-    };
-    // After a resume each check runs once more, but a very slow one does not delay the decision.
-    let is_late = waited_ms > millis(most + LOOK_TIME);
-    let mut gates = row_gates(model, row, now).into_iter().zip(&row.gates);
-    waited_ms > millis(most)
-        && gates.any(|(view, gate)| {
-            let seen = gate.seen.as_ref();
-            !view.open && (is_late || seen.is_some_and(|seen| seen.last.utc_ms >= from.utc_ms))
+    /// The first check that did not pass in its time. The time counts from when this process started to wait, because
+    /// nobody may have checked before. A check that has not run since then does not count.
+    fn overdue_gate(&self, row: &Row, from: Stamp) -> Option<usize> {
+        let views = row_gates(self.model, row, self.now);
+        let mut gates = views.iter().zip(&self.model.gates).zip(&row.gates);
+        gates.position(|((view, gate), known)| {
+            !view.open && self.now.since(from) > gate.within_ms && ran_since(known, from)
         })
+    }
+
+    /// True if a check still fails after the time that the file allows. Before an override, the check gets the
+    /// runbook's full time.
+    fn waited_enough(&self, row: &Row, from: Stamp) -> bool {
+        let Answers {
+            wait, overrides, ..
+        } = self.answers;
+        let (waited, most) = (
+            Duration::from_millis(self.now.since(from)),
+            wait.unwrap_or(WAIT_DEFAULT),
+        );
+        if waited <= most {
+            return false;
+        }
+        if wait.is_none() || overrides.contains_key(&self.model.id) {
+            return self.overdue_gate(row, from).is_some();
+        }
+        // After a resume each check runs once more, but a very slow one does not delay the decision.
+        let is_late = waited > most + LOOK_TIME;
+        let mut gates = row_gates(self.model, row, self.now)
+            .into_iter()
+            .zip(&row.gates);
+        gates.any(|(view, gate)| !view.open && (is_late || ran_since(gate, from)))
+    }
 }
 
-fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+fn ran_since(gate: &GateState, from: Stamp) -> bool {
+    gate.seen
+        .as_ref()
+        .is_some_and(|seen| seen.last.utc_ms >= from.utc_ms)
 }
 
 /// Number of earlier steps that had to run again. Each of them is a reason to try this step once more.
@@ -654,20 +561,14 @@ fn blocked(state: &State, model: &Step, now: Stamp) -> String {
     )
 }
 
-/// The line for an event in plain output.
-pub fn plain(told: &Told<'_>) -> Option<String> {
-    let Told::Event(_, _, event, state) = told;
-    event_line(state, event, "the answers file")
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::headless::{PlanBinding, Which};
+    use crate::headless::load_answers;
     use runbook::{Mode, inventory::load_inventory};
-    use session::{Finding, GateOrder, GateState, Opened, Seen};
+    use session::{Finding, GateOrder, Opened, Seen};
 
     const RUNBOOK: &str = "\
 format: 1
@@ -752,23 +653,11 @@ phases:
     }
 
     fn answers(wait: Option<u64>) -> Answers {
-        Answers {
-            runbook: "small".to_owned(),
-            mode: Mode::Recovery,
-            plan: PlanBinding::Practice,
-            acknowledge: Which::All,
-            inputs: BTreeMap::new(),
-            secrets: BTreeMap::new(),
-            run: Which::All,
-            phrases: BTreeMap::new(),
-            tick: Which::All,
-            skip: BTreeMap::new(),
-            overrides: BTreeMap::new(),
-            leave_out: BTreeMap::new(),
-            kill: BTreeMap::new(),
-            retries: 0,
-            wait: wait.map(Duration::from_secs),
-        }
+        let text =
+            "format: 1\nrunbook: small\nmode: recovery\nplan: practice\nrun: { all: true }\n";
+        let mut answers = load_answers("answers.yaml", text.as_bytes()).unwrap();
+        answers.wait = wait.map(Duration::from_secs);
+        answers
     }
 
     /// True if the driver gives up at this second. It reads the state from the start, and the check, which may take 10
@@ -778,7 +667,7 @@ phases:
         walking(&verifying(0), answers, at(0), &mut tried);
         matches!(
             walking(&verifying(at_second), answers, at(at_second), &mut tried),
-            Next::End(_)
+            Some(Next::End(..))
         )
     }
 
@@ -812,13 +701,7 @@ phases:
         ] {
             let next = walking(&verifying(seen), &answers, at(now), &mut tried);
             assert_eq!(
-                matches!(
-                    next,
-                    Next::End(Ended {
-                        exit: Exit::Blocked,
-                        ..
-                    })
-                ),
+                matches!(next, Some(Next::End(Exit::Blocked, _))),
                 ends,
                 "{now} {seen}"
             );

@@ -47,23 +47,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::RowByHand { .. }
         | Event::UndoByHand { .. }
         | Event::Noted { .. } => "   ",
-        Event::Acknowledged { .. }
-        | Event::Answered { .. }
-        | Event::Ticked { .. }
-        | Event::Confirmed { typed: None, .. }
-        | Event::StepStarted { .. }
-        | Event::ActionNotNeeded { .. }
-        | Event::RowVerifying { .. }
-        | Event::Refreshed { .. }
-        | Event::RowRestarted { .. }
-        | Event::RowDone { .. }
-        | Event::LookedBack {
-            finding: Finding::Holds,
-            ..
-        }
-        | Event::UndoSettled { .. }
-        | Event::Held
-        | Event::Released => return None,
+        _ => return None,
     };
     Some(format!("{mark}{}", sentence(&Below { state, by }, event)))
 }

@@ -2,9 +2,9 @@
 
 use super::gaps::Start;
 use runbook::{
-    model::{Confirm, Input, InputKind, Item, Step},
+    model::{Confirm, Input, InputKind, Step},
     problem::one_of,
-    template,
+    template::{render, render_known},
 };
 use session::{Context, State};
 use text::{clean, hang};
@@ -19,10 +19,36 @@ its default counts. Values in <> are known only during the session.";
 /// The answers file for a session that has not started. It is valid only for the plan with this digest.
 pub fn form(state: &State, digest: &str) -> String {
     let (start, runbook) = (Start::of(state), state.runbook());
-    let names = Context::here(state);
-    let mut steps: Vec<&Step> = runbook.all_steps().collect();
-    steps.retain(|step| start.comes(step) != Some(false));
-    let shown = |item: &Item| template::render_known(&item.text, &start);
+    let mut questions: Vec<_> = runbook.inputs.iter().map(|input| (None, input)).collect();
+    let (mut by_key, mut ticks, mut phrases, mut may_skip) = (vec![], vec![], vec![], vec![]);
+    for step in runbook
+        .all_steps()
+        .filter(|step| start.comes(step) != Some(false))
+    {
+        let (id, title) = (step.id.as_str(), &step.title);
+        questions.extend(step.inputs.iter().map(|input| (Some(step), input)));
+        for item in &step.checklist {
+            ticks.push((
+                format!("{title}: {}", render_known(&item.text, &start)),
+                item.id.as_str(),
+            ));
+        }
+        match &step.confirm {
+            Confirm::None => {}
+            Confirm::Key => by_key.push((title.clone(), id)),
+            Confirm::Phrase(phrase) => {
+                let phrase = render_known(phrase, &start);
+                phrases.push((
+                    format!("{title}: type \u{201c}{phrase}\u{201d}"),
+                    id,
+                    String::new(),
+                ));
+            }
+        }
+        if step.may_skip {
+            may_skip.push(id);
+        }
+    }
     let mut out = Form(String::new());
     out.comment(
         "",
@@ -40,64 +66,25 @@ pub fn form(state: &State, digest: &str) -> String {
     let consequences = runbook
         .consequences
         .iter()
-        .map(|item| (shown(item), item.id.as_str()));
+        .map(|item| (render_known(&item.text, &start), item.id.as_str()));
     out.list(
         "acknowledge",
         "Consequences that you accept.",
         consequences.collect(),
     );
 
-    let first = runbook.inputs.iter().map(|input| (None, input));
-    let inputs = first.chain(
-        steps
-            .iter()
-            .flat_map(|&step| step.inputs.iter().map(move |input| (Some(step), input))),
-    );
-    let inputs = inputs.filter(|(_, input)| start.applies(input.when.as_ref()) != Some(false));
-    let inputs = inputs.map(|(step, input)| {
-        let advised = names.advised(input).map(|choice| choice.value.as_str());
-        let (about, value) = question(step, input, advised, &start);
-        (about, input.id.as_str(), value)
-    });
+    questions.retain(|(_, input)| start.applies(input.when.as_ref()) != Some(false));
+    let inputs = questions
+        .into_iter()
+        .map(|(step, input)| question(state, step, input, &start));
     out.map("inputs", "Answers.", inputs.collect());
-
-    let by_key = steps.iter().filter(|step| step.confirm == Confirm::Key);
-    let by_key = by_key.map(|step| (step.title.clone(), step.id.as_str()));
-    out.list(
-        "run",
-        "Steps that may run without a phrase.",
-        by_key.collect(),
-    );
-
-    let ticks = steps
-        .iter()
-        .flat_map(|step| step.checklist.iter().map(move |item| (step, item)));
-    let ticks =
-        ticks.map(|(step, item)| (format!("{}: {}", step.title, shown(item)), item.id.as_str()));
-    out.list("tick", "Checklist items that are true.", ticks.collect());
-
-    let phrases = steps.iter().filter_map(|step| match &step.confirm {
-        Confirm::Phrase(phrase) => {
-            let phrase = template::render_known(phrase, &start);
-            Some((
-                format!("{}: type \u{201c}{phrase}\u{201d}", step.title),
-                step.id.as_str(),
-                String::new(),
-            ))
-        }
-        Confirm::None | Confirm::Key => None,
-    });
+    out.list("run", "Steps that may run without a phrase.", by_key);
+    out.list("tick", "Checklist items that are true.", ticks);
     out.map(
         "type",
         "Confirmation phrases. Type each one yourself.",
-        phrases.collect(),
+        phrases,
     );
-
-    let may_skip: Vec<&str> = steps
-        .iter()
-        .filter(|step| step.may_skip)
-        .map(|step| step.id.as_str())
-        .collect();
     let skip = match may_skip.as_slice() {
         [] => "Steps to skip, with the reason. This runbook allows none.".to_owned(),
         ids => format!(
@@ -105,31 +92,40 @@ pub fn form(state: &State, digest: &str) -> String {
             ids.join(", ")
         ),
     };
-    out.map("skip", &skip, Vec::new());
-    out.map(
-        "override",
-        "Steps whose failed checks count as passed, as in { step: the reason }.",
-        Vec::new(),
-    );
-    let dead = "Dead hosts, as in { host: the reason }. The session excludes them if enough others remain.";
-    out.map("leave_out", dead, Vec::new());
-    let kill = "Hosts where SIGKILL may end a service that ignores its stop command, as in { host: the reason }.";
-    out.map("kill", kill, Vec::new());
-    out.comment(
-        "\n",
+    for (key, about) in [
+        ("skip", skip.as_str()),
+        (
+            "override",
+            "Steps whose failed checks count as passed, as in { step: the reason }.",
+        ),
+        (
+            "leave_out",
+            "Dead hosts, as in { host: the reason }. The session excludes them if enough others remain.",
+        ),
+        (
+            "kill",
+            "Hosts where SIGKILL may end a service that ignores its stop command, as in { host: the reason }.",
+        ),
+    ] {
+        out.map(key, about, Vec::new());
+    }
+    out.section(
         "How often a failed action runs again, and the longest wait for the checks of one step.",
     );
     out.line("retries: 0\nwait: 10min");
     out.0
 }
 
-/// Adds a question with its initial answer.
-fn question(
+/// Returns the explanation, the id and the initial answer of a question.
+fn question<'a>(
+    state: &State,
     step: Option<&Step>,
-    input: &Input,
-    advised: Option<&str>,
+    input: &'a Input,
     start: &Start<'_>,
-) -> (String, String) {
+) -> (String, &'a str, String) {
+    let advised = Context::here(state)
+        .advised(input)
+        .map(|choice| choice.value.as_str());
     let takes = match &input.kind {
         InputKind::Choice(_) | InputKind::YesNoUnsure => one_of(input.kind.offers()),
         InputKind::Text(None) => "any text".to_owned(),
@@ -146,13 +142,9 @@ fn question(
                 .to_owned()
         }
     };
-    let default = input
-        .default
-        .as_ref()
-        .map(|default| template::render_known(default, start));
-    let without = match (advised, &default) {
+    let without = match (advised, &input.default) {
         (Some(advised), _) => format!("recommended: {advised}"),
-        (None, Some(default)) => format!("default: {default}"),
+        (None, Some(default)) => format!("default: {}", render_known(default, start)),
         (None, None) if input.optional => "optional".to_owned(),
         (None, None) => "no default".to_owned(),
     };
@@ -166,10 +158,11 @@ fn question(
         (None, _) => input
             .default
             .as_ref()
-            .and_then(|default| template::render(default, start).ok()),
+            .and_then(|default| render(default, start).ok()),
     };
     (
         format!("{asked}{} [{takes}; {without}]", input.title),
+        input.id.as_str(),
         value.unwrap_or_default(),
     )
 }
@@ -183,11 +176,8 @@ impl Form {
     }
 
     /// Adds a comment with broken lines.
-    fn comment(&mut self, before: &str, text: &str) {
-        let indent = before.trim_start_matches('\n');
+    fn comment(&mut self, indent: &str, text: &str) {
         let lead = format!("{indent}# ");
-        self.0
-            .push_str(before.strip_suffix(indent).unwrap_or_default());
         for line in hang(
             &lead,
             &lead,
@@ -198,9 +188,15 @@ impl Form {
         }
     }
 
+    /// Adds an empty line and a comment.
+    fn section(&mut self, about: &str) {
+        self.line("");
+        self.comment("", about);
+    }
+
     /// Adds a list of ids, each with an explanation.
     fn list(&mut self, key: &str, about: &str, entries: Vec<(String, &str)>) {
-        self.comment("\n", about);
+        self.section(about);
         self.line(&format!(
             "{key}:\n  only:{}",
             if entries.is_empty() { " []" } else { "" }
@@ -213,7 +209,7 @@ impl Form {
 
     /// Adds ids with their texts, each with an explanation.
     fn map(&mut self, key: &str, about: &str, entries: Vec<(String, &str, String)>) {
-        self.comment("\n", about);
+        self.section(about);
         self.line(&format!(
             "{key}:{}",
             if entries.is_empty() { " {}" } else { "" }

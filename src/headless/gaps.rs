@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Answers;
 use runbook::{
-    model::{Condition, Confirm, Input, InputId, InputKind, ItemId, Runbook, Step, StepId},
+    model::{Condition, Confirm, Input, InputId, InputKind, Runbook, Step},
     problem::did_you_mean,
     template::{self, Lookup, LookupError},
 };
@@ -40,16 +40,13 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
         return gaps;
     }
     let runbook = state.runbook();
-    misnamed(runbook, answers, &mut gaps.certain);
-    gaps.certain.extend(kept_in(state, answers));
+    gaps.certain = misnamed(runbook, answers);
+    gaps.certain.extend(cannot_exclude(state, answers));
     let mut start = Start::of(state);
     let opening = state.life == Life::Opening;
-    for item in runbook
-        .consequences
-        .iter()
-        .filter(|item| opening && !state.acknowledged.contains(&item.id))
-    {
-        if !answers.acknowledge.has(&item.id) {
+    for item in &runbook.consequences {
+        if opening && !state.acknowledged.contains(&item.id) && !answers.acknowledge.has(&item.id.0)
+        {
             let text = template::render_known(&item.text, &start);
             gaps.certain
                 .push(format!("consequence `{}` is not accepted: {text}", item.id));
@@ -88,11 +85,12 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
             .map(|ends| start.applies(Some(&ends.when)));
         ends_early |= comes == Some(true) && ends == Some(Some(true));
         if left {
-            let ticked = known.map(|known| &known.ticked);
-            for item in step.checklist.iter().filter(|item| {
-                !ticked.is_some_and(|ticked| ticked.contains(&item.id))
-                    && !answers.tick.has(&item.id)
-            }) {
+            for item in &step.checklist {
+                if known.is_some_and(|known| known.ticked.contains(&item.id))
+                    || answers.tick.has(&item.id.0)
+                {
+                    continue;
+                }
                 let applies = start.applies(item.when.as_ref());
                 let comes = if applies == Some(true) {
                     comes
@@ -116,7 +114,7 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
 }
 
 /// Why the dead hosts in the answers cannot be excluded together.
-fn kept_in(state: &State, answers: &Answers) -> Option<String> {
+fn cannot_exclude(state: &State, answers: &Answers) -> Option<String> {
     let mut then = state.clone();
     // A running action there must end first.
     let named = answers.leave_out.iter().filter(|(host, _)| {
@@ -139,10 +137,7 @@ fn kept_in(state: &State, answers: &Answers) -> Option<String> {
 /// Answers that come too late, because the session has already used others.
 pub fn too_late(state: &State, answers: &Answers) -> Vec<String> {
     let late = answers.inputs.iter().filter_map(|(id, text)| {
-        let given = match state.answers.get(id)? {
-            Answer::Text(given) | Answer::Picked { value: given, .. } => given,
-            Answer::Secret => return None,
-        };
+        let given = given_text(state, id)?;
         let (_, input) = state.runbook().input(id)?;
         let why = state
             .answer_stands(id)
@@ -150,6 +145,14 @@ pub fn too_late(state: &State, answers: &Answers) -> Vec<String> {
         Some(format!("input `{id}` stays `{given}`: {why}"))
     });
     late.collect()
+}
+
+/// Returns the answer that the session has, unless it is a secret.
+pub(super) fn given_text<'a>(state: &'a State, id: &InputId) -> Option<&'a str> {
+    match state.answers.get(id)? {
+        Answer::Text(given) | Answer::Picked { value: given, .. } => Some(given),
+        Answer::Secret => None,
+    }
 }
 
 /// True if the file has another answer than the session. Different spellings of the same value do not count.
@@ -162,7 +165,7 @@ fn unconfirmed(step: &Step, answers: &Answers, start: &Start<'_>) -> Option<Stri
     let (id, title) = (&step.id, &step.title);
     match &step.confirm {
         Confirm::None => None,
-        Confirm::Key if answers.run.has(id) => None,
+        Confirm::Key if answers.run.has(&id.0) => None,
         Confirm::Key => Some(format!(
             "step `{id}` is not allowed to run (`run:`): {title}"
         )),
@@ -181,78 +184,60 @@ fn unconfirmed(step: &Step, answers: &Answers, start: &Start<'_>) -> Option<Stri
 }
 
 /// Finds ids that the runbook does not have, and answers that a question does not offer.
-fn misnamed(runbook: &Runbook, answers: &Answers, wrong: &mut Vec<String>) {
-    let consequences = runbook
-        .consequences
-        .iter()
-        .map(|item| item.id.as_str())
-        .collect();
-    let checklists = runbook.all_steps().flat_map(|step| &step.checklist);
-    let checklists = checklists.map(|item| item.id.as_str()).collect();
-    let inputs = runbook
-        .inputs()
-        .map(|(_, input)| input.id.as_str())
-        .collect();
-    let steps: Vec<&str> = runbook.all_steps().map(|step| step.id.as_str()).collect();
+fn misnamed(runbook: &Runbook, answers: &Answers) -> Vec<String> {
+    let consequences = runbook.consequences.iter().map(|item| item.id.as_str());
+    let checklists = runbook
+        .all_steps()
+        .flat_map(|step| &step.checklist)
+        .map(|item| item.id.as_str());
+    let inputs = runbook.inputs().map(|(_, input)| input.id.as_str());
     let answered = answers.inputs.keys().chain(answers.secrets.keys());
-    let (phrases, skip, overrides) = (&answers.phrases, &answers.skip, &answers.overrides);
-    let named: [(&str, &str, Vec<&str>, Vec<&str>); 7] = [
-        (
+    let steps: Vec<_> = runbook.all_steps().map(|step| step.id.as_str()).collect();
+    let mut wrong = [
+        unknown(
             "acknowledge",
             "consequence",
-            answers.acknowledge.named(ItemId::as_str),
-            consequences,
+            answers.acknowledge.named(),
+            consequences.collect(),
         ),
-        (
+        unknown(
             "tick",
             "checklist item",
-            answers.tick.named(ItemId::as_str),
-            checklists,
+            answers.tick.named(),
+            checklists.collect(),
         ),
-        (
-            "inputs",
-            "input",
-            answered.map(InputId::as_str).collect(),
-            inputs,
-        ),
-        (
-            "run",
-            "step",
-            answers.run.named(StepId::as_str),
-            steps.clone(),
-        ),
-        (
-            "type",
-            "step",
-            phrases.keys().map(StepId::as_str).collect(),
-            steps.clone(),
-        ),
-        (
-            "skip",
-            "step",
-            skip.keys().map(StepId::as_str).collect(),
-            steps.clone(),
-        ),
-        (
-            "override",
-            "step",
-            overrides.keys().map(StepId::as_str).collect(),
-            steps,
-        ),
-    ];
-    for (key, what, named, known) in named {
-        for name in named.into_iter().filter(|name| !known.contains(name)) {
-            let meant = did_you_mean(name, known.iter().copied());
-            let meant = meant.map(|meant| format!(" ({meant})")).unwrap_or_default();
-            wrong.push(format!("{key}: the runbook has no {what} `{name}`{meant}"));
-        }
-    }
+        unknown("inputs", "input", answered, inputs.collect()),
+        unknown("run", "step", answers.run.named(), steps.clone()),
+        unknown("type", "step", answers.phrases.keys(), steps.clone()),
+        unknown("skip", "step", answers.skip.keys(), steps.clone()),
+        unknown("override", "step", answers.overrides.keys(), steps),
+    ]
+    .concat();
     for (_, input) in runbook.inputs() {
         let given = answers.inputs.get(&input.id);
         if let Some(why) = given.and_then(|text| kept_answer(&input.kind, text).err()) {
             wrong.push(format!("input `{}`: {why}", input.id));
         }
     }
+    wrong
+}
+
+/// Describes each id below a key of the file that the runbook does not have.
+fn unknown(
+    key: &str,
+    what: &str,
+    named: impl Iterator<Item: ToString>,
+    known: Vec<&str>,
+) -> Vec<String> {
+    let names = named
+        .map(|name| name.to_string())
+        .filter(|name| !known.contains(&name.as_str()));
+    let wrong = names.map(|name| {
+        let meant = did_you_mean(&name, known.iter().copied());
+        let meant = meant.map(|meant| format!(" ({meant})")).unwrap_or_default();
+        format!("{key}: the runbook has no {what} `{name}`{meant}")
+    });
+    wrong.collect()
 }
 
 /// The facts that are known before the first step: the cluster, the mode, and answers to questions that certainly
@@ -296,14 +281,17 @@ impl<'a> Start<'a> {
             (Some(true), Some(true)) => Some(true),
             _ => None,
         };
-        let mended =
+        let is_corrected =
             self.state.answer_stands(&input.id).is_none() && answers.inputs.contains_key(&input.id);
-        let given = match self.state.answers.get(&input.id).filter(|_| !mended) {
+        let given = match self.state.answers.get(&input.id).filter(|_| !is_corrected) {
             Some(Answer::Text(text)) => Some(text.clone()),
             // Conditions cannot depend on these answers before the session.
             Some(Answer::Picked { .. } | Answer::Secret) => return,
             None => {
-                let text = answers.inputs.get(&input.id).filter(|_| open || mended);
+                let text = answers
+                    .inputs
+                    .get(&input.id)
+                    .filter(|_| open || is_corrected);
                 text.and_then(|text| kept_answer(&input.kind, text).ok())
             }
         };

@@ -10,8 +10,8 @@ mod event_line;
 mod form;
 mod gaps;
 
-pub use answers::{ANSWERS_HELP, Answers, PlanBinding, SecretPlace, Which, load_answers};
-pub use drive::{Ended, Told, drive, ended_exit, plain};
+pub use answers::{ANSWERS_HELP, Answers, PRACTICE_PLAN, SecretPlace, load_answers};
+pub use drive::{drive, ended_exit};
 pub use event_line::event_line;
 pub use form::form;
 pub use gaps::{Gaps, gaps, too_late};

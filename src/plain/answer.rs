@@ -1,13 +1,14 @@
 //! Interprets a typed line: an answer to the question, or a command that starts with a colon.
 
 use super::question::{self, Question, Takes};
-use runbook::model::{HostName, InputId, InputKind, Step, StepId};
+use runbook::model::{HostName, InputId, InputKind, StepId};
 use session::{
-    Command, Given, RowStatus, State, StepState, asked_before, begin, kept_answer, no_way_back,
-    row_gates,
+    Command, Given, RowStatus, State, asked_before, begin, kept_answer, no_way_back, row_gates,
 };
-use text::phrase;
-use text::units::{Stamp, yes_no};
+use text::{
+    phrase,
+    units::{Stamp, yes_no},
+};
 use ui::{
     Activity, RECORD_WIDTH, abandon_text, answered_before, by_hand_text, corrections,
     evidence_text, lists_text, page_text, question_text, undo_text,
@@ -65,19 +66,17 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
     if let Some(Takes::Secret(input, is_known)) = question.map(|question| &question.takes) {
         // No secret looks like these words. Someone may have missed that an empty line is needed first.
         return match line.strip_prefix(':') {
-            Some(command @ ("help" | "leave")) => said(state, command, now),
+            Some(command @ ("help" | "leave")) => command_line(state, command, now),
             _ => entered(input, *is_known, line),
         };
     }
     let line = phrase::typed(line);
     let line = line.trim();
     if let Some(command) = line.strip_prefix(':') {
-        return said(state, command, now);
+        return command_line(state, command, now);
     }
     let Some(question) = question else {
-        return Meant::Say(
-            "there is no question now: Firstlight is working (:help lists all commands)".to_owned(),
-        );
+        return say("there is no question now: Firstlight is working (:help lists all commands)");
     };
     let free = matches!(question.takes, Takes::Phrase | Takes::Text(..));
     if !free && matches!(line, "?" | "help") {
@@ -85,33 +84,28 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
     }
     // Texts name the keys of the wizard.
     if !free && matches!(line, "b" | "h" | "A" | "u") {
-        return said(state, line, now);
+        return command_line(state, line, now);
     }
     let agrees = line.is_empty() || yes_no::read(line) == Some(true);
-    let run = |typed: Option<String>| match &question.step {
-        Some(step) => ask(Command::Run {
-            step: step.clone(),
-            typed,
-            shown: question_text(state, step, RECORD_WIDTH),
-            seen_seq: state.seq,
-        }),
-        None => Meant::Ask(Vec::new()),
+    // Without a step, the question is whether to begin.
+    let Some(step) = question.step.clone() else {
+        return if agrees {
+            Meant::Ask(begin(state))
+        } else {
+            Meant::No
+        };
     };
     match &question.takes {
-        Takes::Begin if agrees => Meant::Ask(begin(state)),
-        Takes::Tick(item) if agrees && !line.is_empty() => match &question.step {
-            Some(step) => ask(Command::Tick {
-                step: step.clone(),
-                item: item.clone(),
-                on: true,
-            }),
-            None => Meant::No,
-        },
-        Takes::Key if agrees => run(None),
+        Takes::Tick(item) if agrees && !line.is_empty() => ask(Command::Tick {
+            step,
+            item: item.clone(),
+            on: true,
+        }),
+        Takes::Key if agrees => run(state, step, None),
         Takes::Begin | Takes::Tick(_) | Takes::Key | Takes::Secret(..) => Meant::No,
-        Takes::Phrase => run(Some(line.to_owned())),
+        Takes::Phrase => run(state, step, Some(line.to_owned())),
         Takes::Text(input, default) => match (line, default) {
-            ("", None) => Meant::Say("an answer is needed".to_owned()),
+            ("", None) => say("an answer is needed"),
             ("", Some(default)) => give(input, Given::Text(default.clone())),
             _ => give(input, Given::Text(line.to_owned())),
         },
@@ -121,12 +115,10 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
                 .ok()
                 .and_then(|number| number.checked_sub(1));
             // The number after the last answer corrects a finding.
-            let correct = question
-                .step
-                .as_ref()
-                .filter(|_| number == Some(values.len()));
-            if let Some(text) = correct.and_then(|step| question::correct(state, step)) {
-                return Meant::Say(text);
+            if number == Some(values.len())
+                && let Some(text) = question::correct(state, &step)
+            {
+                return say(text);
             }
             let at = if line.is_empty() { *default } else { number };
             let value = at
@@ -134,12 +126,12 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
                 .cloned()
                 .unwrap_or_else(|| line.to_owned());
             match value.is_empty() {
-                true => Meant::Say(format!("type a number from 1 to {}", values.len())),
+                true => say(format!("type a number from 1 to {}", values.len())),
                 false if *is_pick => give(input, Given::Pick(value)),
                 false => give(input, Given::Text(value)),
             }
         }
-        Takes::WayOn => Meant::Say(HELP.to_owned()),
+        Takes::Remedy => say(HELP),
     }
 }
 
@@ -159,6 +151,20 @@ fn ask(command: Command) -> Meant {
     Meant::Ask(vec![command])
 }
 
+fn say(text: impl Into<String>) -> Meant {
+    Meant::Say(text.into())
+}
+
+fn run(state: &State, step: StepId, typed: Option<String>) -> Meant {
+    let shown = question_text(state, &step, RECORD_WIDTH);
+    ask(Command::Run {
+        step,
+        typed,
+        shown,
+        seen_seq: state.seq,
+    })
+}
+
 fn give(input: &InputId, given: Given) -> Meant {
     ask(Command::Answer {
         input: input.clone(),
@@ -166,144 +172,117 @@ fn give(input: &InputId, given: Given) -> Meant {
     })
 }
 
-fn said(state: &State, command: &str, now: Stamp) -> Meant {
+fn command_line(state: &State, command: &str, now: Stamp) -> Meant {
     let (word, rest) = command
         .split_once(char::is_whitespace)
         .unwrap_or((command, ""));
     let reason = rest.trim().to_owned();
-    let current = state
-        .current()
-        .and_then(|step| Some((step, state.model(&step.id)?)));
-    match (word, current) {
-        ("help" | "?", _) => Meant::Help(Activity::Keys, HELP.to_owned()),
-        ("leave" | "q" | "quit", _) => Meant::Leave,
-        ("u" | "undo" | "changes", _) => Meant::Say(undo_text(state)),
-        ("B" | "brief", _) => Meant::Say(question::brief(state, now).trim_end().to_owned()),
-        ("t" | "table", _) => Meant::Help(Activity::Table, lists_text(state)),
-        ("l" | "list", _) => Meant::Say(
-            question::all_answers(state)
-                .unwrap_or_else(|| "this question takes any text".to_owned()),
-        ),
-        ("n" | "note", _) => ask(Command::Note { text: reason }),
-        ("p" | "pause" | "hold", _) => ask(Command::Hold),
-        ("go", _) => ask(Command::Release),
-        ("abort" | "abandon" | "A", _) if reason.is_empty() => Meant::Prompt(format!(
+    match word {
+        "help" | "?" => Meant::Help(Activity::Keys, HELP.to_owned()),
+        "leave" | "q" | "quit" => Meant::Leave,
+        "u" | "undo" | "changes" => say(undo_text(state)),
+        "B" | "brief" => say(question::brief(state, now).trim_end()),
+        "t" | "table" => Meant::Help(Activity::Table, lists_text(state)),
+        "l" | "list" => say(question::all_answers(state)
+            .unwrap_or_else(|| "this question takes any text".to_owned())),
+        "n" | "note" => ask(Command::Note { text: reason }),
+        "p" | "pause" | "hold" => ask(Command::Hold),
+        "go" => ask(Command::Release),
+        "abort" | "abandon" | "A" if reason.is_empty() => Meant::Prompt(format!(
             "{}\nType: :abort WHY",
             abandon_text(state, question::WIDTH)
         )),
-        ("abort" | "abandon" | "A", _) => ask(Command::Abandon { reason }),
-        ("answer", _) if is_secret(state, &reason) => {
-            match reason.split_once(char::is_whitespace) {
-                None => Meant::Enter(vec![InputId::from(reason.as_str())], Vec::new()),
-                Some((id, _)) => Meant::Say(format!(
-                    "! This is a secret, and what you typed is on the screen. Firstlight did not use it. `:answer {id}` alone asks for \
-                 it and does not show it."
-                )),
-            }
-        }
-        ("answer", _) => match reason.split_once(char::is_whitespace) {
-            Some((id, text)) => {
-                let (id, text) = (InputId::from(id), text.trim());
-                let kind = state.runbook().input(&id).map(|(_, input)| &input.kind);
-                match (
-                    answered_before(state, &id),
-                    kind.and_then(|kind| kept_answer(kind, text).err()),
-                ) {
-                    // Check the new answer first, so that the session does not go back in vain.
-                    (Some(_), Some(why)) => Meant::Say(why),
-                    (Some(step), None) => {
-                        Meant::Correct(step.id.clone(), corrections(state, step, &id, text))
-                    }
-                    (None, _) => give(&id, Given::Text(text.to_owned())),
-                }
-            }
-            None => Meant::Say(
-                "name the question and the answer, as in `:answer max_backup_age 4h`".to_owned(),
-            ),
-        },
-        (_, Some((step, model))) => on_step(state, (step, model), word, reason, now),
-        (_, None) => Meant::Say(format!(
-            "there is no `:{word}` at this moment; :help lists all commands"
-        )),
+        "abort" | "abandon" | "A" => ask(Command::Abandon { reason }),
+        "answer" => change_answer(state, &reason),
+        _ => on_step(state, word, reason, now).unwrap_or_else(|| {
+            say(format!(
+                "there is no `:{word}` at this moment; :help lists all commands"
+            ))
+        }),
     }
 }
 
-/// True if the answer to change is a secret.
-fn is_secret(state: &State, reason: &str) -> bool {
-    let id = InputId::from(reason.split_whitespace().next().unwrap_or_default());
-    state
-        .runbook()
-        .input(&id)
-        .is_some_and(|(_, input)| input.kind == InputKind::Secret)
+/// Interprets the words after `:answer`.
+fn change_answer(state: &State, words: &str) -> Meant {
+    let (id, text) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
+    let (id, text) = (InputId::from(id), text.trim());
+    let kind = state.runbook().input(&id).map(|(_, input)| &input.kind);
+    match (kind, text) {
+        (Some(InputKind::Secret), "") => Meant::Enter(vec![id], Vec::new()),
+        (Some(InputKind::Secret), _) => say(format!(
+            "! This is a secret, and what you typed is on the screen. Firstlight did not use it. `:answer {id}` alone asks for \
+             it and does not show it."
+        )),
+        (_, "") => say("name the question and the answer, as in `:answer max_backup_age 4h`"),
+        _ => match (
+            answered_before(state, &id),
+            kind.and_then(|kind| kept_answer(kind, text).err()),
+        ) {
+            // Check the new answer first, so that the session does not go back in vain.
+            (Some(_), Some(why)) => say(why),
+            (Some(step), None) => {
+                Meant::Correct(step.id.clone(), corrections(state, step, &id, text))
+            }
+            (None, _) => give(&id, Given::Text(text.to_owned())),
+        },
+    }
 }
 
-fn on_step(
-    state: &State,
-    (step, model): (&StepState, &Step),
-    word: &str,
-    reason: String,
-    now: Stamp,
-) -> Meant {
+/// Splits the words after a command into a host and a reason.
+fn host_and_reason(words: &str) -> Option<(HostName, String)> {
+    let (host, reason) = words.split_once(char::is_whitespace)?;
+    Some((host.into(), reason.trim().to_owned()))
+}
+
+/// Interprets a command for the current step. `None` if there is no such command now.
+fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Meant> {
+    let step = state.current()?;
+    let model = state.model(&step.id)?;
     let id = step.id.clone();
-    let doubt = step.rows.iter().find_map(|row| match &row.status {
-        RowStatus::InDoubt { attempt, .. } => Some(*attempt),
-        _ => None,
-    });
-    match (word, doubt) {
+    Some(match word {
         // Long commands are not broken, so that they can be copied.
-        ("h", _) => Meant::Help(Activity::ByHand, by_hand_text(state, &id, WHOLE)),
-        ("m" | "more" | "w", _) => {
+        "h" => Meant::Help(Activity::ByHand, by_hand_text(state, &id, WHOLE)),
+        "m" | "more" | "w" => {
             Meant::Help(Activity::Details, page_text(state, &id, question::WIDTH))
         }
-        ("e" | "evidence", _) => Meant::Help(
+        "e" | "evidence" => Meant::Help(
             Activity::Evidence,
             evidence_text(state, &id, now, question::WIDTH),
         ),
-        ("x" | "without", _) => match reason.split_once(char::is_whitespace) {
-            Some((host, why)) if state.is_left_out(&HostName::from(host)).is_some() => {
-                ask(Command::TakeIn {
-                    host: HostName::from(host),
-                    reason: why.trim().to_owned(),
-                })
+        "x" | "without" => match host_and_reason(&reason) {
+            Some((host, reason)) if state.is_left_out(&host).is_some() => {
+                ask(Command::TakeIn { host, reason })
             }
-            Some((host, why)) => ask(Command::LeaveOut {
-                host: HostName::from(host),
-                reason: why.trim().to_owned(),
-            }),
-            None => Meant::Say(
-                "name the dead host and the reason, as in `:x s3 its power is gone`".to_owned(),
-            ),
+            Some((host, reason)) => ask(Command::LeaveOut { host, reason }),
+            None => say("name the dead host and the reason, as in `:x s3 its power is gone`"),
         },
-        ("kill", _) => match reason.split_once(char::is_whitespace) {
-            Some((host, why)) => ask(Command::Kill {
+        "kill" => match host_and_reason(&reason) {
+            Some((host, reason)) => ask(Command::Kill {
                 step: id,
-                host: HostName::from(host),
-                reason: why.trim().to_owned(),
+                host,
+                reason,
             }),
-            None => Meant::Say(
-                "name the host and the reason, as in `:kill s2 it deadlocked`".to_owned(),
-            ),
+            None => say("name the host and the reason, as in `:kill s2 it deadlocked`"),
         },
-        ("skip", _) => ask(Command::Skip { step: id, reason }),
-        ("hand", _) if state.model(&id).is_some_and(Step::only_asks) => {
-            Meant::Say("there is nothing to do by hand: answer the question".to_owned())
-        }
-        ("hand", _) => ask(Command::ByHand {
+        "skip" => ask(Command::Skip { step: id, reason }),
+        "hand" if model.only_asks() => say("there is nothing to do by hand: answer the question"),
+        "hand" => ask(Command::ByHand {
             step: id,
             host: None,
             reason,
         }),
-        ("happened", Some(attempt)) => ask(Command::Settle {
-            attempt,
-            happened: true,
-            reason,
-        }),
-        ("not", Some(attempt)) => ask(Command::Settle {
-            attempt,
-            happened: false,
-            reason,
-        }),
-        ("r" | "retry", _) => {
+        "happened" | "not" => {
+            let attempt = step.rows.iter().find_map(|row| match row.status {
+                RowStatus::InDoubt { attempt, .. } => Some(attempt),
+                _ => None,
+            })?;
+            ask(Command::Settle {
+                attempt,
+                happened: word == "happened",
+                reason,
+            })
+        }
+        "r" | "retry" => {
             let rows = step.rows.iter().filter(|row| {
                 let is_over = matches!(
                     row.status,
@@ -327,7 +306,7 @@ fn on_step(
                 Meant::Enter(used, again)
             }
         }
-        ("o" | "override", _) => {
+        "o" | "override" => {
             let shut = step.rows.iter().find_map(|row| {
                 let gate = row_gates(model, row, now)
                     .iter()
@@ -341,22 +320,20 @@ fn on_step(
                     gate,
                     reason,
                 }),
-                None => Meant::Say("this step has no failed check".to_owned()),
+                None => say("this step has no failed check"),
             }
         }
-        ("back" | "b", _) => match asked_before(state, &id) {
+        "back" | "b" => match asked_before(state, &id) {
             Some(step) => match no_way_back(state, &step) {
                 None if reason.is_empty() => ask(Command::GoBack {
                     step,
                     reason: "no reason given".to_owned(),
                 }),
                 None => ask(Command::GoBack { step, reason }),
-                Some(why) => Meant::Say(format!("cannot go back: {why}")),
+                Some(why) => say(format!("cannot go back: {why}")),
             },
-            None => Meant::Say("no earlier step asked anything".to_owned()),
+            None => say("no earlier step asked anything"),
         },
-        _ => Meant::Say(format!(
-            "there is no `:{word}` at this moment; :help lists all commands"
-        )),
-    }
+        _ => return None,
+    })
 }

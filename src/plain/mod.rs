@@ -13,17 +13,21 @@ use std::{
 
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use crate::headless::event_line;
-use engine::{Clock, Handle, Health};
+use crate::{
+    exit::Exit,
+    headless::{ended_exit, event_line},
+};
+use actions::Secrets;
+use engine::{Handle, Health, system_clock};
 use runbook::model::{InputId, StepId};
 use session::{
     Agreed, Command, Event, Finding, Given, Outcome, Refusal, State, awaits_look_back, clocks,
 };
-use text::{hang, words::duration};
+use text::{hang, units::Stamp, words::duration};
 
+use answer::{Meant, answer};
 pub use question::not_undone;
 use question::{Question, Takes, question, secret};
-use text::units::Stamp;
 use ui::{Activity, LONG, OnActivity, cluster_text, question_text, waited_for};
 
 /// How often the state is read if nothing changes, because checks can run out of time.
@@ -32,15 +36,6 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// The answer to a "no".
 const NOT_AGREED: &str = "Nothing was done. To decide otherwise: :back returns to the last question, :leave stops here for now, \
      :abort shows how to end the session. :help lists all commands.";
-
-/// How it ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PlainEnd {
-    /// The session is over.
-    Over,
-    /// The engineer left, or the input ended. The session can be resumed.
-    Left,
-}
 
 /// Typed lines, each with the time when it was read.
 pub type Lines = UnboundedReceiver<(String, Instant)>;
@@ -61,43 +56,26 @@ pub fn typed_lines() -> std::io::Result<Lines> {
     Ok(lines)
 }
 
-/// Stores a secret. Secrets never become part of the session.
-pub type KeepSecret = Box<dyn Fn(&InputId, String) + Send + Sync>;
-
-/// Shows or hides what is typed.
-pub type Echo = fn(bool);
-
-/// Rings the bell.
-pub type Ring = fn();
-
-/// The abilities of a terminal besides reading and writing lines.
+/// The abilities of a terminal besides reading lines.
 pub struct Terminal {
-    /// Stores secrets.
-    pub keep_secret: KeepSecret,
+    /// Prints a line.
+    pub say: fn(&str),
     /// Shows or hides what is typed.
-    pub echo: Echo,
+    pub echo: fn(bool),
     /// Rings the bell if a question comes after a long wait.
-    pub ring: Ring,
+    pub ring: fn(),
     /// Receives mistyped phrases and opened help pages.
     pub on_activity: Option<OnActivity>,
 }
 
-/// Runs until the session is over or the engineer leaves.
-pub async fn run(
-    handle: Handle,
-    mut lines: Lines,
-    clock: Clock,
-    terminal: Terminal,
-    say: impl FnMut(&str),
-) -> PlainEnd {
+/// Runs until the session is over, the engineer leaves, or the input ends. Secrets never become part of the session.
+pub async fn run(handle: Handle, mut lines: Lines, secrets: Secrets, terminal: Terminal) -> Exit {
     let mut events = handle.events.subscribe();
-    let agreed = Agreed::default();
-    let mut walk = Walk {
+    let mut dialogue = Dialogue {
         handle,
-        clock,
+        secrets,
         terminal,
-        say,
-        agreed,
+        agreed: Agreed::default(),
         asked: None,
         prompted: false,
         heard: Instant::now(),
@@ -108,59 +86,56 @@ pub async fn run(
         cluster: None,
         blocked: BTreeSet::new(),
     };
-    walk.says(
+    dialogue.says(
         "Answer each question with one line. An empty line accepts the answer in brackets.\n:help lists all commands.",
     );
     loop {
-        let snapshot = walk.handle.snapshots.borrow_and_update().clone();
+        let snapshot = dialogue.handle.snapshots.borrow_and_update().clone();
         while let Ok(entry) = events.try_recv() {
             if is_told(&entry.2)
                 && let Some(line) = event_line(&snapshot.state, &entry.2, "you")
             {
-                walk.says(&hang("", "  ", &line, usize::from(question::WIDTH)).join("\n"));
+                dialogue.says(&hang("", "  ", &line, usize::from(question::WIDTH)).join("\n"));
             }
         }
         if let Health::ReadOnly(why) = &snapshot.health {
-            walk.says(&format!("read-only: {why}"));
-            return PlainEnd::Left;
+            dialogue.says(&format!("read-only: {why}"));
+            return Exit::Left;
         }
         if snapshot.state.is_over() {
-            walk.says(&question::last_words(&snapshot.state, (walk.clock)()));
-            return PlainEnd::Over;
+            dialogue.says(&question::last_words(&snapshot.state, system_clock()));
+            return ended_exit(&snapshot.state);
         }
-        if walk.goes_on(&snapshot.state).await {
+        if dialogue.goes_on(&snapshot.state).await {
             continue;
         }
         let line = tokio::select! {
             line = lines.recv() => line,
-            changed = tokio::time::timeout(LOOK_EVERY, walk.handle.snapshots.changed()) => {
-                drop(changed);
-                continue;
-            }
+            _ = tokio::time::timeout(LOOK_EVERY, dialogue.handle.snapshots.changed()) => continue,
         };
         let left = match line {
-            Some((line, read)) => walk.take(&line, read).await,
+            Some((line, read)) => dialogue.take(&line, read).await,
             None => Some("the input ended"),
         };
         if let Some(why) = left {
             drop(
-                walk.handle
+                dialogue
+                    .handle
                     .ask(Command::Leave {
                         why: why.to_owned(),
                     })
                     .await,
             );
-            return PlainEnd::Left;
+            return Exit::Left;
         }
     }
 }
 
 /// The state of the dialogue.
-struct Walk<S> {
+struct Dialogue {
     handle: Handle,
-    clock: Clock,
+    secrets: Secrets,
     terminal: Terminal,
-    say: S,
     agreed: Agreed,
     /// The last question, and when it was printed.
     asked: Option<(Question, Instant)>,
@@ -182,9 +157,9 @@ struct Walk<S> {
     blocked: BTreeSet<String>,
 }
 
-impl<S: FnMut(&str)> Walk<S> {
-    fn says(&mut self, text: &str) {
-        (self.say)(text);
+impl Dialogue {
+    fn says(&self, text: &str) {
+        (self.terminal.say)(text);
     }
 
     fn report(&self, activity: Activity) {
@@ -195,7 +170,7 @@ impl<S: FnMut(&str)> Walk<S> {
 
     /// Runs the next confirmed step, or prints the question; true if a step was started.
     async fn goes_on(&mut self, state: &State) -> bool {
-        let now = (self.clock)();
+        let now = system_clock();
         let entering = self
             .entering
             .as_ref()
@@ -216,16 +191,17 @@ impl<S: FnMut(&str)> Walk<S> {
         }
         self.waits(state, now);
         let next = question(state, now).filter(|next| {
-            let model = next.step.as_ref().and_then(|step| state.step_model(step));
-            !model.is_some_and(|(_, model)| awaits_look_back(state, model))
+            let model = next.step.as_ref().and_then(|step| state.model(step));
+            !model.is_some_and(|model| awaits_look_back(state, model))
         });
         // Choosing what to do was already the confirmation.
-        let meant = next
-            .as_ref()
-            .filter(|next| next.takes == Takes::Key && next.step.is_some());
-        if let Some(question) = meant.filter(|next| next.step == self.chosen) {
+        if let Some(question) = &next
+            && question.takes == Takes::Key
+            && question.step.is_some()
+            && question.step == self.chosen
+        {
             self.chosen = None;
-            if let answer::Meant::Ask(commands) = answer::answer(state, Some(question), "", now) {
+            if let Meant::Ask(commands) = answer(state, Some(question), "", now) {
                 self.ask(commands).await;
             }
             return true;
@@ -236,37 +212,33 @@ impl<S: FnMut(&str)> Walk<S> {
 
     /// Prints the question, unless it was printed last.
     fn asks(&mut self, state: &State, next: Option<Question>) {
-        if next.as_ref().map(Question::key) != self.asked.as_ref().map(|(known, _)| known.key()) {
-            if let Some(text) = next.as_ref().and_then(|next| self.news(next))
-                && let Some(question) = &next
-            {
-                self.tells_cluster();
-                if let Some(step) = question
-                    .step
-                    .as_ref()
-                    .filter(|_| question.takes != Takes::WayOn)
-                    && self.paged != question.step
-                {
-                    self.says(&question_text(state, step, question::WIDTH));
-                    self.paged.clone_from(&question.step);
-                }
-                self.says(&text);
-                if self.heard.elapsed() >= LONG {
-                    (self.terminal.ring)();
-                }
-            }
-            let hidden = next
-                .as_ref()
-                .is_some_and(|question| matches!(question.takes, Takes::Secret(..)));
-            (self.terminal.echo)(!hidden);
-            self.asked = next.map(|question| (question, Instant::now()));
+        if next.as_ref().map(Question::key) == self.asked.as_ref().map(|(known, _)| known.key()) {
+            return;
         }
+        if let Some(question) = &next
+            && let Some(text) = self.news(question)
+        {
+            self.tells_cluster();
+            if let Some(step) = &question.step
+                && question.takes != Takes::Remedy
+                && self.paged != question.step
+            {
+                self.says(&question_text(state, step, question::WIDTH));
+                self.paged = Some(step.clone());
+            }
+            self.says(&text);
+            if self.heard.elapsed() >= LONG {
+                (self.terminal.ring)();
+            }
+        }
+        (self.terminal.echo)(!next.as_ref().is_some_and(Question::is_secret));
+        self.asked = next.map(|question| (question, Instant::now()));
     }
 
     /// Returns the text of a question, or only the news about a step that is still blocked. Process numbers and times
     /// change with every check, and are no news.
     fn news(&mut self, next: &Question) -> Option<String> {
-        if next.takes != Takes::WayOn {
+        if next.takes != Takes::Remedy {
             self.blocked.clear();
             return Some(next.text.clone());
         }
@@ -295,16 +267,11 @@ impl<S: FnMut(&str)> Walk<S> {
 
     /// Prints once what a step is waiting for.
     fn waits(&mut self, state: &State, now: Stamp) {
-        let Some(step) = state
-            .current()
-            .filter(|step| self.waited.as_ref() != Some(&step.id))
-        else {
-            return;
-        };
-        let say = state
-            .model(&step.id)
-            .and_then(|model| waited_for(step, model, now));
-        if let Some(say) = say {
+        if let Some(step) = state.current()
+            && self.waited.as_ref() != Some(&step.id)
+            && let Some(model) = state.model(&step.id)
+            && let Some(say) = waited_for(step, model, now)
+        {
             self.waited = Some(step.id.clone());
             let clocks = clocks(state)
                 .into_iter()
@@ -329,8 +296,7 @@ impl<S: FnMut(&str)> Walk<S> {
         let state = self.handle.snapshots.borrow().state.clone();
         let question = self.asked.as_ref().map(|(question, _)| question);
         // This line was visible, so it is no secret.
-        let question =
-            question.filter(|question| !prompted || !matches!(question.takes, Takes::Secret(..)));
+        let question = question.filter(|question| !prompted || !question.is_secret());
         let offered =
             question.filter(|question| matches!(question.takes, Takes::Offer(..) | Takes::Tick(_)));
         let chosen = offered
@@ -338,71 +304,54 @@ impl<S: FnMut(&str)> Walk<S> {
             .filter(|_| !line.starts_with(':'));
         // This line was typed before the question was printed, so it is no answer.
         let early = self.asked.as_ref().is_some_and(|(_, since)| read < *since);
-        match answer::answer(&state, question, line, (self.clock)()) {
-            answer::Meant::Prompt(text) => {
+        match answer(&state, question, line, system_clock()) {
+            Meant::Prompt(text) => {
                 (self.terminal.echo)(true);
                 self.entering = None;
                 self.says(&text);
                 self.prompted = true;
+                return None;
             }
-            answer::Meant::Say(text) => {
-                self.says(&text);
-                // Repeat the question.
-                self.asked = None;
-            }
-            answer::Meant::Help(page, text) => {
+            Meant::Say(text) => self.says(&text),
+            Meant::Help(page, text) => {
                 self.report(page);
                 self.says(&text);
-                self.asked = None;
             }
-            answer::Meant::No => {
+            Meant::No => {
                 self.says(&hang("", "", NOT_AGREED, usize::from(question::WIDTH)).join("\n"));
-                // An empty line always answers the last printed question.
-                self.asked = None;
             }
-            answer::Meant::Leave => return Some("the engineer left"),
-            answer::Meant::Ask(_)
-            | answer::Meant::Correct(..)
-            | answer::Meant::Keep(..)
-            | answer::Meant::Enter(..)
-                if early =>
-            {
+            Meant::Leave => return Some("the engineer left"),
+            _ if early => {
                 self.says("! that line came before the question: read it, then answer again");
+                return None;
             }
-            answer::Meant::Keep(input, secret) => {
+            Meant::Keep(input, secret) => {
                 (self.terminal.echo)(true);
                 self.entered(input, secret).await;
-                self.asked = None;
             }
-            answer::Meant::Enter(inputs, then) => {
-                self.entering = Some((inputs, then));
-                self.asked = None;
-            }
-            answer::Meant::Correct(step, commands) => {
+            Meant::Enter(inputs, then) => self.entering = Some((inputs, then)),
+            Meant::Correct(step, commands) => {
                 if self.ask(commands).await
-                    && let Some((_, model)) = state.step_model(&step)
+                    && let Some(model) = state.model(&step)
                 {
                     self.agreed = Agreed::only_for(model);
                 }
-                (self.asked, self.paged) = (None, None);
+                self.paged = None;
             }
-            answer::Meant::Ask(commands) => {
-                self.chosen = if self.ask(commands).await {
-                    chosen
-                } else {
-                    None
-                };
-                // Ask again after a refusal.
-                self.asked = None;
+            Meant::Ask(commands) => {
+                let is_accepted = self.ask(commands).await;
+                self.chosen = chosen.filter(|_| is_accepted);
             }
         }
+        // Print the question again, because an empty line always answers the last printed question.
+        self.asked = None;
         None
     }
 
     /// Stores a typed secret, and continues with the commands behind it.
     async fn entered(&mut self, input: InputId, secret: Option<String>) {
         if let Some(secret) = secret {
-            (self.terminal.keep_secret)(&input, secret);
+            self.secrets.put(input.clone(), secret);
             if !self
                 .ask(vec![Command::Answer {
                     input: input.clone(),

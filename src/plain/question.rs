@@ -1,13 +1,12 @@
 //! Finds the current question, and formats it with its possible answers.
 
-use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, StepId};
+use runbook::model::{Confirm, Input, InputId, InputKind, ItemId, Step, StepId};
 use session::{
-    Context, Life, Row, RowStatus, State, StepCondition, StepStatus, UndoStatus, blocks,
+    Context, Life, Row, RowStatus, State, StepCondition, StepState, StepStatus, UndoStatus, blocks,
     step_condition,
 };
-use text::hang;
-use text::units::Stamp;
-use ui::{Offer, first_asked, mode_sentence, offers, offers_text, proposed, questions, rests_on};
+use text::{hang, units::Stamp};
+use ui::{first_asked, mode_sentence, offers, offers_text, proposed, questions, rests_on};
 
 /// Columns of a line.
 pub const WIDTH: u16 = 78;
@@ -15,7 +14,7 @@ pub const WIDTH: u16 = 78;
 const LISTED_MAX: usize = 12;
 
 /// How a question is answered.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(PartialEq)]
 pub enum Takes {
     /// Accept the consequences and start.
     Begin,
@@ -32,11 +31,10 @@ pub enum Takes {
     Key,
     Phrase,
     /// A command that solves a problem.
-    WayOn,
+    Remedy,
 }
 
 /// A question.
-#[derive(Debug, Clone, PartialEq)]
 pub struct Question {
     /// The step, if the session has started.
     pub step: Option<StepId>,
@@ -47,13 +45,13 @@ pub struct Question {
 
 impl Question {
     /// Questions with the same key are the same question, and are printed once.
-    pub fn key(&self) -> (Option<StepId>, Takes, String) {
-        let why = if self.takes == Takes::WayOn {
-            self.text.clone()
-        } else {
-            String::new()
-        };
-        (self.step.clone(), self.takes.clone(), why)
+    pub fn key(&self) -> (Option<&StepId>, &Takes, Option<&String>) {
+        let why = (self.takes == Takes::Remedy).then_some(&self.text);
+        (self.step.as_ref(), &self.takes, why)
+    }
+
+    pub fn is_secret(&self) -> bool {
+        matches!(self.takes, Takes::Secret(..))
     }
 }
 
@@ -68,18 +66,19 @@ pub fn question(state: &State, now: Stamp) -> Option<Question> {
         });
     }
     let step = state.current()?;
-    let (_, model) = state.step_model(&step.id)?;
+    let model = state.model(&step.id)?;
     let id = &step.id;
     if step.status != StepStatus::Ready {
         let stuck = matches!(
             step_condition(state, step, now),
             StepCondition::Blocked | StepCondition::Failed | StepCondition::InDoubt
         );
-        let lost = state.lost_secrets(model).next().filter(|_| stuck);
-        return match lost {
-            Some(input) => Some(secret(state, Some(&step.id), input)),
-            None if stuck => ask(id, Takes::WayOn, in_the_way(state, id, now)),
-            None => None,
+        if !stuck {
+            return None;
+        }
+        return match state.lost_secrets(model).next() {
+            Some(input) => Some(secret(state, Some(id), input)),
+            None => ask(id, Takes::Remedy, why_blocked(state, step, model, now)),
         };
     }
     let context = Context::here(state);
@@ -101,7 +100,7 @@ pub fn question(state: &State, now: Stamp) -> Option<Question> {
         _ => !state.answers.contains_key(&input.id),
     });
     if let Some(input) = open {
-        return input_question(state, id, input);
+        return input_question(state, model, input);
     }
     match &model.confirm {
         Confirm::None | Confirm::Key => ask(
@@ -130,10 +129,6 @@ fn is_open_secret(state: &State, input: &Input) -> bool {
 
 /// Asks for a secret. It is not shown while it is typed.
 pub fn secret(state: &State, step: Option<&StepId>, input: &Input) -> Question {
-    let help = input
-        .help
-        .as_ref()
-        .map(|help| wrapped("", Context::here(state).show(help).trim_end()));
     let is_known = state.answers.contains_key(&input.id);
     let how = if is_known {
         "what you type is not shown; an empty line keeps what you entered before"
@@ -147,7 +142,7 @@ pub fn secret(state: &State, step: Option<&StepId>, input: &Input) -> Question {
     };
     let text = format!(
         "{begins}{}{}({how})",
-        help.unwrap_or_default(),
+        help(state, input),
         wrapped("", &input.title)
     );
     Question {
@@ -155,6 +150,12 @@ pub fn secret(state: &State, step: Option<&StepId>, input: &Input) -> Question {
         takes: Takes::Secret(input.id.clone(), is_known),
         text,
     }
+}
+
+fn help(state: &State, input: &Input) -> String {
+    let help = input.help.as_ref();
+    help.map(|help| wrapped("", Context::here(state).show(help).trim_end()))
+        .unwrap_or_default()
 }
 
 /// Optional secrets, with the command to enter them.
@@ -190,20 +191,19 @@ fn title(state: &State) -> String {
     )
 }
 
-fn input_question(state: &State, step: &StepId, input: &Input) -> Option<Question> {
+fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question> {
+    let step = &model.id;
     if input.kind == InputKind::Secret {
         return Some(secret(state, Some(step), input));
     }
-    let decided = state
-        .model(step)
-        .is_some_and(|model| model.decision.is_some());
-    let help = match &input.help {
-        // The decision already has the important part; `:more` prints the rest.
-        Some(_) if decided => String::new(),
-        Some(help) => wrapped("", Context::here(state).show(help).trim_end()),
-        None => String::new(),
+    let decided = model.decision.is_some();
+    // The decision already has the important part; `:more` prints the rest.
+    let help = if decided {
+        String::new()
+    } else {
+        help(state, input)
     };
-    let offered: Vec<Offer> = offers(state, input);
+    let offered = offers(state, input);
     let now = proposed(state, input);
     if offered.is_empty() {
         let default = now
@@ -224,10 +224,7 @@ fn input_question(state: &State, step: &StepId, input: &Input) -> Option<Questio
     let default = at.map(|at| format!(" [{}]", at + 1)).unwrap_or_default();
     let is_pick = matches!(input.kind, InputKind::Pick { .. });
     // The decision has only shown the answers to the first question.
-    let first = state
-        .model(step)
-        .and_then(|model| first_asked(state, model))
-        .map(|first| &first.id);
+    let first = first_asked(state, model).map(|first| &first.id);
     let mut text = help;
     if !decided || first != Some(&input.id) {
         text = format!("{text}{}\n", offers_text(state, input, WIDTH, LISTED_MAX));
@@ -245,7 +242,7 @@ fn input_question(state: &State, step: &StepId, input: &Input) -> Option<Questio
 
 /// Every answer to the current question.
 pub fn all_answers(state: &State) -> Option<String> {
-    let (_, model) = state.step_model(&state.current()?.id)?;
+    let model = state.model(&state.current()?.id)?;
     let asked = state
         .asked_by(model)
         .find(|input| !state.answers.contains_key(&input.id) && input.kind != InputKind::Secret);
@@ -256,9 +253,7 @@ pub fn all_answers(state: &State) -> Option<String> {
 
 /// How to correct a finding, if that is possible.
 pub fn correct(state: &State, step: &StepId) -> Option<String> {
-    let decision = state
-        .model(step)
-        .and_then(|model| model.decision.as_ref())?;
+    let decision = state.model(step)?.decision.as_ref()?;
     let asked = questions(state, rests_on(state, decision)?).into_iter();
     let lines = asked.map(|(input, counts)| {
         format!(
@@ -275,18 +270,18 @@ fn begin(state: &State) -> Question {
     let opened = &state.session.opened;
     let mut text = title(state);
     let mode = mode_sentence(opened.mode, opened.inventory.practice);
-    text.push_str(&wrapped("", mode));
-    text.push_str(&wrapped("", runbook.summary.trim_end()));
+    text += &wrapped("", mode);
+    text += &wrapped("", runbook.summary.trim_end());
     for item in runbook
         .consequences
         .iter()
         .filter(|item| !state.acknowledged.contains(&item.id))
     {
-        text.push_str(&wrapped("- ", context.show(&item.text).trim_end()));
+        text += &wrapped("- ", context.show(&item.text).trim_end());
     }
     for input in runbook.inputs.iter().filter(|input| state.is_asked(input)) {
         if input.kind == InputKind::Secret {
-            text.push_str(&secret_line(state, input));
+            text += &secret_line(state, input);
             continue;
         }
         let now = proposed(state, input).map_or_else(
@@ -302,13 +297,13 @@ fn begin(state: &State) -> Question {
         } else {
             values.join(" or ")
         };
-        text.push_str(&wrapped(
+        text += &wrapped(
             "* ",
             &format!(
                 "{} {now} To change it: :answer {} {values}",
                 input.title, input.id
             ),
-        ));
+        );
     }
     text.push_str("Do you accept these consequences, and start now? [yes]");
     Question {
@@ -328,23 +323,24 @@ fn wrapped(lead: &str, text: &str) -> String {
 }
 
 /// Why a step is blocked, and what can be done.
-fn in_the_way(state: &State, id: &StepId, now: Stamp) -> String {
-    let title = state.model(id).map_or("", |model| model.title.as_str());
-    let mut text = format!("! {title} is blocked:\n");
+fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> String {
+    let id = &step.id;
+    let mut text = format!("! {} is blocked:\n", model.title);
     for (host, why) in blocks(state, id, now) {
         let host = host.map(|host| format!("{host}: ")).unwrap_or_default();
-        text.push_str(&wrapped("  ", &format!("{host}{why}")));
+        text += &wrapped("  ", &format!("{host}{why}"));
     }
     // A failed or refused action only runs again on request.
-    let rows = state.step(id).into_iter().flat_map(|step| &step.rows);
-    let stopped: Vec<&Row> = rows
+    let stopped: Vec<_> = step
+        .rows
+        .iter()
         .filter(|row| matches!(row.status, RowStatus::Stopped { .. }))
         .collect();
     for row in &stopped {
         let host = &row.host;
         if ui::seems_dead(row) && state.keeps_in(host).is_none() {
             let hint = format!(":x {host} WHY excludes {host}, if it is dead.");
-            text.push_str(&wrapped("", &hint));
+            text += &wrapped("", &hint);
         }
     }
     for Row { host, .. } in &stopped {
@@ -352,15 +348,11 @@ fn in_the_way(state: &State, id: &StepId, now: Stamp) -> String {
             let hint = format!(
                 ":kill {host} WHY ends it with SIGKILL. :abort aborts the session and undoes its changes."
             );
-            text.push_str(&wrapped("", &hint));
+            text += &wrapped("", &hint);
         }
     }
     let is_stopped = !stopped.is_empty();
-    let used = state
-        .step_model(id)
-        .into_iter()
-        .flat_map(|(_, model)| state.used_secrets(model));
-    for input in used {
+    for input in state.used_secrets(model) {
         // Checks are repeated automatically, so a new answer is enough.
         let how = if is_stopped {
             ":retry".to_owned()
@@ -371,7 +363,7 @@ fn in_the_way(state: &State, id: &StepId, now: Stamp) -> String {
             "If \u{201c}{}\u{201d} was mistyped, {how} lets you enter it again. It is not shown.",
             input.title
         );
-        text.push_str(&wrapped("", &hint));
+        text += &wrapped("", &hint);
     }
     text.push_str(if is_stopped {
         "Fix the problem, then :retry runs the step again. :help lists all commands."

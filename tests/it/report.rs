@@ -11,7 +11,11 @@ use serde_json::{Value, json as value};
 use crate::session::sim::{Sim, World, report};
 use firstlight::{
     actions::kinds::{Typed, typed},
-    cli::sessions::{self, journal_show, journal_verify},
+    cli::{
+        self,
+        journal::{journal_show, journal_verify},
+        sessions,
+    },
     journal::{
         Head, Journal, LineHash, MemoryDisk, Record, Sessions, TAKEN_OVER, encode, read, session_id,
     },
@@ -706,16 +710,12 @@ fn sessions_on_the_command_line() {
     );
     for word in ["last", &id, "west-0005"] {
         assert!(
-            sessions::report(&root, word)
+            cli::report::markdown(&root, word)
                 .unwrap()
                 .starts_with("# RECOVERY")
         );
     }
-    assert!(
-        sessions::report_json(&root, "last")
-            .unwrap()
-            .starts_with('{')
-    );
+    assert!(cli::report::json(&root, "last").unwrap().starts_with('{'));
     let (words, whole) = (
         journal_show(&root, "last", false).unwrap(),
         journal_show(&root, "last", true).unwrap(),
@@ -756,7 +756,9 @@ fn sessions_on_the_command_line() {
         shown.lines().last().unwrap().contains("checksum"),
         "{shown}"
     );
-    assert!(journal_verify(&root, "last").is_err() && sessions::report(&root, "last").is_err());
+    assert!(
+        journal_verify(&root, "last").is_err() && cli::report::markdown(&root, "last").is_err()
+    );
     // A list reads of what is over its beginning and its end only, and the rest where that end is none.
     assert!(
         sessions::sessions(&root, false)

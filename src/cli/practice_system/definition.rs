@@ -9,12 +9,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::super::{
     args::{EndsWith, bad_input},
+    cluster_identity,
     locate::{self, RunbookSource},
+    page,
 };
 use crate::{
     exit::Exit,
@@ -29,9 +31,9 @@ pub const INVENTORY: &str = "practice.yaml";
 const RUNBOOK: &str = "runbook.yaml";
 /// The cluster's variable with the name of a runbook that is not in the directory.
 const RUNBOOK_VAR: &str = "runbook";
-const UP: &str = "up";
-const DAMAGE: &str = "damage";
-const DOWN: &str = "down";
+pub const UP: &str = "up";
+pub const DAMAGE: &str = "damage";
+pub const DOWN: &str = "down";
 const SCRIPTS: [&str; 3] = [UP, DAMAGE, DOWN];
 /// The name under which every system runs without damage.
 pub const HEALTHY: &str = "healthy";
@@ -90,7 +92,7 @@ pub struct Damage {
 
 impl System {
     /// Opens the practice system in a directory.
-    pub fn own(dir: &Path) -> anyhow::Result<Self> {
+    pub fn own(dir: &Path) -> Result<Self> {
         let whole = dir
             .canonicalize()
             .map_err(|error| bad_input(format!("{}: {error}", dir.display())))?;
@@ -119,7 +121,7 @@ impl System {
     }
 
     /// The directory for its running copy. `kind` separates drills from other practice.
-    pub fn place(&self, kind: &str) -> anyhow::Result<PathBuf> {
+    pub fn place(&self, kind: &str) -> Result<PathBuf> {
         match self {
             Self::Etcd if kind.is_empty() => {
                 let root =
@@ -141,7 +143,7 @@ impl System {
     }
 
     /// The text of a file, if there is one.
-    fn text(&self, name: &str) -> anyhow::Result<Option<String>> {
+    fn text(&self, name: &str) -> Result<Option<String>> {
         match self {
             Self::Etcd => {
                 let found = ETCD.iter().find(|(known, _)| *known == name);
@@ -165,7 +167,7 @@ impl System {
     }
 
     /// Every kind of damage, and `healthy` at the end.
-    pub fn damages(&self) -> anyhow::Result<Vec<Damage>> {
+    pub fn damages(&self) -> Result<Vec<Damage>> {
         let mut found = described(&self.text(DAMAGE)?.unwrap_or_default());
         if found.is_empty() {
             return Err(bad_input(format!(
@@ -183,15 +185,13 @@ impl System {
     }
 
     /// The damage with this name, or else the first one.
-    pub fn damage(&self, name: Option<&str>) -> anyhow::Result<Damage> {
+    pub fn damage(&self, name: Option<&str>) -> Result<Damage> {
         let all = self.damages()?;
-        let names: Vec<String> = all.iter().map(|damage| damage.name.clone()).collect();
-        let mut all = all.into_iter();
-        let found = match name {
-            Some(name) => all.find(|damage| damage.name == name),
-            None => all.next(),
-        };
-        found.ok_or_else(|| {
+        let found = all
+            .iter()
+            .find(|damage| name.is_none_or(|name| damage.name == name));
+        found.cloned().ok_or_else(|| {
+            let names: Vec<_> = all.iter().map(|damage| damage.name.as_str()).collect();
             bad_input(format!(
                 "{} has no scenario {}. There are {}",
                 self.name(),
@@ -202,7 +202,7 @@ impl System {
     }
 
     /// The runbook for a recovery in which the fault is not known.
-    pub fn runbook(&self) -> anyhow::Result<RunbookSource> {
+    pub fn runbook(&self) -> Result<RunbookSource> {
         let Self::Own(dir) = self else {
             return locate::runbook("etcd-restore");
         };
@@ -230,7 +230,7 @@ impl System {
     }
 
     /// The runbook for practice with a known damage.
-    pub fn runbook_for(&self, damage: &str) -> anyhow::Result<RunbookSource> {
+    pub fn runbook_for(&self, damage: &str) -> Result<RunbookSource> {
         match (self, damage) {
             (Self::Etcd, "lost-member") => locate::runbook("etcd-replace-member"),
             _ => self.runbook(),
@@ -238,11 +238,10 @@ impl System {
     }
 
     /// The answers that recover from a damage without a person.
-    pub fn answers(&self, damage: &str) -> anyhow::Result<Answers> {
+    pub fn answers(&self, damage: &str) -> Result<Answers> {
         for name in [format!("{damage}.{ANSWERS}"), ANSWERS.to_owned()] {
             if let Some(text) = self.text(&name)? {
-                return load_answers(&self.shown(&name), text.as_bytes())
-                    .map_err(anyhow::Error::new);
+                return Ok(load_answers(&self.shown(&name), text.as_bytes())?);
             }
         }
         let why = format!(
@@ -250,7 +249,7 @@ impl System {
              manual unattended` explains them. Write `plan: practice`",
             self.shown(ANSWERS)
         );
-        Err(EndsWith::new(Exit::MissingAnswer, why).into())
+        Err(Exit::MissingAnswer.because(why))
     }
 
     /// The inventory of a copy in `dir`, and its text. Adds a free port for each name that has none yet.
@@ -258,19 +257,19 @@ impl System {
         &self,
         dir: &Path,
         ports: &mut BTreeMap<String, u16>,
-    ) -> anyhow::Result<(Inventory, String)> {
+    ) -> Result<(Inventory, String)> {
+        let name = self.shown(INVENTORY);
         let template = self
             .text(INVENTORY)?
-            .with_context(|| format!("{} does not exist", self.shown(INVENTORY)))?;
+            .with_context(|| format!("{name} does not exist"))?;
         let text = super::ports::filled_in(&template, dir, ports)?;
-        let name = self.shown(INVENTORY);
-        let inventory = load_inventory(&name, text.as_bytes()).map_err(anyhow::Error::new)?;
+        let inventory = load_inventory(&name, text.as_bytes())?;
         only_practice(&inventory, dir).map_err(|error| bad_input(format!("{name}: {error}")))?;
         Ok((inventory, text))
     }
 
     /// Copies all files into a new directory.
-    pub fn copy_to(&self, to: &Path) -> anyhow::Result<()> {
+    pub fn copy_to(&self, to: &Path) -> Result<()> {
         fs::create_dir_all(to).with_context(|| format!("creating {}", to.display()))?;
         match self {
             Self::Etcd => write(ETCD, to)?,
@@ -289,7 +288,7 @@ impl System {
     }
 
     /// Checks the files before anything starts.
-    pub fn check(&self, found: &RunbookSource) -> anyhow::Result<()> {
+    pub fn check(&self, found: &RunbookSource) -> Result<()> {
         let (inventory, _) = self.inventory(Path::new("/practice"), &mut BTreeMap::new())?;
         let runbook = locate::checked(found, &self.shown(INVENTORY), &inventory)?;
         for name in SCRIPTS {
@@ -318,7 +317,7 @@ impl System {
 }
 
 /// Creates a practice system that already runs.
-pub fn new(dir: &str) -> anyhow::Result<()> {
+pub fn new(dir: &str) -> Result<()> {
     let path = Path::new(dir);
     if fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(bad_input(format!(
@@ -335,13 +334,13 @@ pub fn new(dir: &str) -> anyhow::Result<()> {
     };
     tell!(
         "{dir}\nPractise on it with `{}`. `firstlight manual runbooks` explains its files.",
-        super::super::page::command(&["firstlight", "practice", &dir])
+        page::command(&["firstlight", "practice", &dir])
     );
     Ok(())
 }
 
 /// Writes files that are part of the program. Scripts become executable.
-fn write(files: &[(&str, &str)], to: &Path) -> anyhow::Result<()> {
+fn write(files: &[(&str, &str)], to: &Path) -> Result<()> {
     for (name, text) in files {
         let path = to.join(name);
         fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
@@ -352,13 +351,13 @@ fn write(files: &[(&str, &str)], to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn make_executable(path: &Path) -> anyhow::Result<()> {
+fn make_executable(path: &Path) -> Result<()> {
     fs::set_permissions(path, fs::Permissions::from_mode(0o755))
         .with_context(|| format!("making {} executable", path.display()))
 }
 
 /// Copies a directory with everything below it. Links lead to the same files as before.
-fn copy(from: &Path, to: &Path) -> anyhow::Result<()> {
+fn copy(from: &Path, to: &Path) -> Result<()> {
     let doing = || format!("copying {}", from.display());
     for entry in fs::read_dir(from).with_context(doing)? {
         let entry = entry.with_context(doing)?;
@@ -378,17 +377,16 @@ fn copy(from: &Path, to: &Path) -> anyhow::Result<()> {
 }
 
 /// Refuses an inventory that could lead a session to something that the system has not started.
-fn only_practice(inventory: &Inventory, dir: &Path) -> anyhow::Result<()> {
+fn only_practice(inventory: &Inventory, dir: &Path) -> Result<()> {
     ensure!(
         inventory.practice,
         "write `practice: true` below `cluster`, so that nobody takes it for a real cluster"
     );
-    let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
-    if let Some(host) = hosts.into_iter().find(|host| host.reach != Reach::Local) {
-        return Err(anyhow!(
+    if let Some(host) = cluster_identity::hosts(inventory).find(|host| host.reach != Reach::Local) {
+        bail!(
             "{} is another machine. A practice system runs on this one only: write `reach: local`",
             host.name
-        ));
+        );
     }
     let own = dir.display().to_string();
     for (name, service) in &inventory.services {

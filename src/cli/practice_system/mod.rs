@@ -10,29 +10,30 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
 use clap::Parser as _;
 
 use super::{
-    args::{EndsWith, bad_input, print_usage},
+    args::{bad_input, print_usage},
     headless, locate,
     output::print,
+    page::{Page, command},
     plain,
     practice_session::{
         asked_to_resume, close_replaced, open_on, stopped_after, tell_if_left, unfinished_on,
         with_its_cluster,
     },
-    session::{Front, Ready, at_a_terminal, reopen, serve},
+    session::{Front, Ready, reopen, serve},
     write_report,
 };
 use crate::{exit::Exit, headless::Answers};
 pub use definition::{Damage, HEALTHY, System, new};
-use engine::journal::Sessions;
+use engine::journal::{Listing, Sessions};
 use runbook::Mode;
 pub use running::RunningSystem;
 
 /// Options of `practice etcd` and `practice DIR`.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "each is an option of its own"
@@ -62,7 +63,7 @@ pub struct SystemArgs {
 }
 
 /// Commands without a session.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
 enum Only {
     /// Start the cluster with its damage, and leave it running.
     Up,
@@ -71,7 +72,7 @@ enum Only {
 }
 
 /// Practise your own procedure on your own practice system.
-#[derive(Debug, clap::Parser)]
+#[derive(clap::Parser)]
 #[command(name = "firstlight practice", term_width = 80)]
 struct OwnArgs {
     /// The directory of the practice system. `firstlight manual runbooks` explains it.
@@ -84,18 +85,14 @@ struct OwnArgs {
     plain: bool,
 }
 
-fn usage(why: String) -> anyhow::Error {
-    EndsWith::new(Exit::Usage, why).into()
-}
-
 /// Runs `practice DIR`, of which clap knows only the words.
-pub fn run_own(words: &[OsString]) -> anyhow::Result<Exit> {
+pub fn run_own(words: &[OsString]) -> Result<Exit> {
     if let Some(word) = words.first()
         && !Path::new(word).is_dir()
         && !word.as_encoded_bytes().starts_with(b"-")
     {
         let word = word.to_string_lossy();
-        return Err(usage(format!(
+        return Err(Exit::Usage.because(format!(
             "`practice` has no subcommand {word}, and there is no directory with this name. `firstlight practice --help` lists the \
              subcommands"
         )));
@@ -113,7 +110,7 @@ pub fn run_own(words: &[OsString]) -> anyhow::Result<Exit> {
 }
 
 /// Runs `practice` with a system.
-pub fn run(system: &System, args: &SystemArgs) -> anyhow::Result<Exit> {
+pub fn run(system: &System, args: &SystemArgs) -> Result<Exit> {
     let means_nothing = match args.only {
         Some(Only::Down) if args.scenario.is_some() => Some("--scenario"),
         Some(Only::Down) if args.fresh => Some("--fresh"),
@@ -121,7 +118,7 @@ pub fn run(system: &System, args: &SystemArgs) -> anyhow::Result<Exit> {
         _ => None,
     };
     if let Some(name) = means_nothing {
-        return Err(usage(format!(
+        return Err(Exit::Usage.because(format!(
             "`up` and `down` of `practice {}` do not take {name}",
             system.name()
         )));
@@ -142,7 +139,7 @@ pub fn run(system: &System, args: &SystemArgs) -> anyhow::Result<Exit> {
         return Ok(Exit::Done);
     }
     let damage = system.damage(args.scenario.as_deref())?;
-    let has_person = !args.headless && (at_a_terminal() || plain::is_asked_for());
+    let has_person = !args.headless && plain::has_person();
     let answers = if has_person || args.only.is_some() {
         None
     } else {
@@ -150,16 +147,16 @@ pub fn run(system: &System, args: &SystemArgs) -> anyhow::Result<Exit> {
     };
     let sessions = locate::sessions()?;
     if let Some(id) = unfinished(&sessions, &dir, args.fresh)? {
-        if has_person && args.only.is_none() && asked_to_resume(&sessions, &id)? {
-            return with_its_cluster(reopen(&sessions, &id)?, |ready| {
-                walk(&sessions, ready, None, false)
-            });
-        }
         if !has_person || args.only.is_some() {
             return Err(bad_input(format!(
                 "session {id} on this practice cluster is not finished. Continue it with `firstlight resume {id}`, or create a \
                  new cluster with --fresh"
             )));
+        }
+        if asked_to_resume(&sessions, &id)? {
+            return with_its_cluster(reopen(&sessions, &id)?, |ready| {
+                walk(&sessions, ready, None, false)
+            });
         }
     }
     begin(system, &dir, &damage, &sessions, answers, args)
@@ -173,7 +170,7 @@ fn begin(
     sessions: &Sessions,
     answers: Option<Answers>,
     args: &SystemArgs,
-) -> anyhow::Result<Exit> {
+) -> Result<Exit> {
     let found = system.runbook_for(&damage.name)?;
     system.check(&found)?;
     tell!(
@@ -197,7 +194,7 @@ fn begin(
         tell!(
             "inventory: {}\nStop the cluster with `{}`.",
             inventory.display(),
-            super::page::command(&words)
+            command(&words)
         );
         return Ok(Exit::Done);
     }
@@ -210,7 +207,7 @@ fn begin(
             } else {
                 Mode::Recovery
             };
-            let ready = open_on(sessions, &found, &cluster.inventory_path(), mode)?;
+            let ready = open_on(sessions, &found, &inventory, mode)?;
             walk(sessions, ready, answers, args.json)
         },
     )
@@ -218,7 +215,7 @@ fn begin(
 
 /// The kinds of damage, one per line.
 fn list(damages: &[Damage]) -> String {
-    let mut page = super::page::Page::default();
+    let mut page = Page::default();
     let width = damages.iter().map(|damage| damage.name.len()).max();
     for damage in damages {
         let name = format!("{:1$}  ", damage.name, width.unwrap_or(0));
@@ -232,17 +229,11 @@ fn list(damages: &[Damage]) -> String {
     page.text().to_owned()
 }
 
-fn walk(
-    sessions: &Sessions,
-    ready: Ready,
-    answers: Option<Answers>,
-    json: bool,
-) -> anyhow::Result<Exit> {
+fn walk(sessions: &Sessions, ready: Ready, answers: Option<Answers>, json: bool) -> Result<Exit> {
     if let Some(answers) = answers {
         return headless::walk(sessions, ready, answers, json);
     }
-    let dir = sessions.dir(&ready.id)?;
-    let id = ready.id.clone();
+    let (id, dir) = (ready.id.clone(), ready.dir.clone());
     let exit = serve(sessions, ready, Front::Wizard)?;
     tell!("report:  {}", write_report::places(&dir));
     tell_if_left(exit, &id);
@@ -250,14 +241,16 @@ fn walk(
 }
 
 /// Finds the newest unfinished session on the cluster in this directory. Refuses if it is open in another terminal.
-fn unfinished(sessions: &Sessions, dir: &Path, fresh: bool) -> anyhow::Result<Option<String>> {
+fn unfinished(sessions: &Sessions, dir: &Path, fresh: bool) -> Result<Option<String>> {
     let Some(cluster) = RunningSystem::open(dir) else {
         return Ok(None);
     };
     let found = unfinished_on(sessions, &cluster.inventory_path(), cluster.created_ms())?;
-    if let Some((id, by)) = found
-        .as_ref()
-        .and_then(|one| Some((&one.id, one.held_by.as_ref()?)))
+    if let Some(Listing {
+        id,
+        held_by: Some(by),
+        ..
+    }) = &found
     {
         return Err(bad_input(format!(
             "the session {id} on this practice cluster is open in another terminal (process {})",

@@ -7,14 +7,13 @@ use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use anyhow::Context as _;
+use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    definition::{HEALTHY, INVENTORY, System},
+    definition::{DAMAGE, DOWN, HEALTHY, INVENTORY, System, UP},
     scripts::{MARK, Script, stop_rest},
 };
 use crate::cli::args::bad_input;
@@ -26,10 +25,6 @@ use text::units::Stamp;
 const FILE: &str = "practice-system.json";
 /// The same of version 0.1.0, which had only etcd.
 const FILE_OF_ETCD: &str = "etcd-practice";
-/// Longest time for `up`, and for `damage`.
-const UP_WITHIN: Duration = Duration::from_mins(5);
-/// Longest time for `down`.
-const DOWN_WITHIN: Duration = Duration::from_mins(1);
 
 /// A copy of a practice system, which may be stopped.
 #[derive(Debug, Clone)]
@@ -75,17 +70,17 @@ impl RunningSystem {
     }
 
     /// Refuses a session that is older than this copy: it was on another one in the same directory.
-    pub fn check_age(&self, session_began: Stamp) -> anyhow::Result<()> {
+    pub fn check_age(&self, session_began: Stamp) -> Result<()> {
         if session_began.utc_ms >= self.about.created_ms {
             return Ok(());
         }
         Err(bad_input(
-            "a new practice cluster has replaced that of this session. Start over with `firstlight practice`".to_owned(),
+            "a new practice cluster has replaced that of this session. Start over with `firstlight practice`",
         ))
     }
 
     /// Copies a system, starts it and damages it. Replaces an old copy in the same directory.
-    pub fn create(system: &System, dir: &Path, damage: &str) -> anyhow::Result<Self> {
+    pub fn create(system: &System, dir: &Path, damage: &str) -> Result<Self> {
         match Self::open(dir) {
             Some(old) => {
                 // The script may have been corrected since it was copied.
@@ -140,20 +135,20 @@ impl RunningSystem {
     }
 
     /// Starts it, or continues where it was stopped.
-    pub fn start(&self) -> anyhow::Result<()> {
+    pub fn start(&self) -> Result<()> {
         // `down` also finds programs that a session of this process leaves running.
         hosts::mark_programs(MARK, &self.dir.display().to_string());
-        self.run("up", &[], UP_WITHIN, true).map(drop)
+        self.run(UP, &[]).map(drop)
     }
 
     /// Damages it, and returns the last line that the script printed.
-    pub fn damage(&self, words: &[&str]) -> anyhow::Result<String> {
-        self.run("damage", words, UP_WITHIN, true)
+    pub fn damage(&self, words: &[&str]) -> Result<String> {
+        self.run(DAMAGE, words)
     }
 
     /// Stops it, and everything that its script leaves running.
-    pub fn down(&self) -> anyhow::Result<()> {
-        let ran = self.run("down", &[], DOWN_WITHIN, false);
+    pub fn down(&self) -> Result<()> {
+        let ran = self.run(DOWN, &[]);
         let rest = stop_rest(&self.dir);
         if !rest.is_empty() {
             tell!(
@@ -164,20 +159,12 @@ impl RunningSystem {
         ran.map(drop)
     }
 
-    fn run(
-        &self,
-        name: &str,
-        args: &[&str],
-        limit: Duration,
-        can_interrupt: bool,
-    ) -> anyhow::Result<String> {
+    fn run(&self, name: &str, args: &[&str]) -> Result<String> {
         Script {
             name,
             args,
             dir: &self.dir,
             ports: &self.about.ports,
-            limit,
-            can_interrupt,
         }
         .run()
     }

@@ -12,30 +12,29 @@ use std::{
 use anyhow::Context as _;
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 
-use super::super::{args::EndsWith, session::signalled};
-use crate::exit::Exit;
+use super::definition::DOWN;
+use crate::{cli::session::signalled, exit::Exit};
 
 /// The environment variable that marks all processes of a practice system. Its value is the system's directory.
 pub const MARK: &str = "FIRSTLIGHT_PRACTICE";
 /// Processes that `down` stops may take this long to end.
 const END_WITHIN: Duration = Duration::from_secs(2);
+/// Longest time for `up`, and for `damage`.
+const UP_WITHIN: Duration = Duration::from_mins(5);
+/// Longest time for `down`.
+const DOWN_WITHIN: Duration = Duration::from_mins(1);
 /// Time between two checks while waiting.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// Lines of a failed script's output in a message.
 const LAST_LINES: usize = 12;
 
 /// A script, and how it runs.
-#[derive(Debug, Clone, Copy)]
 pub struct Script<'a> {
     pub name: &'a str,
     pub args: &'a [&'a str],
     /// The directory of the running copy.
     pub dir: &'a Path,
     pub ports: &'a BTreeMap<String, u16>,
-    /// Longest time.
-    pub limit: Duration,
-    /// False if Ctrl-C does not end it.
-    pub can_interrupt: bool,
 }
 
 enum End {
@@ -45,6 +44,14 @@ enum End {
 }
 
 impl Script<'_> {
+    fn limit(&self) -> Duration {
+        if self.name == DOWN {
+            DOWN_WITHIN
+        } else {
+            UP_WITHIN
+        }
+    }
+
     /// Runs it, and returns the last line of its output. Programs that it starts in the background keep running.
     pub fn run(&self) -> anyhow::Result<String> {
         let log = self.dir.join(format!("{}.log", self.name));
@@ -59,7 +66,7 @@ impl Script<'_> {
             }
             End::Exited(status) => (Exit::BadInput, format!("failed ({status})")),
             End::TimedOut => {
-                let limit = text::words::span(self.limit);
+                let limit = text::words::span(self.limit());
                 (Exit::BadInput, format!("was stopped after {limit}"))
             }
             End::Interrupted(signal) => (Exit::Left, format!("was stopped by {signal}")),
@@ -76,7 +83,7 @@ impl Script<'_> {
         };
         let words = [&[self.name], self.args].concat().join(" ");
         let why = format!("the script `{words}` of the practice system {how}{said}");
-        Err(EndsWith::new(exit, why).into())
+        Err(exit.because(why))
     }
 
     fn run_to(&self, log: &Path) -> anyhow::Result<End> {
@@ -96,23 +103,22 @@ impl Script<'_> {
             .stderr(out)
             // Ctrl-C reaches only this process, which then runs `down`.
             .process_group(0);
-        let runtime = crate::cli::runtime()?;
-        runtime.block_on(async {
+        crate::cli::runtime()?.block_on(async {
             let mut child = command.spawn()?;
             let group = child
                 .id()
-                .and_then(|pid| i32::try_from(pid).ok())
-                .and_then(Pid::from_raw);
+                .and_then(|pid| Pid::from_raw(pid.try_into().ok()?));
             let interrupted = async {
-                if self.can_interrupt {
-                    signalled().await
-                } else {
+                // Ctrl-C does not end the cleanup.
+                if self.name == DOWN {
                     std::future::pending().await
+                } else {
+                    signalled().await
                 }
             };
             let end = tokio::select! {
                 status = child.wait() => return Ok(End::Exited(status?)),
-                () = tokio::time::sleep(self.limit) => End::TimedOut,
+                () = tokio::time::sleep(self.limit()) => End::TimedOut,
                 signal = interrupted => End::Interrupted(signal),
             };
             if let Some(group) = group {

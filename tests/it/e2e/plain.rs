@@ -181,7 +181,7 @@ fn a_cluster_is_found_where_auroras_own_commands_find_it() {
 #[test]
 fn the_help_has_the_table_of_exit_codes() {
     let help = Rig::bare().run(&["--help"]).expect(0).out;
-    for exit in Exit::ALL {
+    for (exit, _) in Exit::ALL {
         let line = format!("{:>2}  {}", exit.code(), exit.meaning());
         assert!(help.contains(&line), "no {line} in {help}");
     }

@@ -1,0 +1,19 @@
+//! `brief` (`status`): prints the status of a session in about ten lines.
+
+use super::{
+    locate,
+    output::print,
+    sessions::{LOOKED_INTO, load_and_warn},
+};
+use engine::system_clock;
+
+pub fn run(word: Option<String>) -> anyhow::Result<()> {
+    let sessions = locate::sessions()?;
+    let word = word.or_else(|| Some(sessions.unfinished(LOOKED_INTO).ok()?.next()?.id));
+    let (_, state, listing) = load_and_warn(sessions.root(), word.as_deref().unwrap_or("last"))?;
+    print(&ui::report::brief(
+        &state,
+        system_clock(),
+        listing.held_by.is_some(),
+    ))
+}

@@ -1,0 +1,210 @@
+//! `run --dry-run`: predicts every action and changes nothing.
+
+use std::{cell::RefCell, sync::Arc, time::Duration};
+
+use serde_json::Value;
+
+use super::{
+    connect,
+    headless::{check_binding, check_gaps, read_secrets},
+    locate,
+    output::print,
+    predict::{self, Before},
+    session::Setup,
+};
+use crate::{exit::Exit, headless::Answers};
+use actions::{
+    World,
+    kinds::{Typed, typed},
+    look, predict_within,
+};
+use engine::system_clock;
+use runbook::{
+    kind::Kind,
+    model::{HostName, Input, InputKind, Step},
+};
+use session::{
+    Answer, AttemptId, Command, Context, Event, Finding, Given, Known, Look, Prediction, Purpose,
+    State, decide, kept_answer,
+};
+
+pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
+    let loaded = locate::loaded(&setup.source)?;
+    locate::usable(&loaded, &setup.inventory_name, &setup.inventory, setup.mode)?;
+    if let Err(why) = check_binding(answers, &setup) {
+        tell!("firstlight: warning: without --dry-run, this would be refused: {why}");
+    }
+    let mut state = setup.initial_state()?;
+    check_gaps(&state, answers)?;
+    // Unlike the loaded one, it has the phase that undoes the changes.
+    let runbook = state.runbook().clone();
+    for (_, input) in runbook.inputs() {
+        if !is_pick(input)
+            && let Some(text) = answers.inputs.get(&input.id)
+            && let Ok(text) = kept_answer(&input.kind, text)
+        {
+            let (input, answer) = (input.id.clone(), Some(Answer::Text(text)));
+            state.apply(system_clock(), &Event::Answered { input, answer })?;
+        }
+    }
+    for (host, reason) in answers.leave_out.clone() {
+        state.apply(system_clock(), &Event::HostLeftOut { host, reason })?;
+    }
+    let secrets = read_secrets(answers)?;
+    for input in answers.secrets.keys().cloned() {
+        let answer = Some(Answer::Secret);
+        state.apply(system_clock(), &Event::Answered { input, answer })?;
+    }
+    let runtime = super::runtime()?;
+    let hosts = connect::hosts(&setup.inventory)?;
+    let world = World::over(Arc::new(setup.inventory), secrets, hosts.clone());
+    print(&format!(
+        "DRY RUN of {}: nothing is changed.\n",
+        runbook.title
+    ))?;
+    let mut before = Before::new();
+    let (mut answers_fit, mut possible, mut ended) = (true, Finding::Holds, false);
+    for (phase, step) in runbook.steps() {
+        print(&format!(
+            "\n{} / {} [{:?}]\n",
+            phase.title, step.title, step.danger
+        ))?;
+        if let Some(why) = answers.skip.get(&step.id) {
+            print(&format!("  skipped by the answers file: {why}\n"))?;
+            continue;
+        }
+        answers_fit &= pick(&mut state, step, answers)?;
+        let (foreseen, found) = runtime.block_on(predict_step(&world, &state, step, &mut before));
+        for line in foreseen.lines {
+            print(&format!("  {line}\n"))?;
+        }
+        // Steps after an early end are shown, but do not count.
+        if !ended {
+            possible = predict::worse(possible, foreseen.possible);
+        }
+        store_outputs(&mut state, step, found);
+        ended |= step
+            .ends
+            .as_ref()
+            .is_some_and(|end| Context::here(&state).applies(&end.when).unwrap_or(false));
+    }
+    connect::close(&hosts)?;
+    Ok(match possible {
+        _ if !answers_fit => Exit::MissingAnswer,
+        Finding::Holds => Exit::Done,
+        Finding::Fails => {
+            tell!(
+                "firstlight: some actions would fail: see \u{201c}could not\u{201d} above, and fix them before the run"
+            );
+            Exit::NotWell
+        }
+        Finding::Unknown => {
+            tell!(
+                "firstlight: it is unknown whether all actions would work: see \u{201c}cannot tell\u{201d} above"
+            );
+            Exit::NotKnown
+        }
+    })
+}
+
+/// Applies the answers of a step that choose from a list. Returns false if one is not in the list.
+fn pick(state: &mut State, step: &Step, answers: &Answers) -> anyhow::Result<bool> {
+    let mut fits = true;
+    for input in step.inputs.iter().filter(|input| is_pick(input)) {
+        let Some(text) = answers.inputs.get(&input.id) else {
+            continue;
+        };
+        if Context::here(state).choices(input).is_empty() {
+            continue;
+        }
+        let given = Given::Pick(text.clone());
+        match decide(
+            state,
+            system_clock(),
+            &Command::Answer {
+                input: input.id.clone(),
+                given,
+            },
+        ) {
+            Ok(decision) => *state = decision.next,
+            Err(why) => {
+                print(&format!("  REFUSED: {why}\n"))?;
+                fits = false;
+            }
+        }
+    }
+    Ok(fits)
+}
+
+fn is_pick(input: &Input) -> bool {
+    matches!(input.kind, InputKind::Pick { .. })
+}
+
+/// Outputs of checks, for later steps.
+type Found = Vec<(HostName, Kind, Value)>;
+
+/// Predicts the actions of a step after those before it. Some checks really run, and their outputs are returned.
+async fn predict_step(
+    world: &World,
+    state: &State,
+    step: &Step,
+    before: &mut Before,
+) -> (predict::Foreseen, Found) {
+    let found = RefCell::new(Vec::new());
+    let foreseen = predict::step(state, step, before, async |host, kind, before| {
+        if !passes_outputs_on(kind) {
+            let within = Duration::from_millis(step.timeout_ms);
+            return predict_within(world, host, kind, &Known::new(), before, within).await;
+        }
+        let outputs = state.outputs.iter();
+        let asked = Look {
+            purpose: Purpose::Happened {
+                attempt: AttemptId(0),
+            },
+            host: host.clone(),
+            kind: kind.clone(),
+            known: outputs
+                .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
+                .collect(),
+            after_ms: 0,
+            timeout_ms: step.timeout_ms,
+        };
+        let report = look(world, &asked).await;
+        let would = format!("would check ({}); now: {}", kind.name(), report.seen);
+        found
+            .borrow_mut()
+            .push((asked.host, asked.kind, report.outputs));
+        Prediction::new(report.finding, would).with(report.details)
+    })
+    .await;
+    (foreseen, found.into_inner())
+}
+
+/// Returns whether a dry run passes the outputs of this check to later steps. Checks of Aurora need files that only a
+/// session has.
+fn passes_outputs_on(kind: &Kind) -> bool {
+    kind.looks()
+        && matches!(
+            typed(kind),
+            Typed::Command(_) | Typed::Http(_) | Typed::Tally(_)
+        )
+}
+
+/// Stores the outputs of a step's checks under the names that later steps use.
+fn store_outputs(state: &mut State, step: &Step, found: Found) {
+    for (host, kind, outputs) in found {
+        let action = step.actions.iter().find(|action| {
+            Context::new(state, &host)
+                .kind(&action.kind)
+                .is_ok_and(|own| own == kind)
+        });
+        if let Some(register) = action.and_then(|action| action.register.clone())
+            && !outputs.is_null()
+        {
+            let hosts = Arc::make_mut(&mut state.outputs)
+                .entry(register)
+                .or_default();
+            Arc::make_mut(hosts).insert(host, outputs);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! `journal show` and `journal verify`: print and check the journal of a session.
+
+use std::{fmt::Write as _, path::Path};
+
+use anyhow::Result;
+
+use super::{
+    locate,
+    output::print,
+    sessions::{fold, torn_line},
+};
+use engine::journal::{self, Sessions, utc_text};
+use text::clean;
+
+#[derive(clap::Subcommand)]
+pub enum JournalCommand {
+    /// Check every record, its checksum and the chain of hashes.
+    Verify {
+        /// The session's id, the beginning or end of it, or `last`.
+        #[arg(default_value = "last")]
+        id: String,
+    },
+    /// Print the records in words.
+    Show {
+        /// The session's id, the beginning or end of it, or `last`.
+        #[arg(default_value = "last")]
+        id: String,
+        /// Print complete records as JSON.
+        #[arg(long)]
+        json: bool,
+    },
+}
+
+pub fn run(command: JournalCommand) -> Result<()> {
+    let sessions = locate::sessions()?;
+    print(&match command {
+        JournalCommand::Verify { id } => journal_verify(sessions.root(), &id)?,
+        JournalCommand::Show { id, json } => journal_show(sessions.root(), &id, json)?,
+    })
+}
+
+/// Prints the records of a session, one per line, in words or as JSON. Damage is reported at the end. Records that
+/// contradict each other are printed as JSON.
+pub fn journal_show(root: &Path, word: &str, as_json: bool) -> Result<String> {
+    let sessions = Sessions::at(root);
+    let session = sessions.resolve(word)?;
+    let (records, end) = sessions.salvage(&session)?;
+    let mut out = String::new();
+    let mut wrong = end.map(|error| error.to_string());
+    match fold(&session, &records) {
+        Ok(state) if !as_json => {
+            for told in ui::report::tell(&records, &state).timeline {
+                writeln!(
+                    out,
+                    "{:>6}  {}  {}",
+                    told.seq,
+                    told.at.at,
+                    clean::line(&told.words)
+                )?;
+            }
+        }
+        folded => {
+            for record in &records {
+                let event =
+                    serde_json::to_string(&record.event).unwrap_or_else(|error| error.to_string());
+                writeln!(
+                    out,
+                    "{:>6}  {}  {}",
+                    record.seq,
+                    utc_text(record.at.utc_ms),
+                    escaped(&event)
+                )?;
+            }
+            wrong = wrong.or(folded.err().map(|error| error.to_string()));
+        }
+    }
+    if let Some(wrong) = wrong {
+        writeln!(out, "{wrong}")?;
+    }
+    Ok(out)
+}
+
+/// Checks a journal. `what` is a session, or the path of a journal or of a session's directory.
+pub fn journal_verify(root: &Path, what: &str) -> Result<String> {
+    let path = Path::new(what);
+    let verified = if what.contains('/') && path.exists() {
+        journal::verify(path)?
+    } else {
+        let sessions = Sessions::at(root);
+        journal::verify(sessions.dir(&sessions.resolve(what)?)?.path())?
+    };
+    let (first, last) = (
+        utc_text(verified.first.utc_ms),
+        utc_text(verified.last.utc_ms),
+    );
+    let mut out = format!(
+        "complete: {} records from {first} to {last}\nhead: {}\n",
+        verified.records, verified.head
+    );
+    if let Some(torn) = &verified.torn {
+        writeln!(out, "{}", torn_line(torn))?;
+    }
+    Ok(out)
+}
+
+/// Escapes characters in JSON that a terminal would interpret or hide.
+fn escaped(json: &str) -> String {
+    let mut units = [0; 2];
+    let mut out = String::with_capacity(json.len());
+    for char in json.chars() {
+        if char.is_control() || clean::is_hidden(char) {
+            for unit in char.encode_utf16(&mut units) {
+                let _ = write!(out, "\\u{unit:04x}");
+            }
+        } else {
+            out.push(char);
+        }
+    }
+    out
+}

@@ -1,0 +1,60 @@
+//! `lint`: checks runbooks, files with surprises for drills, and practice systems.
+
+use std::{fmt::Write as _, path::Path};
+
+use super::{drills, locate, output::print, practice_system::System};
+use crate::exit::Exit;
+use runbook::lint::lint_source;
+
+/// Lists the problems of every file. In the directory of a practice system, checks all its files. The exit code says whether all are good.
+pub fn run(names: &[String]) -> anyhow::Result<Exit> {
+    let mut out = String::new();
+    let mut exit = Exit::Done;
+    for name in names {
+        let directory = Path::new(name);
+        let found = if directory.is_dir() {
+            let system = System::own(directory)?;
+            let found = system.runbook()?;
+            if !lint_source(&found.name, &found.bytes).has_errors() {
+                system.check(&found)?;
+            }
+            found
+        } else {
+            locate::runbook(name)?
+        };
+        if is_inventory(&found.bytes) {
+            writeln!(
+                out,
+                "{0}: this is an inventory, not a runbook. Check it with `firstlight doctor {0}`",
+                found.name
+            )?;
+            exit = Exit::BadInput;
+            continue;
+        }
+        let problems = if drills::is_surprises(&found.bytes) {
+            drills::load_surprises(&found.name, &found.bytes)
+                .err()
+                .unwrap_or_default()
+        } else {
+            lint_source(&found.name, &found.bytes)
+        };
+        if problems.has_errors() {
+            exit = Exit::BadInput;
+        }
+        for problem in &problems.0 {
+            writeln!(out, "{problem}")?;
+        }
+        if problems.0.is_empty() {
+            writeln!(out, "{}: good", found.name)?;
+        }
+    }
+    print(&out)?;
+    Ok(exit)
+}
+
+/// Recognises an inventory by its keys, because its problems as a runbook would mean nothing.
+fn is_inventory(bytes: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(bytes);
+    ["groups:", "cluster:", "phases:"].map(|key| text.lines().any(|line| line.starts_with(key)))
+        == [true, true, false]
+}

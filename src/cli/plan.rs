@@ -1,0 +1,100 @@
+//! `plan`: prints the whole procedure, its digest, or an answers file for it. Needs no connection to the cluster.
+
+use anyhow::Context as _;
+
+use super::{
+    args::{DEFAULT_RUNBOOK, parse_mode},
+    locate,
+    output::print,
+    session::Setup,
+};
+use crate::headless::form;
+use runbook::{
+    Mode,
+    inventory::Inventory,
+    load_runbook,
+    model::Runbook,
+    plan::{Known, Plan, plan},
+};
+
+#[derive(clap::Args)]
+pub struct PlanArgs {
+    /// The name of a runbook (`firstlight runbooks` lists them), or a file.
+    #[arg(default_value = DEFAULT_RUNBOOK)]
+    runbook: String,
+    /// The cluster's name, or the path of its inventory.
+    #[arg(long)]
+    cluster: Option<String>,
+    /// `recovery` or `training`.
+    #[arg(long, value_parser = parse_mode)]
+    mode: Option<Mode>,
+    /// Print Markdown.
+    #[arg(long, conflicts_with = "digest")]
+    markdown: bool,
+    /// Print only the plan's digest, which an answers file must contain.
+    #[arg(long)]
+    digest: bool,
+    /// Print an answers file for `firstlight run`, to fill in. It lists every id and its meaning, and is valid for
+    /// this plan only.
+    #[arg(long, requires_all = ["cluster", "mode"], conflicts_with_all = ["markdown", "digest"])]
+    answers: bool,
+}
+
+pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
+    let plan = match (&args.cluster, args.mode) {
+        (Some(cluster), Some(mode)) if args.answers => {
+            let setup = Setup::find(&args.runbook, cluster, mode)?;
+            let plan = plan_of(&setup.checked()?, Some(&setup.inventory), args.mode);
+            return print(&form(&setup.initial_state()?, plan.digest()));
+        }
+        (Some(cluster), mode) => {
+            let (name, inventory) = locate::inventory(cluster)?;
+            let found = locate::runbook_for(&args.runbook, &inventory)?;
+            let runbook = locate::checked(&found, &name, &inventory)?;
+            let wrong = locate::unreadable_values(
+                &runbook,
+                &name,
+                &inventory,
+                mode.unwrap_or(Mode::Recovery),
+            )
+            .0;
+            for wrong in &wrong {
+                tell!("firstlight: {wrong}");
+            }
+            if !wrong.is_empty() {
+                tell!("firstlight: NO SESSION STARTS with {name} until you fix this");
+            }
+            plan_of(&runbook, Some(&inventory), mode)
+        }
+        (None, mode) => {
+            let found = locate::runbook(&args.runbook)?;
+            let runbook = load_runbook(&found.name, &found.bytes).context("loading the runbook")?;
+            if args.digest {
+                tell!(
+                    "firstlight: an answers file needs the digest for a cluster: add --cluster CLUSTER"
+                );
+            }
+            plan_of(&runbook, None, mode)
+        }
+    };
+    let digest = plan.digest();
+    print(&if args.markdown {
+        format!("{}\nPlan digest: `{digest}`\n", plan.markdown())
+    } else if args.digest {
+        format!("{digest}\n")
+    } else {
+        format!("{}\nplan digest: {digest}\n", plan.explained())
+    })
+}
+
+/// Returns the plan before a session. Without a mode, it has the steps of both.
+pub fn plan_of(runbook: &Runbook, inventory: Option<&Inventory>, mode: Option<Mode>) -> Plan {
+    plan(
+        runbook,
+        inventory,
+        &Known {
+            mode,
+            ..Known::default()
+        },
+    )
+}

@@ -1,0 +1,97 @@
+//! `resume`: continues an unfinished session, with the wizard or with an answers file.
+
+use std::path::PathBuf;
+
+use anyhow::bail;
+
+use super::{
+    corrected_inventory::with_inventory,
+    headless::{check_binding, check_gaps, read_answers, walk},
+    locate::{self, RunbookSource},
+    output::tell_all,
+    practice_session::with_its_cluster,
+    resume_from::take_over,
+    session::{Setup, reopen},
+    start::{choose, drive, need_terminal, unfinished},
+};
+use crate::{exit::Exit, headless::too_late};
+use engine::journal::Sessions;
+
+#[derive(clap::Args)]
+pub struct ResumeArgs {
+    /// The session's id, the beginning or end of it, or `last` for the newest unfinished one. Without it, you
+    /// choose from a list.
+    id: Option<String>,
+    /// Continue with a corrected inventory: the cluster's name, or a path.
+    #[arg(long, value_name = "FILE", conflicts_with = "from")]
+    inventory: Option<String>,
+    /// Continue without a terminal, with this answers file.
+    #[arg(long)]
+    answers: Option<PathBuf>,
+    /// With --answers: print events as lines of JSON.
+    #[arg(long)]
+    json: bool,
+    /// Take over a session whose machine is lost. Name a host of its cluster: its name in an inventory, or an ssh
+    /// destination.
+    #[arg(long, value_name = "HOST", conflicts_with = "id")]
+    from: Option<String>,
+    /// With --from: the cluster's name, or the path of its inventory, if the host alone does not tell which one.
+    #[arg(long, requires = "from")]
+    pub cluster: Option<String>,
+    /// With --from: why you take over, for the record.
+    #[arg(long, visible_alias = "reason", value_name = "TEXT", requires = "from")]
+    pub because: Option<String>,
+}
+
+pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
+    let answers = args.answers.as_deref().map(read_answers).transpose()?;
+    if answers.is_none() {
+        need_terminal(&match args.from {
+            Some(_) => "resume --from HOST --because TEXT --answers FILE".to_owned(),
+            None => format!(
+                "resume {} --answers FILE",
+                args.id.as_deref().unwrap_or("ID")
+            ),
+        })?;
+    }
+    let sessions = locate::sessions()?;
+    let mut ready = match &args.from {
+        Some(host) => take_over(&sessions, host, args)?,
+        None => reopen(&sessions, &session_id(&sessions, args)?)?,
+    };
+    if let Some(inventory) = &args.inventory {
+        ready = with_inventory(ready, inventory)?;
+    }
+    let Some(answers) = answers else {
+        return with_its_cluster(ready, |ready| drive(&sessions, ready));
+    };
+    let opened = &ready.state.session.opened;
+    let setup = Setup {
+        source: RunbookSource {
+            name: opened.runbook_name.clone(),
+            bytes: opened.runbook.clone().into_bytes(),
+        },
+        inventory_name: opened.inventory_name.clone(),
+        inventory: opened.inventory.clone(),
+        mode: opened.mode,
+    };
+    check_binding(&answers, &setup)?;
+    check_gaps(&ready.state, &answers)?;
+    tell_all(too_late(&ready.state, &answers));
+    with_its_cluster(ready, |ready| walk(&sessions, ready, answers, args.json))
+}
+
+/// Finds the session by its id or a part of it. Without one, a person chooses, and an answers file takes the last.
+fn session_id(sessions: &Sessions, args: &ResumeArgs) -> anyhow::Result<String> {
+    if args.id.is_some() || args.answers.is_some() {
+        return Ok(sessions.resolve_to_resume(args.id.as_deref().unwrap_or("last"))?);
+    }
+    let open = unfinished(sessions)?;
+    match choose(sessions, &open)? {
+        Some(id) => Ok(id),
+        None if open.is_empty() => {
+            bail!("there is no unfinished session; `firstlight sessions` lists all of them")
+        }
+        None => bail!("no session was continued; `firstlight sessions` lists them"),
+    }
+}

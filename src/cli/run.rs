@@ -1,0 +1,93 @@
+//! `run`: starts a session without a terminal, with an answers file.
+
+use std::path::PathBuf;
+
+use super::{
+    cluster_identity::may_be_same,
+    cluster_locks::UnfinishedPolicy,
+    dry_run::dry_run,
+    headless::{check_binding, check_gaps, read_answers, walk},
+    locate,
+    session::Setup,
+    sessions::{left_changes, load},
+};
+use crate::exit::Exit;
+use engine::journal::Sessions;
+use runbook::inventory::Inventory;
+
+#[derive(clap::Args)]
+pub struct RunArgs {
+    /// The name of a runbook (`firstlight runbooks` lists them), or a file.
+    runbook: String,
+    /// The cluster's name, or the path of its inventory.
+    #[arg(long)]
+    cluster: String,
+    /// The answers file. Its form is described below.
+    #[arg(long)]
+    answers: PathBuf,
+    /// Print events as lines of JSON.
+    #[arg(long)]
+    json: bool,
+    /// Predict every action, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Start although an unfinished session of yours left changes on the cluster. This session then takes the
+    /// changed state for the original.
+    #[arg(long, visible_alias = "ignore-unfinished")]
+    beside: bool,
+}
+
+pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
+    let answers = read_answers(&args.answers)?;
+    let setup = Setup::find(&args.runbook, &args.cluster, answers.mode)?;
+    if args.dry_run {
+        return dry_run(setup, &answers);
+    }
+    check_binding(&answers, &setup)?;
+    check_gaps(&setup.initial_state()?, &answers)?;
+    let sessions = locate::sessions()?;
+    let policy = if args.beside {
+        UnfinishedPolicy::AllowAll
+    } else {
+        refuse_second_session(&sessions, &setup.inventory)?;
+        UnfinishedPolicy::AllowUnchanged
+    };
+    walk(
+        &sessions,
+        setup.open(&sessions, policy)?,
+        answers,
+        args.json,
+    )
+}
+
+/// Refuses if an unfinished session of this user left changes on the same cluster. A second one would take the changed
+/// state for the original, and restore that in the end.
+fn refuse_second_session(sessions: &Sessions, inventory: &Inventory) -> anyhow::Result<()> {
+    for one in sessions.unfinished(usize::MAX)? {
+        let (id, over) = (one.id, &one.opened.inventory);
+        if (&over.cluster, over.practice) != (&inventory.cluster, inventory.practice)
+            || !may_be_same(over, inventory)
+        {
+            continue;
+        }
+        let state = match load(sessions.root(), &id) {
+            Ok((_, state)) => state,
+            Err(error) => {
+                tell!(
+                    "firstlight: warning: it is unknown whether session {id} left changes on this cluster: {error}"
+                );
+                continue;
+            }
+        };
+        // Practice clusters share a name.
+        let another = inventory.practice && state.inventory() != inventory;
+        if let Some(left) = left_changes(&state).filter(|_| !another) {
+            return Err(Exit::MissingAnswer.because(format!(
+                "session {id} on {} is not finished: {left}. Continue it with `firstlight resume {id}`. `--beside` starts \
+                 another one anyway, but it regards the changed state as the original",
+                inventory.cluster
+            )));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,49 @@
+//! `runbooks`: lists all runbooks with title and place.
+
+use std::fs;
+
+use super::{output::print, own_runbooks, page::Page};
+use runbook::{load_runbook, shipped::RUNBOOKS};
+
+pub fn run() -> anyhow::Result<()> {
+    let mut page = Page::default();
+    let mut taken = Vec::new();
+
+    let shipped = RUNBOOKS.iter().map(|shipped| {
+        let place = "shipped with Firstlight".to_owned();
+        (shipped.name.to_owned(), shipped.whole(), place)
+    });
+    let own = own_runbooks::all().map(|(name, path)| {
+        let bytes = fs::read(&path).unwrap_or_default();
+        (name, bytes, path.display().to_string())
+    });
+    for (name, bytes, mut place) in shipped.chain(own) {
+        let title = match load_runbook(&place, &bytes) {
+            Ok(runbook) => runbook.title,
+            Err(problems) => format!(
+                "does not load, {} problems: firstlight lint {place}",
+                problems.0.len()
+            ),
+        };
+        page.line(&name);
+        page.words("    ", &title);
+        if taken.contains(&name) {
+            place.push_str(" (use its path: the name is taken)");
+        }
+        page.words("    ", &place);
+        taken.push(name);
+    }
+    let looked: Vec<String> = own_runbooks::directories()
+        .iter()
+        .map(|dir| dir.display().to_string())
+        .collect();
+    page.blank();
+    page.words(
+        "",
+        &format!(
+            "Your own runbooks go into {}. `firstlight new NAME` creates one.",
+            looked.join(" or ")
+        ),
+    );
+    print(page.text())
+}
