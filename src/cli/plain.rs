@@ -10,7 +10,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 use super::{
     drills,
-    output::print,
+    output::{print, print_exact},
     session::{Running, at_a_terminal},
     wizard::watch_leader,
 };
@@ -49,7 +49,7 @@ fn echo(shown: bool) {
 /// Rings the terminal's bell.
 fn ring() {
     if stdout().is_terminal() {
-        drop(print("\u{7}"));
+        drop(print_exact("\u{7}"));
     }
 }
 
