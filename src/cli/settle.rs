@@ -74,8 +74,8 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
 
 /// Refuses a host that has not been repaired. Returns other problems of its log, which may disappear without a repair.
 pub(super) fn not_done(state: &State, host: &HostName) -> Result<Vec<String>, String> {
-    let found = on_return(state.inventory(), host)
-        .map_err(|error| format!("cannot check {host}: {error:#}"))?;
+    let found =
+        on_return(state, host).map_err(|error| format!("cannot check {host}: {error:#}"))?;
     if found.left.is_empty() {
         return Ok(found.log);
     }

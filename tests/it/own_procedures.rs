@@ -378,3 +378,68 @@ fn after_a_session_that_reached_its_end_nothing_is_said_to_stay() {
     }
     assert!(sim.state.is_over() && sim.state.stays().is_empty());
 }
+
+#[test]
+fn an_excluded_host_is_repaired_only_if_it_passes_the_final_checks() {
+    let shop = Shop::new();
+    let home = shop.home.path().display();
+    let host = |name: &str, dir: &str| {
+        format!(
+            "{{ name: {name}, reach: local, vars: {{ dir: {home}/{dir}, session_dir: {home} }} }}"
+        )
+    };
+    let inventory = format!(
+        "{{ format: 1, cluster: {{ name: shop, practice: true }}, groups: {{ all: {{ hosts: [{}, {}] }} }} }}",
+        host("s1", "data"),
+        host("s2", "."),
+    );
+    let runbook = r#"
+format: 1
+id: own
+title: Own
+summary: s
+needs: { groups: { all: { vars: [dir], remain: "1" } } }
+phases:
+  - id: work
+    title: Work
+    steps:
+      - { id: make, title: Make, why: w, expect: e, by_hand: b, on: all, danger: changes, confirm: key, idempotent: true,
+          do: [{ command: { argv: [touch, "{{ host.dir }}/made"] } }], undo: { unneeded: it stays }, on_return: Make it.,
+          gates: [{ files: { exists: { path: "{{ host.dir }}/made" } } }] }
+  - id: end
+    title: End
+    always: true
+    serves: true
+    steps:
+      - { id: up, title: Up, why: w, expect: e, by_hand: b, on: all, danger: reads,
+          gates: [{ files: { exists: { path: "{{ host.dir }}/made" } } }] }
+"#;
+    let answers = "{format: 1, runbook: own, mode: recovery, plan: practice, acknowledge: {all: true}, run: {all: true}, \
+                   leave_out: {s2: it has no power}}";
+    for (name, text) in [
+        ("shop.yaml", &*inventory),
+        ("own.yaml", runbook),
+        ("answers.yaml", answers),
+    ] {
+        fs::write(shop.at(name), text).unwrap();
+    }
+    let (_, said) = shop.firstlight(&[
+        "run",
+        "./own.yaml",
+        "--cluster",
+        "./shop.yaml",
+        "--answers",
+        "answers.yaml",
+    ]);
+    assert!(shop.at("data/made").exists(), "{said}");
+
+    let settle = ["settle", "s2", "--because", "it has power again"];
+    let (code, said) = shop.firstlight(&settle);
+    assert!(
+        code != Some(0) && said.contains("s2 is not repaired yet"),
+        "{said}"
+    );
+    fs::write(shop.at("made"), "").unwrap();
+    let (code, said) = shop.firstlight(&settle);
+    assert_eq!(code, Some(0), "{said}");
+}

@@ -127,10 +127,9 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
         total_timeout: LOOK_MAX / 2,
         ..options
     };
-    let is_aurora = inventory.groups.contains_key(&GROUP.into());
     let doctor = Doctor::connect(inventory, options, cluster, shipped)?;
     let runtime = runtime()?;
-    let found = if is_aurora {
+    let found = if is_aurora(doctor.inventory()) {
         runtime.block_on(check_aurora(&doctor, values))
     } else {
         runtime.block_on(other_system::check_up(&doctor, &file, values))
@@ -161,13 +160,29 @@ pub struct OnReturn {
 }
 
 /// Checks a host that was away. An unreachable host is not repaired.
-pub fn on_return(inventory: &Inventory, host: &HostName) -> anyhow::Result<OnReturn> {
+pub fn on_return(state: &session::State, host: &HostName) -> anyhow::Result<OnReturn> {
+    let inventory = state.inventory();
     let shipped = runbook_checks::shipped(inventory)?;
     let options = ClientOptions::default();
     let doctor = Doctor::connect(inventory.clone(), options, &inventory.cluster, shipped)?;
     let runtime = runtime()?;
-    let found = runtime.block_on(check_aurora(&doctor, Vec::new()));
+    let problems = if is_aurora(inventory) {
+        scheduler_problems(&runtime.block_on(check_aurora(&doctor, Vec::new())), host)
+    } else {
+        OnReturn {
+            left: runtime.block_on(other_system::unrepaired(&doctor, state, host)),
+            log: Vec::new(),
+        }
+    };
     runtime.block_on(doctor.world.hosts.close());
+    Ok(problems)
+}
+
+fn is_aurora(inventory: &Inventory) -> bool {
+    inventory.groups.contains_key(&GROUP.into())
+}
+
+fn scheduler_problems(found: &CheckUp, host: &HostName) -> OnReturn {
     let mut problems = OnReturn::default();
     for row in found.rows.iter().filter(|row| row.is_on(&host.0)) {
         let words = format!("{}: {}", row.check.words(), row.seen);
@@ -183,7 +198,7 @@ pub fn on_return(inventory: &Inventory, host: &HostName) -> anyhow::Result<OnRet
             _ => {}
         }
     }
-    Ok(problems)
+    problems
 }
 
 /// The findings on a scheduler's host that are compared with those of the others.

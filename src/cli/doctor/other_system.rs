@@ -12,7 +12,7 @@ use actions::kinds::Files;
 use runbook::{
     inventory::{Inventory, check_against},
     load_runbook,
-    model::Runbook,
+    model::{HostName, Runbook},
     text::Text,
 };
 
@@ -30,6 +30,26 @@ pub(super) async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<Row
     .await;
     rows.extend(of_hosts);
     CheckUp::of(&inventory.cluster, rows)
+}
+
+/// Returns the reasons why a host that a session has excluded is not repaired. It has to answer. After a completed
+/// procedure, it also has to pass that procedure's final checks.
+pub(super) async fn unrepaired(
+    doctor: &Arc<Doctor>,
+    state: &session::State,
+    name: &HostName,
+) -> Vec<String> {
+    let on = CheckedHost {
+        doctor: doctor.clone(),
+        name: name.clone(),
+    };
+    let is_completed = state.is_over() && state.ending().is_none();
+    let rows = check_host(&on, std::slice::from_ref(state.runbook())).await;
+    rows.iter()
+        .filter(|row| row.check == Checked::Reach || row.check == Checked::Serves && is_completed)
+        .filter(|row| row.state != State::Well)
+        .map(|row| format!("{}: {}", row.check.words(), row.seen))
+        .collect()
 }
 
 /// Returns the runbooks for the groups of this inventory. Adds a row for each, with the values that it misses.
