@@ -1,13 +1,53 @@
 //! Captures the output of a program: passes it on, keeps the requested part, and interprets how the program
 //! ended.
 
-use crate::{End, Output, Ran, Run, STDERR_KEPT_BYTES};
+use std::time::Duration;
+
 use session::Stream;
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+
+use crate::{End, Output, Ran, Run, STDERR_KEPT_BYTES, bytes::keep_last};
 
 /// Added to the exit code if the machine had to end the program itself.
 pub const LATE: i32 = 1000;
 /// Shells add this to the number of a signal.
 const SIGNALLED: i32 = 128;
+
+/// Size of one read from a pipe.
+const READ_BYTES: usize = 16 * 1024;
+/// Time that the pipes may stay open after a program has ended. After that, one of its children keeps them open.
+pub const LEAK: Duration = Duration::from_millis(500);
+
+/// One output of a running program.
+pub struct Pipe<R> {
+    from: Option<R>,
+    buffer: Vec<u8>,
+}
+
+impl<R: AsyncRead + Unpin> Pipe<R> {
+    pub fn new(from: Option<R>) -> Self {
+        Self {
+            from,
+            buffer: vec![0; READ_BYTES],
+        }
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.from.is_some()
+    }
+
+    /// Reads some bytes; none at the end. A read error counts as the end, because the exit code is more important.
+    pub async fn read(&mut self) -> &[u8] {
+        let count = match &mut self.from {
+            Some(from) => from.read(&mut self.buffer).await.unwrap_or(0),
+            None => 0,
+        };
+        if count == 0 {
+            self.from = None;
+        }
+        self.buffer.get(..count).unwrap_or_default()
+    }
+}
 
 /// The output of one program.
 pub struct Capture<'a> {
@@ -41,10 +81,10 @@ impl<'a> Capture<'a> {
     }
 
     pub fn err(&mut self, bytes: &[u8]) {
-        self.output.take(Stream::Err, bytes);
-        self.stderr.extend_from_slice(bytes);
-        let over = self.stderr.len().saturating_sub(STDERR_KEPT_BYTES);
-        self.stderr.drain(..over);
+        if !bytes.is_empty() {
+            self.output.take(Stream::Err, bytes);
+            keep_last(&mut self.stderr, bytes, STDERR_KEPT_BYTES);
+        }
     }
 
     /// Adds a message of Firstlight itself.
@@ -60,12 +100,11 @@ impl<'a> Capture<'a> {
 
     /// Returns how it ended, with the captured output.
     pub fn ran(&mut self, end: End, held: bool) -> Ran {
-        let (stdout, stderr) = (std::mem::take(&mut self.stdout), self.take_err());
         Ran {
             end,
-            stdout,
+            stdout: std::mem::take(&mut self.stdout),
             stdout_cut: self.stdout_cut,
-            stderr,
+            stderr: self.take_err(),
             held,
         }
     }

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    os::unix::process::ExitStatusExt as _,
     path::Path,
     process::Stdio,
     sync::{Mutex, OnceLock},
@@ -9,27 +10,25 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
+use session::Stream;
 use tokio::{
-    io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
+    io::AsyncWriteExt as _,
     process::{Child, Command},
     time::{Instant, sleep, sleep_until},
 };
 
-use super::{DetachedId, EXEC_STUB, HostError, Stop, capture::Capture};
-use crate::lock;
-use session::Stream;
+use crate::{
+    EXEC_STUB, HostError, Result, Stop,
+    capture::{Capture, LEAK, Pipe},
+    lock,
+};
 
 /// Time between the request to end and the kill, so that programs can clean up.
 const GRACE: Duration = Duration::from_secs(3);
-/// Time that the pipes may stay open after the program has ended. After that, one of its children keeps them
-/// open.
-const LEAK: Duration = Duration::from_millis(500);
 /// Time between checks whether a group has ended.
 const GONE_EVERY: Duration = Duration::from_millis(20);
 /// Number of bytes of standard error to keep for an error message.
 pub const STDERR_KEPT_BYTES: usize = 16 * 1024;
-/// Size of one read from a pipe.
-const READ_BYTES: usize = 16 * 1024;
 
 /// Receives output while a program runs.
 pub trait Output: Send + Sync {
@@ -43,6 +42,18 @@ pub struct Quiet;
 
 impl Output for Quiet {
     fn take(&self, _stream: Stream, _bytes: &[u8]) {}
+}
+
+/// Identifies one program of one attempt on any host, which continues there if the connection is lost. The host
+/// refuses to start it twice.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DetachedId {
+    pub session: String,
+    pub attempt: String,
+    /// Number of the program within the attempt, from 1.
+    pub number: u32,
+    /// Whether an earlier process may have started it. Then it is only searched for, never started.
+    pub begun: bool,
 }
 
 /// A program to run.
@@ -87,6 +98,27 @@ impl Run {
             keep_bytes: 64 * 1024,
             detached: None,
         }
+    }
+
+    pub(crate) fn of(argv: &[&str], timeout: Duration) -> Self {
+        Self::new(argv.iter().map(|&word| word.to_owned()).collect(), timeout)
+    }
+
+    /// Returns the name of the program, for error messages.
+    pub(crate) fn program(&self) -> &str {
+        self.argv.first().map_or("", String::as_str)
+    }
+
+    pub(crate) fn check_program(&self) -> Result<()> {
+        if self.argv.is_empty() {
+            return Err(HostError::refused("", "there is no program to run"));
+        }
+        Ok(())
+    }
+
+    /// Returns the error for a program whose result is unknown.
+    pub(crate) fn lost(&self, why: impl std::fmt::Display) -> HostError {
+        HostError::lost("run", self.program(), why)
     }
 }
 
@@ -137,20 +169,14 @@ pub(super) fn sessions() -> BTreeSet<i32> {
 }
 
 /// Runs a program through the helper program.
-pub(super) async fn run(
-    stub: &Path,
-    run: &Run,
-    output: &dyn Output,
-    stop: &Stop,
-) -> Result<Ran, HostError> {
+pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
     let stdin = if run.stdin.is_some() {
         Stdio::piped()
     } else {
         Stdio::null()
     };
     let mut child = spawn(stub, run, stdin)?;
-    let mut listed = Listed::of(&child);
-    let pid = listed.as_ref().map(|listed| listed.pid);
+    let listed = Listed::of(&child);
     let feeding = child
         .stdin
         .take()
@@ -161,26 +187,26 @@ pub(super) async fn run(
                 let _ = pipe.write_all(&bytes).await;
             })
         });
-    let ran = Watch::new(run, pid, output)
-        .until_end(&mut child, stop)
-        .await;
+    let watch = Watch {
+        run,
+        pid: listed.as_ref().map(|listed| listed.pid),
+        output: Capture::new(run, output),
+        ending: None,
+        killed: false,
+    };
+    let ran = watch.until_end(&mut child, stop).await;
     if let Some(feeding) = feeding {
         feeding.abort();
     }
-    if let Some(listed) = &mut listed {
+    if let Some(listed) = listed {
         listed.ended();
     }
     ran
 }
 
 /// Starts a program through the helper program, with pipes for its output.
-pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child, HostError> {
-    let Some(program) = run.argv.first() else {
-        return Err(HostError::Refused {
-            path: String::new(),
-            why: "there is no program to run",
-        });
-    };
+pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child> {
+    run.check_program()?;
     let mut command = Command::new(stub);
     command
         .arg(EXEC_STUB)
@@ -192,8 +218,7 @@ pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child, HostE
         .env("LC_ALL", "C")
         .env("TERM", "dumb")
         .env("PAGER", "cat")
-        .env("SYSTEMD_PAGER", "cat");
-    command
+        .env("SYSTEMD_PAGER", "cat")
         .env("SYSTEMD_COLORS", "0")
         .env("DEBIAN_FRONTEND", "noninteractive");
     for name in [
@@ -215,11 +240,9 @@ pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child, HostE
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .kill_on_drop(true);
-    command.spawn().map_err(|error| HostError::Io {
-        doing: "run",
-        path: program.clone(),
-        why: error.to_string(),
-    })
+    command
+        .spawn()
+        .map_err(|error| HostError::io("run", run.program(), error))
 }
 
 /// Keeps a session in the list while its child runs. If it is dropped before that, it kills the whole group,
@@ -240,8 +263,8 @@ impl Listed {
         Some(Self { pid, ended: false })
     }
 
-    /// Called when the child has ended: its group is not killed any more.
-    pub(super) fn ended(&mut self) {
+    /// Removes a child that has ended, without killing its group.
+    pub(super) fn ended(mut self) {
         self.ended = true;
     }
 }
@@ -265,39 +288,25 @@ struct Watch<'a> {
     killed: bool,
 }
 
-impl<'a> Watch<'a> {
-    fn new(run: &'a Run, pid: Option<Pid>, output: &'a dyn Output) -> Self {
-        Self {
-            run,
-            pid,
-            output: Capture::new(run, output),
-            ending: None,
-            killed: false,
-        }
-    }
-
-    async fn until_end(mut self, child: &mut Child, stop: &Stop) -> Result<Ran, HostError> {
+impl Watch<'_> {
+    async fn until_end(mut self, child: &mut Child, stop: &Stop) -> Result<Ran> {
         let deadline = Instant::now() + self.run.timeout;
-        let (mut out, mut err) = (child.stdout.take(), child.stderr.take());
-        let (mut out_bytes, mut err_bytes) = (vec![0; READ_BYTES], vec![0; READ_BYTES]);
+        let (mut out, mut err) = (
+            Pipe::new(child.stdout.take()),
+            Pipe::new(child.stderr.take()),
+        );
         let mut status = None;
         let mut held = false;
         let mut leak = deadline;
-        while status.is_none() || out.is_some() || err.is_some() {
+        while status.is_none() || out.is_open() || err.is_open() {
             let kill_at = self.ending.map_or(deadline, |(_, at)| at);
             tokio::select! {
                 found = child.wait(), if status.is_none() => {
-                    status = Some(found.map_err(|error| self.lost(&error))?);
+                    status = Some(found.map_err(|error| HostError::io("wait for", self.run.program(), error))?);
                     leak = Instant::now() + LEAK;
                 }
-                read = read(&mut out, &mut out_bytes), if out.is_some() => match read {
-                    Some(bytes) => self.output.out(bytes),
-                    None => out = None,
-                },
-                read = read(&mut err, &mut err_bytes), if err.is_some() => match read {
-                    Some(bytes) => self.output.err(bytes),
-                    None => err = None,
-                },
+                bytes = out.read(), if out.is_open() => self.output.out(bytes),
+                bytes = err.read(), if err.is_open() => self.output.err(bytes),
                 () = sleep_until(leak), if status.is_some() => {
                     held = true;
                     break;
@@ -310,24 +319,12 @@ impl<'a> Watch<'a> {
         self.end_group().await;
         let end = match (self.ending, status) {
             (Some((why, _)), _) => why,
-            (None, Some(status)) => {
-                use std::os::unix::process::ExitStatusExt as _;
-                status
-                    .code()
-                    .map_or_else(|| End::Signalled(status.signal().unwrap_or(0)), End::Exited)
-            }
+            (None, Some(status)) => status
+                .code()
+                .map_or_else(|| End::Signalled(status.signal().unwrap_or(0)), End::Exited),
             (None, None) => End::Stopped,
         };
         Ok(self.output.ran(end, held))
-    }
-
-    fn lost(&self, error: &std::io::Error) -> HostError {
-        let path = self.run.argv.first().cloned().unwrap_or_default();
-        HostError::Io {
-            doing: "wait for",
-            path,
-            why: error.to_string(),
-        }
     }
 
     fn end(&mut self, why: End) {
@@ -364,14 +361,4 @@ impl<'a> Watch<'a> {
             sleep(GONE_EVERY).await;
         }
     }
-}
-
-/// Reads some bytes; `None` at the end. A read error counts as the end, because the exit code is more
-/// important.
-async fn read<'b>(
-    pipe: &mut Option<impl AsyncRead + Unpin>,
-    into: &'b mut [u8],
-) -> Option<&'b [u8]> {
-    let count = pipe.as_mut()?.read(into).await.ok()?;
-    into.get(..count).filter(|bytes| !bytes.is_empty())
 }

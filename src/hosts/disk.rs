@@ -2,19 +2,19 @@
 
 use std::{
     fs::{self, File, Metadata, OpenOptions},
-    io::{self, Read as _, Seek as _, SeekFrom, Write as _},
+    io::{self, ErrorKind, Read as _, Seek as _, SeekFrom, Write as _},
     os::unix::fs::{MetadataExt as _, OpenOptionsExt as _},
-    path::{Path, PathBuf},
-    time::UNIX_EPOCH,
+    path::{Component, Path, PathBuf},
 };
 
+use rustix::fs::{Timespec, Timestamps, UTIME_NOW, futimens};
 use text::digest::Sha256;
 
-use super::HostError;
+use crate::{HostError, Result, bytes::split_line, host::NOT_A_FILE};
 
 /// Size of one read.
 const READ_BYTES: usize = 256 * 1024;
-/// Maximum depth of a directory tree; a log directory has one level.
+/// Maximum depth of a directory tree; the data of a service usually has few levels.
 const DEPTH_MAX: usize = 64;
 
 /// Type of a file.
@@ -79,6 +79,20 @@ pub struct Entry {
     pub sha256: Option<String>,
 }
 
+impl Entry {
+    pub(crate) fn new(name: String, stat: Stat) -> Self {
+        Self {
+            name,
+            stat,
+            sha256: None,
+        }
+    }
+
+    pub(crate) fn is_file(&self) -> bool {
+        self.stat.kind == FileKind::File
+    }
+}
+
 /// A file that was written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Written {
@@ -91,33 +105,24 @@ pub struct Written {
 /// Converts a system error.
 pub(super) fn io_error(doing: &'static str, path: &Path) -> impl Fn(io::Error) -> HostError {
     move |error| {
-        let shown = path.display().to_string();
+        let path = path.display().to_string();
         match error.kind() {
-            io::ErrorKind::NotFound => HostError::NotFound(shown),
-            io::ErrorKind::PermissionDenied => HostError::Denied { doing, path: shown },
-            io::ErrorKind::AlreadyExists => HostError::AlreadyThere(shown),
-            _ => HostError::Io {
-                doing,
-                path: shown,
-                why: error.to_string(),
-            },
+            ErrorKind::NotFound => HostError::NotFound(path),
+            ErrorKind::PermissionDenied => HostError::Denied { doing, path },
+            ErrorKind::AlreadyExists => HostError::AlreadyThere(path),
+            _ => HostError::io(doing, path, error),
         }
     }
 }
 
-pub(super) fn stat(path: &Path) -> Result<Option<Stat>, HostError> {
+pub(super) fn stat(path: &Path) -> Result<Option<Stat>> {
     stat_of(path, fs::symlink_metadata(path))
 }
 
-fn stat_of(path: &Path, found: io::Result<Metadata>) -> Result<Option<Stat>, HostError> {
+fn stat_of(path: &Path, found: io::Result<Metadata>) -> Result<Option<Stat>> {
     match found {
         Ok(found) => Ok(Some(facts(&found))),
-        Err(error)
-            if matches!(
-                error.kind(),
-                io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
-            ) =>
-        {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
         Err(error) => Err(io_error("look at", path)(error)),
@@ -134,10 +139,7 @@ fn facts(found: &Metadata) -> Stat {
     } else {
         FileKind::Other
     };
-    let modified = found
-        .modified()
-        .ok()
-        .and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+
     Stat {
         kind,
         len: found.len(),
@@ -147,9 +149,11 @@ fn facts(found: &Metadata) -> Stat {
             mode: found.mode() & 0o7777,
         },
         owner: user_name(found.uid()).unwrap_or_else(|| found.uid().to_string()),
-        modified_ms: modified
-            .and_then(|at| i64::try_from(at.as_millis()).ok())
-            .unwrap_or(0),
+        modified_ms: found
+            .mtime()
+            .saturating_mul(1000)
+            .saturating_add(found.mtime_nsec() / 1_000_000)
+            .max(0),
         device: found.dev(),
         inode: found.ino(),
     }
@@ -165,7 +169,7 @@ pub fn user_name(uid: u32) -> Option<String> {
     })
 }
 
-pub(super) fn read_file(path: &Path, limit: u64) -> Result<Vec<u8>, HostError> {
+pub(super) fn read_file(path: &Path, limit: u64) -> Result<Vec<u8>> {
     let file = open(path)?;
     let mut bytes = Vec::new();
     file.take(limit.saturating_add(1))
@@ -184,17 +188,15 @@ pub(super) fn read_file(path: &Path, limit: u64) -> Result<Vec<u8>, HostError> {
 }
 
 /// Reads a file with the metadata of the file itself, after following links; `None` if it does not exist.
-pub(super) fn read_with_stat(path: &Path, limit: u64) -> Result<Option<FileContent>, HostError> {
-    match stat_of(path, fs::metadata(path))? {
-        Some(stat) => Ok(Some(FileContent {
-            stat,
-            bytes: read_file(path, limit)?,
-        })),
-        None => Ok(None),
-    }
+pub(super) fn read_with_stat(path: &Path, limit: u64) -> Result<Option<FileContent>> {
+    let Some(stat) = stat_of(path, fs::metadata(path))? else {
+        return Ok(None);
+    };
+    let bytes = read_file(path, limit)?;
+    Ok(Some(FileContent { stat, bytes }))
 }
 
-pub(super) fn read_end(path: &Path, limit: u64) -> Result<Vec<u8>, HostError> {
+pub(super) fn read_end(path: &Path, limit: u64) -> Result<Vec<u8>> {
     end_of(open(path)?, limit).map_err(io_error("read", path))
 }
 
@@ -204,37 +206,25 @@ fn end_of(mut file: File, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.take(limit).read_to_end(&mut bytes)?;
     if from > 0 {
-        remove_first_line(&mut bytes);
+        // The first line is probably incomplete.
+        return Ok(split_line(&bytes).1.to_vec());
     }
     Ok(bytes)
 }
 
-/// Removes the first line of the end of a file, because it is probably incomplete.
-pub(super) fn remove_first_line(bytes: &mut Vec<u8>) {
-    let line_end = bytes
-        .iter()
-        .position(|byte| *byte == b'\n')
-        .map_or(bytes.len(), |at| at + 1);
-    bytes.drain(..line_end);
-}
-
 /// Opens a regular file for reading. Pipes would block, and devices can have side effects.
-pub(super) fn open(path: &Path) -> Result<File, HostError> {
-    let flags = i32::try_from(rustix::fs::OFlags::NONBLOCK.bits()).unwrap_or(0);
+pub(super) fn open(path: &Path) -> Result<File> {
+    let flags = rustix::fs::OFlags::NONBLOCK.bits().cast_signed();
     let opened = OpenOptions::new().read(true).custom_flags(flags).open(path);
     let file = opened.map_err(io_error("read", path))?;
     let found = file.metadata().map_err(io_error("read", path))?;
     if found.is_file() {
         return Ok(file);
     }
-    Err(HostError::Io {
-        doing: "read",
-        path: path.display().to_string(),
-        why: "not a regular file".to_owned(),
-    })
+    Err(HostError::io("read", path.display(), NOT_A_FILE))
 }
 
-pub(super) fn sha256(path: &Path) -> Result<String, HostError> {
+pub(super) fn sha256(path: &Path) -> Result<String> {
     let mut file = open(path)?;
     let mut digest = Sha256::new();
     let mut bytes = vec![0; READ_BYTES];
@@ -260,50 +250,38 @@ pub(super) fn name_text(name: &[u8]) -> String {
     text
 }
 
-pub(super) fn list(path: &Path, limit: usize) -> Result<Vec<Entry>, HostError> {
-    let mut found: Vec<Entry> = listed(path, limit)?
-        .into_iter()
-        .map(|(_, entry)| entry)
-        .collect();
-    found.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(found)
+pub(super) fn list(path: &Path, limit: usize) -> Result<Vec<Entry>> {
+    listed(path, limit).map(sorted)
 }
 
 /// Lists a directory, each entry with its real path, because the text of a name is not always a valid path.
-fn listed(path: &Path, limit: usize) -> Result<Vec<(PathBuf, Entry)>, HostError> {
+fn listed(path: &Path, limit: usize) -> Result<Vec<(PathBuf, Entry)>> {
     let mut found = Vec::new();
-    let names = fs::read_dir(path).map_err(io_error("list", path))?;
-    for name in names {
+    for name in fs::read_dir(path).map_err(io_error("list", path))? {
         let name = name.map_err(io_error("list", path))?;
         if found.len() >= limit {
-            return Err(too_many(path, limit));
+            return Err(HostError::too_many(path.display(), limit));
         }
         // A name that disappeared in between is skipped.
         if let Some(stat) = stat(&name.path())? {
             let text = name_text(name.file_name().as_encoded_bytes());
-            found.push((
-                name.path(),
-                Entry {
-                    name: text,
-                    stat,
-                    sha256: None,
-                },
-            ));
+            found.push((name.path(), Entry::new(text, stat)));
         }
     }
     Ok(found)
 }
 
-fn too_many(path: &Path, limit: usize) -> HostError {
-    let why = format!("more than {limit} names");
-    HostError::Io {
-        doing: "list",
-        path: path.display().to_string(),
-        why,
-    }
+fn sorted(listed: Vec<(PathBuf, Entry)>) -> Vec<Entry> {
+    let mut entries: Vec<_> = listed.into_iter().map(|(_, entry)| entry).collect();
+    sort_by_name(&mut entries);
+    entries
 }
 
-pub(super) fn tree(top: &Path, limit: usize, digested: u64) -> Result<Vec<Entry>, HostError> {
+pub(super) fn sort_by_name(entries: &mut [Entry]) {
+    entries.sort_by(|one, other| one.name.cmp(&other.name));
+}
+
+pub(super) fn tree(top: &Path, limit: usize, digested: u64) -> Result<Vec<Entry>> {
     let Some(own) = stat(top)? else {
         return Err(HostError::NotFound(top.display().to_string()));
     };
@@ -319,24 +297,17 @@ pub(super) fn tree(top: &Path, limit: usize, digested: u64) -> Result<Vec<Entry>
                     open.push((path.clone(), format!("{}/", entry.name), depth + 1));
                 }
                 if found.len() >= limit {
-                    return Err(too_many(top, limit));
+                    return Err(HostError::too_many(top.display(), limit));
                 }
                 found.push((path, entry));
             }
         }
     } else {
-        found.push((
-            top.to_path_buf(),
-            Entry {
-                name: String::new(),
-                stat: own,
-                sha256: None,
-            },
-        ));
+        found.push((top.to_path_buf(), Entry::new(String::new(), own)));
     }
     let mut files: Vec<_> = found
         .iter_mut()
-        .filter(|(_, entry)| entry.stat.kind == FileKind::File)
+        .filter(|(_, entry)| entry.is_file())
         .collect();
     let bytes: u64 = files.iter().map(|(_, entry)| entry.stat.len).sum();
     if digested > 0 && bytes <= digested {
@@ -344,45 +315,35 @@ pub(super) fn tree(top: &Path, limit: usize, digested: u64) -> Result<Vec<Entry>
             entry.sha256 = Some(sha256(path)?);
         }
     }
-    let mut found: Vec<Entry> = found.into_iter().map(|(_, entry)| entry).collect();
-    found.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(found)
+    Ok(sorted(found))
 }
 
 /// Returns the total size of all files.
 pub fn bytes_of(entries: &[Entry]) -> u64 {
     entries
         .iter()
-        .filter(|entry| entry.stat.kind == FileKind::File)
+        .filter(|entry| entry.is_file())
         .map(|entry| entry.stat.len)
         .sum()
 }
 
 /// Refuses paths that must never be moved or removed: relative paths, the root, directories directly below it,
-/// and paths with `..`.
-pub(super) fn guard(path: &Path) -> Result<(), HostError> {
-    use std::path::Component;
-    let why = if path.as_os_str().is_empty() {
-        "the path is empty"
-    } else if !path.is_absolute() {
-        "the path is not absolute"
-    } else if path.components().any(|part| part == Component::ParentDir) {
-        "the path contains `..`"
-    } else {
-        match path.components().count() {
-            0 | 1 => "it is the root directory",
-            2 => "it is directly below the root directory",
-            _ => return Ok(()),
-        }
+/// and paths with `..`. Returns the path without slashes at its end.
+pub(super) fn guard(text: &str) -> Result<&str> {
+    let path = Path::new(text);
+    let why = match path.components().count() {
+        0 => "the path is empty",
+        _ if !path.is_absolute() => "the path is not absolute",
+        _ if path.components().any(|part| part == Component::ParentDir) => "the path contains `..`",
+        1 => "it is the root directory",
+        2 => "it is directly below the root directory",
+        _ => return Ok(text.trim_end_matches('/')),
     };
-    Err(HostError::Refused {
-        path: path.display().to_string(),
-        why,
-    })
+    Err(HostError::refused(text, why))
 }
 
 /// Appends to a file, as described for [`super::Host::append`]. A session does that before every change.
-pub(super) fn append(path: &Path, at: u64, bytes: &[u8]) -> Result<(), HostError> {
+pub(super) fn append(path: &Path, at: u64, bytes: &[u8]) -> Result<()> {
     let failed = io_error("write", path);
     let mut file = OpenOptions::new()
         .append(true)
@@ -393,21 +354,18 @@ pub(super) fn append(path: &Path, at: u64, bytes: &[u8]) -> Result<(), HostError
         return Err(HostError::Changed(path.display().to_string()));
     }
     file.write_all(bytes).map_err(&failed)?;
-    rustix::fs::futimens(&file, &NOW).map_err(|errno| failed(errno.into()))?;
+    let now = Timespec {
+        tv_sec: 0,
+        tv_nsec: UTIME_NOW,
+    };
+    let times = Timestamps {
+        last_access: now,
+        last_modification: now,
+    };
+    futimens(&file, &times).map_err(|errno| failed(errno.into()))?;
     file.sync_all().map_err(&failed)?;
     match stat(path)? {
         Some(still) if (still.device, still.inode) == (found.dev(), found.ino()) => Ok(()),
         Some(_) | None => Err(HostError::NotFound(path.display().to_string())),
     }
 }
-
-const NOW: rustix::fs::Timestamps = {
-    let now = rustix::fs::Timespec {
-        tv_sec: 0,
-        tv_nsec: rustix::fs::UTIME_NOW,
-    };
-    rustix::fs::Timestamps {
-        last_access: now,
-        last_modification: now,
-    }
-};

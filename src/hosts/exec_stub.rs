@@ -5,9 +5,16 @@
 //! functions; the same between fork and exec would need unsafe code. The kernel only kills the program itself,
 //! not its children, and it reacts to the end of the thread that started it.
 
-use std::{ffi::OsString, os::unix::process::CommandExt as _, process::Command};
+use std::{
+    ffi::OsString,
+    io::{ErrorKind, Write as _},
+    os::unix::process::CommandExt as _,
+    process::Command,
+};
 
-use rustix::process::{Signal, getppid, set_parent_process_death_signal, setsid};
+use rustix::process::{Pid, Signal, getppid, set_parent_process_death_signal, setsid};
+
+use crate::bytes::number;
 
 /// First argument that selects the helper program.
 pub const EXEC_STUB: &str = "__exec";
@@ -16,49 +23,42 @@ pub const EXEC_STUB: &str = "__exec";
 const CANNOT_RUN: i32 = 126;
 /// Exit code if the program does not exist, as in shells.
 const NOT_FOUND: i32 = 127;
+const INTERNAL: &str = "internal use only";
 
 /// Replaces this process with the program in `args` (the arguments after [`EXEC_STUB`]). Only returns, with an
 /// exit code, if that fails.
 pub fn exec_stub(args: impl IntoIterator<Item = OsString>) -> i32 {
-    let mut args = args.into_iter();
-    let parent = args
-        .next()
-        .and_then(|text| text.to_str()?.parse::<i32>().ok());
-    let dashes = args.next();
-    let (Some(parent), Some("--"), Some(program)) = (
-        parent,
-        dashes.as_ref().and_then(|text| text.to_str()),
-        args.next(),
-    ) else {
-        say("internal use only");
-        return CANNOT_RUN;
+    let args: Vec<_> = args.into_iter().collect();
+    let [parent, dashes, program, args @ ..] = args.as_slice() else {
+        return fail(CANNOT_RUN, INTERNAL);
+    };
+    let Some(parent) = number(parent.as_encoded_bytes()).filter(|_| dashes == "--") else {
+        return fail(CANNOT_RUN, INTERNAL);
     };
     if let Err(error) = setsid() {
-        say(&format!("cannot start a new session: {error}"));
-        return CANNOT_RUN;
+        return fail(CANNOT_RUN, &format!("cannot start a new session: {error}"));
     }
     if let Err(error) = set_parent_process_death_signal(Some(Signal::KILL)) {
-        say(&format!("cannot make it end with its parent: {error}"));
-        return CANNOT_RUN;
+        return fail(
+            CANNOT_RUN,
+            &format!("cannot make it end with its parent: {error}"),
+        );
     }
     // The kernel does not report a parent that died before the request.
-    if getppid().is_none_or(|found| found.as_raw_nonzero().get() != parent) {
+    if getppid().map(Pid::as_raw_pid) != Some(parent) {
         return CANNOT_RUN;
     }
-    let error = Command::new(&program).args(args).exec();
-    say(&format!(
-        "cannot run {}: {error}",
-        program.to_string_lossy()
-    ));
-    if error.kind() == std::io::ErrorKind::NotFound {
-        NOT_FOUND
-    } else {
-        CANNOT_RUN
-    }
+    let error = Command::new(program).args(args).exec();
+    let code = match error.kind() {
+        ErrorKind::NotFound => NOT_FOUND,
+        _ => CANNOT_RUN,
+    };
+    fail(code, &format!("cannot run {}: {error}", program.display()))
 }
 
-fn say(text: &str) {
-    use std::io::Write as _;
+/// Prints why the program is not run, and returns the exit code.
+fn fail(code: i32, why: &str) -> i32 {
     // If standard error is closed, nobody can read the message.
-    let _ = writeln!(std::io::stderr(), "firstlight: {text}");
+    let _ = writeln!(std::io::stderr(), "firstlight: {why}");
+    code
 }

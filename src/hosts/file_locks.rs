@@ -35,11 +35,8 @@ pub fn holder_in(locks: &str, inode: u64, devices: &[Option<(u32, u32)>]) -> Opt
             .filter(|field| *field != "->")
             .collect();
         let file = fields.get(5)?;
-        wanted
-            .iter()
-            .any(|wanted| wanted == file)
-            .then(|| fields.get(4)?.parse().ok())
-            .flatten()
+        wanted.iter().find(|wanted| wanted == file)?;
+        fields.get(4)?.parse().ok()
     })
 }
 
@@ -50,16 +47,16 @@ mod tests {
     /// As a btrfs has it: its files are on device 0:42, and the kernel lists their locks under 0:41.
     #[test]
     fn a_lock_is_found_under_the_device_of_the_mount() {
-        let mounts = "22 1 254:1 / / rw - ext4 /dev/vda1 rw\n30 22 0:41 /log /var/lib/au\\040rora rw - btrfs /dev/vdb rw\n\
-                      31 22 8:1 / /var/lib/au rw - ext4 /dev/sda1 rw\n";
+        let mounts = "22 1 254:1 / / rw - ext4 /dev/vda1 rw\n30 22 0:41 /log /var/lib/se\\040rvice rw - btrfs /dev/vdb rw\n\
+                      31 22 8:1 / /var/lib/se rw - ext4 /dev/sda1 rw\n";
         let locks = "1: POSIX  ADVISORY  WRITE 77 00:29:259 0 EOF\n1: -> POSIX  ADVISORY  WRITE 78 fe:01:259 0 EOF\n";
         let holder =
             |path: &str, device| holder_in(locks, 259, &[numbers(device), mounted(mounts, path)]);
-        assert_eq!(holder("/var/lib/au rora/db/LOCK", 42), Some(77));
-        assert_eq!(holder("/var/lib/aurora/db/LOCK", 0xfe01), Some(78));
-        assert_eq!(holder("/var/lib/au/db/LOCK", 0x801), None);
+        assert_eq!(holder("/var/lib/se rvice/db/LOCK", 42), Some(77));
+        assert_eq!(holder("/var/lib/service/db/LOCK", 0xfe01), Some(78));
+        assert_eq!(holder("/var/lib/se/db/LOCK", 0x801), None);
         assert_eq!(
-            (mounted(mounts, "/var/lib/aurora"), mounted("", "/x")),
+            (mounted(mounts, "/var/lib/service"), mounted("", "/x")),
             (Some((254, 1)), None)
         );
     }

@@ -3,6 +3,8 @@
 //! The script prints a marker before its output and another one after it, with its exit code. Everything else
 //! is ignored. The markers contain an unpredictable number.
 
+use crate::bytes::{cut, keep_last, number};
+
 /// First byte of a marker. It is rare in text, so output is seldom held back.
 const SIGN: u8 = 0x1e;
 /// Number of bytes of other text to keep for an error message.
@@ -11,7 +13,6 @@ const NOISE_BYTES: usize = 2 * 1024;
 const CODE_BYTES: usize = 8;
 
 /// The markers of one script.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Marks {
     key: String,
 }
@@ -54,7 +55,7 @@ impl Marks {
 }
 
 /// Splits a stream into the script's output and other text.
-#[derive(Debug)]
+#[derive(Default)]
 pub struct Frame {
     begin: Vec<u8>,
     end: Vec<u8>,
@@ -66,8 +67,9 @@ pub struct Frame {
     more: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq)]
 enum At {
+    #[default]
     Before,
     Inside,
     Code,
@@ -77,15 +79,10 @@ enum At {
 impl Frame {
     /// Creates the parser of a new stream.
     pub fn new(marks: &Marks) -> Self {
-        let (begin, end) = (marks.begin(), marks.end());
         Self {
-            begin,
-            end,
-            at: At::Before,
-            pending: Vec::new(),
-            noise: Vec::new(),
-            code: None,
-            more: false,
+            begin: marks.begin(),
+            end: marks.end(),
+            ..Self::default()
         }
     }
 
@@ -97,27 +94,18 @@ impl Frame {
             let before = self.at;
             match self.at {
                 At::Before => {
-                    if let Some(noise) = cut(&mut self.pending, &self.begin) {
-                        self.noised(&noise);
-                        self.at = At::Inside;
-                    } else {
-                        let noise = settled(&mut self.pending, &self.begin);
-                        self.noised(&noise);
-                    }
+                    let noise = self.until(self.begin.clone(), At::Inside);
+                    keep_last(&mut self.noise, &noise, NOISE_BYTES);
                 }
-                At::Inside => {
-                    if let Some(last) = cut(&mut self.pending, &self.end) {
-                        own.extend(last);
-                        self.at = At::Code;
-                    } else {
-                        own.extend(settled(&mut self.pending, &self.end));
-                    }
-                }
-                At::Code => self.code(),
+                At::Inside => own.extend(self.until(self.end.clone(), At::Code)),
+                At::Code => match cut(&mut self.pending, "\n") {
+                    Some(line) => (self.code, self.at) = (number(&line), At::After),
+                    None if self.pending.len() > CODE_BYTES => self.at = At::After,
+                    None => {}
+                },
                 At::After => {
                     self.more |= !self.pending.is_empty();
-                    let noise = std::mem::take(&mut self.pending);
-                    self.noised(&noise);
+                    self.rest();
                 }
             }
             if before == self.at {
@@ -126,18 +114,20 @@ impl Frame {
         }
     }
 
-    fn code(&mut self) {
-        let Some(line_end) = self.pending.iter().position(|byte| *byte == b'\n') else {
-            if self.pending.len() > CODE_BYTES {
-                self.at = At::After;
-            }
-            return;
-        };
-        let line: Vec<u8> = self.pending.drain(..=line_end).collect();
-        self.code = std::str::from_utf8(&line)
-            .ok()
-            .and_then(|line| line.trim_end().parse().ok());
-        self.at = At::After;
+    /// Removes and returns the bytes before a marker, and goes to the next part if the marker is there. Otherwise
+    /// it holds back a possible beginning of the marker.
+    fn until(&mut self, mark: Vec<u8>, next: At) -> Vec<u8> {
+        if let Some(before) = cut(&mut self.pending, &mark) {
+            self.at = next;
+            return before;
+        }
+        let held = (1..mark.len()).rev().find(|len| {
+            mark.get(..*len)
+                .is_some_and(|start| self.pending.ends_with(start))
+        });
+        self.pending
+            .drain(..self.pending.len() - held.unwrap_or(0))
+            .collect()
     }
 
     /// Returns the held-back bytes if the stream ended within a possible marker: they belong to the script.
@@ -146,7 +136,7 @@ impl Frame {
         if self.at == At::Inside {
             return rest;
         }
-        self.noised(&rest);
+        keep_last(&mut self.noise, &rest, NOISE_BYTES);
         Vec::new()
     }
 
@@ -174,30 +164,6 @@ impl Frame {
     pub fn noise(&self) -> &[u8] {
         &self.noise
     }
-
-    fn noised(&mut self, bytes: &[u8]) {
-        self.noise.extend_from_slice(bytes);
-        let over = self.noise.len().saturating_sub(NOISE_BYTES);
-        self.noise.drain(..over);
-    }
-}
-
-/// Removes and returns the text before a marker, and removes the marker; `None` if it is not there.
-fn cut(bytes: &mut Vec<u8>, mark: &[u8]) -> Option<Vec<u8>> {
-    let at = memchr::memmem::find(bytes, mark)?;
-    let mut before: Vec<u8> = bytes.drain(..at + mark.len()).collect();
-    before.truncate(at);
-    Some(before)
-}
-
-/// Removes and returns everything except a possible beginning of a marker at the end.
-fn settled(bytes: &mut Vec<u8>, mark: &[u8]) -> Vec<u8> {
-    let longest = mark.len().saturating_sub(1).min(bytes.len());
-    let held = (1..=longest)
-        .rev()
-        .find(|len| mark.get(..*len).is_some_and(|start| bytes.ends_with(start)));
-    let keep = bytes.len() - held.unwrap_or(0);
-    bytes.drain(..keep).collect()
 }
 
 #[cfg(test)]

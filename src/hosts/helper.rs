@@ -2,17 +2,15 @@
 //! can run it.
 
 use std::{
-    fmt::{self, Debug},
     fs::File,
     io::{Read, Write as _},
     path::{Path, PathBuf},
 };
 
 use flate2::{Compression, write::GzEncoder};
+use runbook::inventory::Helper;
 use text::digest::Sha256;
 use tokio::sync::OnceCell;
-
-use runbook::inventory::Helper;
 
 /// First argument that makes the program answer a request on a host.
 pub const ANSWER: &str = "__answer";
@@ -25,7 +23,6 @@ const BYTES_MAX: u64 = 512 * 1024 * 1024;
 const READ_BYTES: usize = 256 * 1024;
 
 /// The program file of an inventory. It is read when a host first needs it.
-#[derive(Debug)]
 pub struct Binary {
     path: PathBuf,
     /// A program that needs shared libraries is not sent.
@@ -43,14 +40,6 @@ pub struct Packed {
     pub machine: Option<&'static str>,
     /// The program file, compressed with gzip.
     pub gzip: Vec<u8>,
-}
-
-impl Debug for Packed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Packed")
-            .field("sha256", &self.sha256)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Binary {
@@ -133,34 +122,39 @@ struct Program {
 
 impl Program {
     /// Type of the segment that names the loader.
-    const LOADER: u64 = 3;
+    const LOADER: usize = 3;
 
     fn of(head: &[u8]) -> Option<Self> {
         if !head.starts_with(b"\x7fELF\x02\x01") {
             return None;
         }
-        let number = |at: u64, len: u64| {
-            let (from, to) = (
-                usize::try_from(at).ok()?,
-                usize::try_from(at.checked_add(len)?).ok()?,
-            );
-            Some(
-                head.get(from..to)?
-                    .iter()
-                    .rev()
-                    .fold(0, |number, byte| number << 8 | u64::from(*byte)),
-            )
-        };
-        let machine = match number(18, 2)? {
+
+        let machine = match number(head, 18, 2)? {
             62 => Some("x86_64"),
             183 => Some("aarch64"),
             _ => None,
         };
-        let (parts, part_bytes, count) = (number(32, 8)?, number(54, 2)?, number(56, 2)?);
-        let part = |at: u64| number(parts.checked_add(at * part_bytes)?, 4);
-        let is_static = (0..count).all(|at| part(at).is_some_and(|kind| kind != Self::LOADER));
+        let (parts, part_bytes, count) = (
+            number(head, 32, 8)?,
+            number(head, 54, 2)?,
+            number(head, 56, 2)?,
+        );
+        let is_static = (0..count).all(|at| {
+            let kind = parts
+                .checked_add(at * part_bytes)
+                .and_then(|at| number(head, at, 4));
+            kind.is_some_and(|kind| kind != Self::LOADER)
+        });
         Some(Self { machine, is_static })
     }
+}
+
+/// Reads a little-endian number of `len` bytes.
+fn number(head: &[u8], at: usize, len: usize) -> Option<usize> {
+    let bytes = head.get(at..)?.get(..len)?;
+    bytes.iter().rev().try_fold(0_usize, |number, byte| {
+        Some(number.checked_mul(256)? + usize::from(*byte))
+    })
 }
 
 #[cfg(test)]

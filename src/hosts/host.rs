@@ -1,22 +1,27 @@
 //! Everything that can be done on a host.
 
-use std::{fmt::Debug, sync::Arc, time::Duration};
+use std::{
+    fmt::{Debug, Display},
+    sync::Arc,
+    time::Duration,
+};
 
 use async_trait::async_trait;
+use runbook::model::HostName;
 use thiserror::Error;
 use tokio::io::AsyncRead;
 
-use super::{
+use crate::{
     Attributes, Claim, Entry, FileContent, Identity, Output, Precondition, Proc, Quiet, Ran, Run,
-    Stat, Stop, Written,
+    Stat, Stop, Written, bytes::number,
 };
-use runbook::model::HostName;
 
-/// Reason why a directory is not renamed.
-pub(super) const IN_USE: &str = "it is in use: a process has locked its file LOCK";
-/// Reason why the result of a change is unknown.
-pub(super) const OVERWRITTEN: &str =
-    "it does not contain what was just written: someone else is writing to it";
+/// Reason why a file is not read.
+pub(super) const NOT_A_FILE: &str = "not a regular file";
+/// Reason why processes are not listed.
+pub(super) const HIDDEN: &str = "processes of other users are hidden from this user";
+
+pub(crate) type Result<T, E = HostError> = std::result::Result<T, E>;
 
 /// Why something could not be done on a host. Each message contains the path.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -154,6 +159,41 @@ pub struct Aside<'a> {
     pub like: &'a Attributes,
 }
 
+impl HostError {
+    pub(crate) fn io(doing: &'static str, path: impl Display, why: impl Display) -> Self {
+        Self::Io {
+            doing,
+            path: path.to_string(),
+            why: why.to_string(),
+        }
+    }
+
+    pub(crate) fn lost(doing: &'static str, path: &str, why: impl Display) -> Self {
+        Self::Lost {
+            doing,
+            path: path.to_owned(),
+            why: why.to_string(),
+        }
+    }
+
+    pub(crate) fn refused(path: &str, why: &'static str) -> Self {
+        Self::Refused {
+            path: path.to_owned(),
+            why,
+        }
+    }
+
+    pub(crate) fn not_reached(why: impl Display) -> Self {
+        Self::NotReached {
+            why: why.to_string(),
+        }
+    }
+
+    pub(crate) fn too_many(path: impl Display, limit: usize) -> Self {
+        Self::io("list", path, format!("more than {limit} names"))
+    }
+}
+
 impl From<HostError> for String {
     /// Checks describe in words why they found nothing out.
     fn from(error: HostError) -> Self {
@@ -168,7 +208,7 @@ pub trait Host: Debug + Send + Sync {
     fn name(&self) -> &HostName;
 
     /// Returns which machine answers, and as which user.
-    async fn identity(&self) -> Result<Identity, HostError>;
+    async fn identity(&self) -> Result<Identity>;
 
     /// Returns the same host with conditions. The command of the first change tests them again, and changes
     /// nothing if one is no longer met. Later changes do not test them, because a partial action would be
@@ -178,14 +218,13 @@ pub trait Host: Debug + Send + Sync {
     }
 
     /// Runs a program without a terminal in its own session, and passes its output to `output` while it runs.
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran, HostError>;
+    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran>;
 
     /// Returns the time on the host's clock in milliseconds, if it answers within this time.
     async fn now_ms(&self, within: Duration) -> Option<i64> {
-        let run = Run::new(["date", "+%s"].map(str::to_owned).to_vec(), within);
+        let run = Run::of(&["date", "+%s"], within);
         let ran = self.exec(&run, &Quiet, &Stop::never()).await.ok()?;
-        let seconds: i64 = String::from_utf8_lossy(&ran.stdout).trim().parse().ok()?;
-        seconds.checked_mul(1000)
+        number::<i64>(&ran.stdout)?.checked_mul(1000)
     }
 
     /// Sends a request to the copy of Firstlight on the host, to avoid transferring large files. `None` if no
@@ -196,19 +235,19 @@ pub trait Host: Debug + Send + Sync {
         _within: Duration,
         _output: &dyn Output,
         _stop: &Stop,
-    ) -> Result<Option<Vec<u8>>, HostError> {
+    ) -> Result<Option<Vec<u8>>> {
         Ok(None)
     }
 
     /// Reads a whole file of at most `limit` bytes.
-    async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError>;
+    async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>>;
 
     /// Reads the last `limit` bytes of a file, starting at the beginning of a line; the whole file if it is
     /// shorter.
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError>;
+    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>>;
 
     /// Returns the file as a stream.
-    async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>, HostError>;
+    async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>>;
 
     /// Writes a file atomically: temporary name, sync, digest check, rename, and sync of the directory. `like`
     /// sets owner and mode. For a link, the target file is replaced.
@@ -218,49 +257,39 @@ pub trait Host: Debug + Send + Sync {
         from: &mut (dyn AsyncRead + Send + Unpin),
         like: &Attributes,
         sha256: Option<&str>,
-    ) -> Result<Written, HostError>;
+    ) -> Result<Written>;
 
     /// Reads several files of at most `limit` bytes each, with their metadata, in one round trip; `None` for
     /// missing ones. Links are followed.
-    async fn read_files(
-        &self,
-        paths: &[&str],
-        limit: u64,
-    ) -> Result<Vec<Option<FileContent>>, HostError>;
+    async fn read_files(&self, paths: &[&str], limit: u64) -> Result<Vec<Option<FileContent>>>;
 
     /// Replaces a file's content like [`Host::write_atomic`], but only if it is still as it was read. Saves the
     /// old content first if requested, and reads the new content back.
-    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<(), HostError>;
+    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<()>;
 
     /// Returns the metadata of a path without following links; `None` if it does not exist.
-    async fn stat(&self, path: &str) -> Result<Option<Stat>, HostError>;
+    async fn stat(&self, path: &str) -> Result<Option<Stat>>;
 
     /// Lists a directory, sorted by name. More than `limit` entries are an error.
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>, HostError>;
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>>;
 
     /// Lists all files below a path, sorted by relative path. Includes SHA-256 if all files together have at
     /// most `digested` bytes; 0 turns that off. More than `limit` entries are an error.
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>, HostError>;
+    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>>;
 
     /// Renames within one file system; never overwrites.
-    async fn rename(&self, from: &str, to: &str) -> Result<(), HostError>;
+    async fn rename(&self, from: &str, to: &str) -> Result<()>;
 
     /// Removes a file, or a directory with its contents; returns false if there was nothing. Links are not
     /// followed. Also removes the temporary file of an interrupted [`Host::write_atomic`]. A directory that is
     /// in use is not removed, as in [`Host::set_aside`].
-    async fn remove(&self, path: &str) -> Result<bool, HostError>;
+    async fn remove(&self, path: &str) -> Result<bool>;
 
     /// Creates one directory with this owner and mode; its parent must exist.
-    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<(), HostError>;
+    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<()>;
 
     /// Examines two paths in one round trip; `limit` and `digested` are those of [`Host::tree`].
-    async fn survey(
-        &self,
-        path: &str,
-        to: &str,
-        limit: usize,
-        digested: u64,
-    ) -> Result<Site, HostError> {
+    async fn survey(&self, path: &str, to: &str, limit: usize, digested: u64) -> Result<Site> {
         let found = self.stat(path).await?;
         let entries = if found.is_some() {
             self.tree(path, limit, digested).await?
@@ -279,54 +308,48 @@ pub trait Host: Debug + Send + Sync {
     }
 
     /// Returns whether a path is a mount point, without following links. Such a path cannot be renamed.
-    async fn is_mount_point(&self, path: &str) -> Result<bool, HostError>;
+    async fn is_mount_point(&self, path: &str) -> Result<bool>;
 
     /// Writes the manifest and renames the path; a directory is replaced by an empty one with the same owner
     /// and mode. Either everything happens or nothing, even if the connection is lost. A directory is refused
     /// if a process has locked its file `LOCK`.
-    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<(), HostError>;
+    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()>;
 
     /// Renames something back. A file at the destination is renamed to `aside` first; an empty directory is
     /// removed. Either everything happens or nothing. A directory that is in use is refused, as in
     /// [`Host::set_aside`]. The manifest is removed. Returns whether there is something at `aside` now.
-    async fn put_back(
-        &self,
-        from: &str,
-        to: &str,
-        aside: &str,
-        manifest: &str,
-    ) -> Result<bool, HostError>;
+    async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool>;
 
     /// Creates a claim with these small files (name and text) in one step, so that only one of several attempts
     /// succeeds. [`HostError::AlreadyThere`] if it has an owner. It gets the owner and the write permissions of
     /// its parent directory, but refuses if everybody can write there.
-    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<(), HostError>;
+    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<()>;
 
     /// Removes a claim with all files of the owner; false if somebody else owns it now. A takeover renames the
     /// owner's directory.
-    async fn let_go(&self, claim: &Claim) -> Result<bool, HostError>;
+    async fn let_go(&self, claim: &Claim) -> Result<bool>;
 
     /// Appends to a file of exactly this length and syncs it; [`HostError::Changed`] if the length differs.
     /// [`HostError::NotFound`] also if the file was renamed in the meantime. Updates the file's time even if
     /// there are no bytes to append.
-    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<(), HostError>;
+    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<()>;
 
     /// Returns the SHA-256 of a file, in hex.
-    async fn sha256(&self, path: &str) -> Result<String, HostError>;
+    async fn sha256(&self, path: &str) -> Result<String>;
 
     /// Returns the free space for this user on the file system of `path`, in bytes.
-    async fn free_bytes(&self, path: &str) -> Result<u64, HostError>;
+    async fn free_bytes(&self, path: &str) -> Result<u64>;
 
     /// Returns the visible processes; an error if this user cannot see those of others.
-    async fn processes(&self) -> Result<Vec<Proc>, HostError>;
+    async fn processes(&self) -> Result<Vec<Proc>>;
 
     /// Returns the process that has a POSIX lock on a file, if there is one. Does not try to lock the file.
-    async fn lock_holder(&self, path: &str) -> Result<Option<i32>, HostError>;
+    async fn lock_holder(&self, path: &str) -> Result<Option<i32>>;
 
     /// Connects to `address:port` from this host, and disconnects.
     async fn connect(&self, at: &str, within: Duration) -> Answer;
 
-    /// Returns a replica's directory for the log reader.
+    /// Returns a directory for readers that need random access to its files.
     fn log_source(&self, path: &str) -> Box<dyn text::directory::Source + Send>;
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 /// Maximum length of each text.
-pub(super) const TEXT_BYTES_MAX: usize = 256;
+const TEXT_BYTES_MAX: usize = 256;
 
 /// The identity of a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,6 +18,16 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// Creates it from the texts of its fields, in their order. Only the start of each first line counts.
+    pub(crate) fn from_texts<'a>(mut texts: impl Iterator<Item = &'a str>) -> Self {
+        Self {
+            host_name: first_line(texts.next()),
+            machine_id: first_line(texts.next()),
+            boot_id: first_line(texts.next()),
+            user: first_line(texts.next()),
+        }
+    }
+
     /// Returns whether both are the same machine. Containers on one machine share the boot id, but not the
     /// name.
     pub fn same_machine(&self, other: &Self) -> bool {
@@ -29,19 +39,19 @@ impl Identity {
 /// Returns the identity of this machine.
 pub(super) fn own() -> Identity {
     let uid = rustix::process::getuid().as_raw();
-    Identity {
-        host_name: first_line("/proc/sys/kernel/hostname"),
-        machine_id: first_line("/etc/machine-id"),
-        boot_id: first_line("/proc/sys/kernel/random/boot_id"),
-        user: super::disk::user_name(uid).unwrap_or_else(|| uid.to_string()),
-    }
+    let [host_name, machine_id, boot_id] = [
+        "/proc/sys/kernel/hostname",
+        "/etc/machine-id",
+        "/proc/sys/kernel/random/boot_id",
+    ]
+    .map(|path| fs::read_to_string(path).unwrap_or_default());
+    let user = super::disk::user_name(uid).unwrap_or_else(|| uid.to_string());
+    Identity::from_texts([&*host_name, &machine_id, &boot_id, &user].into_iter())
 }
 
-fn first_line(path: &str) -> String {
-    let text = fs::read_to_string(path).unwrap_or_default();
-    text.lines()
-        .next()
-        .unwrap_or_default()
+fn first_line(text: Option<&str>) -> String {
+    let line = text.and_then(|text| text.lines().next());
+    line.unwrap_or_default()
         .chars()
         .take(TEXT_BYTES_MAX)
         .collect()

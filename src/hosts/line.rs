@@ -3,8 +3,8 @@
 //! The caller sets time limits, retries, and interprets the result.
 
 use std::{
-    fmt::{self, Debug},
-    future::Future,
+    fmt::Debug,
+    os::unix::process::ExitStatusExt as _,
     path::{Path, PathBuf},
     pin::Pin,
     process::Stdio,
@@ -13,7 +13,7 @@ use std::{
 use async_trait::async_trait;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::{HostError, Run, child, local};
+use crate::{HostError, Result, Run, child, local};
 
 /// The script's input.
 pub type Input = Box<dyn AsyncWrite + Send + Unpin>;
@@ -27,11 +27,11 @@ pub type ScriptEnding = Pin<Box<dyn Future<Output = ScriptEnd> + Send>>;
 pub trait Line: Debug + Send + Sync {
     /// Starts a POSIX sh script without a terminal, in its own shell and with `LC_ALL=C`. Returns as soon as it
     /// is on its way.
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError>;
+    async fn open(&self, script: &str) -> Result<RunningScript>;
 
     /// Does the same for a script that reads no input and starts nothing that keeps its outputs open. Such
     /// scripts can share one shell.
-    async fn open_plain(&self, script: &str) -> Result<RunningScript, HostError> {
+    async fn open_plain(&self, script: &str) -> Result<RunningScript> {
         self.open(script).await
     }
 }
@@ -51,12 +51,6 @@ pub struct RunningScript {
     pub stderr: Out,
     /// Returns how it ended.
     pub ended: ScriptEnding,
-}
-
-impl Debug for RunningScript {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Open").finish_non_exhaustive()
-    }
 }
 
 /// How a script ended, as far as known.
@@ -95,25 +89,19 @@ impl LocalLine {
 
 #[async_trait]
 impl Line for LocalLine {
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError> {
-        let argv = ["sh", "-c", script].map(str::to_owned).to_vec();
+    async fn open(&self, script: &str) -> Result<RunningScript> {
         // The caller has its own time limit.
-        let run = Run::new(argv, std::time::Duration::MAX);
+        let run = Run::of(&["sh", "-c", script], std::time::Duration::MAX);
         let mut child = child::spawn(&self.stub, &run, Stdio::piped())?;
         let (Some(stdin), Some(stdout), Some(stderr)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
-            return Err(HostError::Io {
-                doing: "run",
-                path: "sh".to_owned(),
-                why: "it has no pipes".to_owned(),
-            });
+            return Err(HostError::io("run", "sh", "it has no pipes"));
         };
-        let mut listed = child::Listed::of(&child);
+        let listed = child::Listed::of(&child);
         let ended = async move {
-            use std::os::unix::process::ExitStatusExt as _;
             let status = child.wait().await;
-            if let Some(listed) = &mut listed {
+            if let Some(listed) = listed {
                 listed.ended();
             }
             match status {

@@ -1,10 +1,10 @@
 //! Implements the host for this machine.
 //!
-//! Changes use the same scripts as on other machines. Reading and running programs need no shell: a session does that
-//! hundreds of times, and a program must end if this process is killed.
+//! Changes and rare questions use the same scripts as on other machines. Reading files and processes, appending and
+//! running programs need no shell: a session does that hundreds of times, and a program must end if this process is
+//! killed.
 
 use std::{
-    collections::BTreeSet,
     io::ErrorKind,
     path::{Path, PathBuf},
     sync::Arc,
@@ -12,31 +12,30 @@ use std::{
 };
 
 use async_trait::async_trait;
+use runbook::model::HostName;
+use text::directory::{FileEntry, Source, SourceError};
 use tokio::{
     io::AsyncRead,
     net::{TcpStream, lookup_host},
     time::timeout,
 };
 
-use super::{
-    Answer, Aside, Attributes, Claim, Entry, FileContent, Host, HostError, Identity, Output,
-    Precondition, Proc, Ran, Replacement, Run, Stat, Stop, Written, child, disk, identity,
+use crate::{
+    Answer, Aside, Attributes, Claim, Disk, Entry, FileContent, Host, HostError, Identity, Output,
+    Precondition, Proc, Ran, Replacement, Result, Run, Stat, Stop, Written, child, disk, identity,
     processes, shell::ShellHost,
 };
-use crate::Disk;
-use runbook::model::HostName;
-use text::directory::{FileEntry, Source, SourceError};
 
 /// This machine, with its name in the inventory.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct LocalHost {
     /// Makes all changes.
     shell: ShellHost,
     stub: PathBuf,
     /// While this file exists, the machine counts as switched off. Only used in practice clusters.
-    off: Option<PathBuf>,
+    pub(super) off: Option<PathBuf>,
     /// While this file exists, the disk counts as full. Only used in practice clusters.
-    full: Option<PathBuf>,
+    pub(super) full: Option<PathBuf>,
 }
 
 impl LocalHost {
@@ -50,63 +49,40 @@ impl LocalHost {
         }
     }
 
-    /// Makes the machine count as switched off while this file exists.
-    #[must_use]
-    pub fn unless(self, off: Option<PathBuf>) -> Self {
-        Self { off, ..self }
-    }
-
-    /// Makes the disk count as full while this file exists.
-    #[must_use]
-    pub fn full_with(self, full: Option<PathBuf>) -> Self {
-        Self { full, ..self }
-    }
-
     /// Returns an error if the disk is full.
-    fn has_space(&self, path: &str) -> Result<(), HostError> {
+    fn has_space(&self, path: &str) -> Result<()> {
         match self.full.as_ref().filter(|full| full.exists()) {
-            Some(full) => Err(HostError::Io {
-                doing: "write",
-                path: path.to_owned(),
-                why: format!(
+            Some(full) => {
+                let why = format!(
                     "No space left on device. This is practice: delete {} to free space",
                     full.display()
-                ),
-            }),
+                );
+                Err(HostError::io("write", path, why))
+            }
             None => Ok(()),
         }
     }
 
-    /// Returns an error if the machine is switched off.
-    fn is_off(&self) -> Result<(), HostError> {
-        match self.off.as_ref().filter(|off| off.exists()) {
-            Some(_) => Err(HostError::NotReached {
-                why: format!("{} does not answer: it is switched off", self.name()),
-            }),
-            None => Ok(()),
+    /// Returns the host for scripts, or an error if the machine is switched off.
+    fn shell(&self) -> Result<&ShellHost> {
+        if self.off.as_ref().is_some_and(|off| off.exists()) {
+            return Err(HostError::not_reached(format!(
+                "{} does not answer: it is switched off",
+                self.name()
+            )));
         }
-    }
-
-    /// Returns the host for changes, unless the machine is switched off.
-    fn shell(&self) -> Result<&ShellHost, HostError> {
-        self.is_off().map(|()| &self.shell)
+        Ok(&self.shell)
     }
 
     async fn blocking<T: Send + 'static>(
         &self,
         path: &str,
-        work: impl FnOnce(&Path) -> Result<T, HostError> + Send + 'static,
-    ) -> Result<T, HostError> {
-        self.is_off()?;
+        work: impl FnOnce(&Path) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        self.shell()?;
         let owned = PathBuf::from(path);
-        match tokio::task::spawn_blocking(move || work(&owned)).await {
-            Ok(result) => result,
-            Err(error) => Err(HostError::Io {
-                doing: "work on",
-                path: path.to_owned(),
-                why: error.to_string(),
-            }),
-        }
+        let done = tokio::task::spawn_blocking(move || work(&owned)).await;
+        done.map_err(|error| HostError::io("work on", path, error))?
     }
 }
 
@@ -128,45 +104,35 @@ impl Host for LocalHost {
         self.shell.name()
     }
 
-    async fn identity(&self) -> Result<Identity, HostError> {
+    async fn identity(&self) -> Result<Identity> {
         self.blocking("/proc", |_| Ok(identity::own())).await
     }
 
     fn guarded(&self, still: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         Some(Arc::new(Self {
             shell: self.shell.with_preconditions(still),
-            stub: self.stub.clone(),
-            off: self.off.clone(),
-            full: self.full.clone(),
+            ..self.clone()
         }))
     }
 
-    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran, HostError> {
-        self.is_off()?;
-        if run.detached.as_ref().is_some_and(|detached| detached.begun) {
-            let why = "programs on this machine end with the process that started them, and leave no result".to_owned();
-            return Err(HostError::Lost {
-                doing: "find",
-                path: run.argv.first().cloned().unwrap_or_default(),
-                why,
-            });
-        }
-        if run.detached.is_some() {
+    async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
+        self.shell()?;
+        if let Some(detached) = &run.detached {
+            if detached.begun {
+                let why = "programs on this machine end with the process that started them, and leave no result";
+                return Err(HostError::lost("find", run.program(), why));
+            }
             self.shell.check_preconditions().await?;
         }
         child::run(&self.stub, run, output, stop).await
     }
 
-    async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
+    async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
         self.blocking(path, move |path| disk::read_file(path, limit))
             .await
     }
 
-    async fn read_files(
-        &self,
-        paths: &[&str],
-        limit: u64,
-    ) -> Result<Vec<Option<FileContent>>, HostError> {
+    async fn read_files(&self, paths: &[&str], limit: u64) -> Result<Vec<Option<FileContent>>> {
         let mut found = Vec::new();
         for path in paths {
             found.push(
@@ -177,12 +143,12 @@ impl Host for LocalHost {
         Ok(found)
     }
 
-    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
+    async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
         self.blocking(path, move |path| disk::read_end(path, limit))
             .await
     }
 
-    async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>, HostError> {
+    async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>> {
         let file = self.blocking(path, disk::open).await?;
         Ok(Box::new(tokio::fs::File::from_std(file)))
     }
@@ -193,95 +159,84 @@ impl Host for LocalHost {
         from: &mut (dyn AsyncRead + Send + Unpin),
         like: &Attributes,
         sha256: Option<&str>,
-    ) -> Result<Written, HostError> {
+    ) -> Result<Written> {
         self.has_space(path)?;
         self.shell()?.write_atomic(path, from, like, sha256).await
     }
 
-    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<(), HostError> {
+    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<()> {
         self.has_space(path)?;
         self.shell()?.replace(path, change).await
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<Stat>, HostError> {
+    async fn stat(&self, path: &str) -> Result<Option<Stat>> {
         self.blocking(path, disk::stat).await
     }
 
-    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>, HostError> {
+    async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>> {
         self.blocking(path, move |path| disk::list(path, limit))
             .await
     }
 
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>, HostError> {
+    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>> {
         self.blocking(path, move |path| disk::tree(path, limit, digested))
             .await
     }
 
-    async fn rename(&self, from: &str, to: &str) -> Result<(), HostError> {
+    async fn rename(&self, from: &str, to: &str) -> Result<()> {
         self.shell()?.rename(from, to).await
     }
 
-    async fn remove(&self, path: &str) -> Result<bool, HostError> {
+    async fn remove(&self, path: &str) -> Result<bool> {
         self.shell()?.remove(path).await
     }
 
-    async fn is_mount_point(&self, path: &str) -> Result<bool, HostError> {
-        self.blocking(path, processes::is_mount_point).await
+    async fn is_mount_point(&self, path: &str) -> Result<bool> {
+        self.shell()?.is_mount_point(path).await
     }
 
-    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<(), HostError> {
+    async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()> {
         self.shell()?.set_aside(path, aside).await
     }
 
-    async fn put_back(
-        &self,
-        from: &str,
-        to: &str,
-        aside: &str,
-        manifest: &str,
-    ) -> Result<bool, HostError> {
+    async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool> {
         self.shell()?.put_back(from, to, aside, manifest).await
     }
 
-    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<(), HostError> {
+    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<()> {
         self.shell()?.make_dir(path, like).await
     }
 
-    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<(), HostError> {
+    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<()> {
         self.shell()?.take(claim, files).await
     }
 
-    async fn let_go(&self, claim: &Claim) -> Result<bool, HostError> {
+    async fn let_go(&self, claim: &Claim) -> Result<bool> {
         self.shell()?.let_go(claim).await
     }
 
-    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<(), HostError> {
+    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
         self.has_space(path)?;
         let bytes = bytes.to_vec();
         self.blocking(path, move |path| disk::append(path, at, &bytes))
             .await
     }
 
-    async fn sha256(&self, path: &str) -> Result<String, HostError> {
+    async fn sha256(&self, path: &str) -> Result<String> {
         self.blocking(path, disk::sha256).await
     }
 
-    async fn free_bytes(&self, path: &str) -> Result<u64, HostError> {
+    async fn free_bytes(&self, path: &str) -> Result<u64> {
         self.has_space(path)?;
-        self.blocking(path, |path| {
-            let found = rustix::fs::statvfs(path)
-                .map_err(|errno| disk::io_error("look at", path)(errno.into()))?;
-            Ok(found.f_bavail.saturating_mul(found.f_frsize))
-        })
-        .await
+        self.shell()?.free_bytes(path).await
     }
 
-    async fn processes(&self) -> Result<Vec<Proc>, HostError> {
+    async fn processes(&self) -> Result<Vec<Proc>> {
         // Read before the process list, because a child may end in between.
-        let before = child::sessions();
+        let mut ours = child::sessions();
         let mut found = self.blocking("/proc", |_| processes::all()).await?;
-        let ours: BTreeSet<i32> = before.into_iter().chain(child::sessions()).collect();
-        let own = i32::try_from(std::process::id()).unwrap_or(0);
+        ours.extend(child::sessions());
+        let own = std::process::id().cast_signed();
         // A new child does not have its own session yet.
         found.retain(|process| {
             process.pid != own && !ours.contains(&process.session) && !ours.contains(&process.pid)
@@ -289,18 +244,12 @@ impl Host for LocalHost {
         Ok(found)
     }
 
-    async fn lock_holder(&self, path: &str) -> Result<Option<i32>, HostError> {
-        self.blocking(path, |path| {
-            let Some(found) = disk::stat(path)? else {
-                return Ok(None);
-            };
-            processes::lock_holder(path, found.device, found.inode)
-        })
-        .await
+    async fn lock_holder(&self, path: &str) -> Result<Option<i32>> {
+        self.blocking(path, processes::lock_holder).await
     }
 
     async fn connect(&self, at: &str, within: Duration) -> Answer {
-        if let Err(error) = self.is_off() {
+        if let Err(error) = self.shell() {
             return Answer::Untried(error.to_string());
         }
         // A minimal machine may not be able to resolve this name.
@@ -310,23 +259,20 @@ impl Host for LocalHost {
         };
         match timeout(within, TcpStream::connect(own.as_deref().unwrap_or(at))).await {
             Ok(Ok(_)) => Answer::Open,
-            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => Answer::Refused,
-            Ok(Err(error))
-                if matches!(
-                    error.kind(),
-                    ErrorKind::HostUnreachable | ErrorKind::TimedOut
-                ) =>
-            {
-                Answer::Silent(error.to_string())
-            }
-            Ok(Err(error)) => Answer::Untried(error.to_string()),
+            Ok(Err(error)) => match error.kind() {
+                ErrorKind::ConnectionRefused => Answer::Refused,
+                ErrorKind::HostUnreachable | ErrorKind::TimedOut => {
+                    Answer::Silent(error.to_string())
+                }
+                _ => Answer::Untried(error.to_string()),
+            },
             Err(_) => Answer::Silent(format!("no answer within {}", ::text::words::span(within))),
         }
     }
 
     fn log_source(&self, path: &str) -> Box<dyn Source + Send> {
-        match self.is_off() {
-            Ok(()) => Box::new(Disk::new(Path::new(path))),
+        match self.shell() {
+            Ok(_) => Box::new(Disk::new(Path::new(path))),
             Err(error) => Box::new(Away {
                 path: path.to_owned(),
                 why: error.to_string(),

@@ -3,7 +3,7 @@
 //! Files are opened for reading only, relative to the directory, through links as the service does, and without
 //! changing their access time if possible. Only regular files are read. `LOCK` is empty and is never opened:
 //! closing it would release a lock that this process may hold (fcntl(2)). Opened files stay open for a while,
-//! so that a table can still be read after a running replica deletes it.
+//! so that a file can still be read after the running service deletes it.
 
 use std::{
     fs::File,
@@ -21,11 +21,11 @@ use text::directory::{FileEntry, Source, SourceError};
 
 use crate::lock;
 
-/// Maximum number of names in one directory; a log of 250 MB has about a hundred.
+/// Maximum number of names in one directory; a database of 250 MB has about a hundred.
 const NAMES_MAX: usize = 100_000;
 /// Maximum number of open files, well below the usual limit of 1024.
 const OPEN_MAX: usize = 64;
-/// The file that replicas lock.
+/// The file that the service locks.
 const LOCK: &str = "LOCK";
 
 /// A directory, which is opened again for each listing and each read.
@@ -85,7 +85,7 @@ impl Disk {
         regular(&found)?;
         if statat(&directory, LOCK, AtFlags::empty()).is_ok_and(|lock| same(&lock, &found)) {
             return Err(SourceError::Io(
-                "replicas lock this file, so Firstlight never opens it".to_owned(),
+                "the service locks this file, so Firstlight never opens it".to_owned(),
             ));
         }
         let file = without_access_time(|more| {
@@ -115,7 +115,7 @@ impl Disk {
         // Never allocate more than the file has.
         let there = file
             .metadata()
-            .map_err(|error| io_error(&error))?
+            .map_err(io_error)?
             .len()
             .saturating_sub(offset);
         into.resize(usize::try_from(len.min(there)).unwrap_or(usize::MAX), 0);
@@ -125,7 +125,7 @@ impl Disk {
                 Ok(0) => break,
                 Ok(count) => filled += count,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(io_error(&error)),
+                Err(error) => return Err(io_error(error)),
             }
         }
         Ok(filled)
@@ -157,11 +157,11 @@ fn source_error(error: Errno) -> SourceError {
         Errno::NOENT => SourceError::NotFound,
         Errno::ACCESS | Errno::PERM => SourceError::Denied,
         Errno::NOTDIR => SourceError::NotADirectory,
-        other => io_error(&std::io::Error::from(other)),
+        other => io_error(other.into()),
     }
 }
 
-fn io_error(error: &std::io::Error) -> SourceError {
+fn io_error(error: std::io::Error) -> SourceError {
     SourceError::Io(error.to_string())
 }
 

@@ -1,13 +1,14 @@
 //! Access to hosts through one trait, so that actions do not depend on how a machine is reached.
 //!
-//! Runs programs without a terminal, and handles files, processes and ports. It knows nothing about services,
-//! flags and schedulers, never retries, and does not decide what a failure means for a step. It handles
+//! Runs programs without a terminal, and handles files, processes and ports. It knows nothing about services
+//! and systems, never retries, and does not decide what a failure means for a step. It handles
 //! children that ignore signals, print without end, open the terminal, leave a daemon behind or never end, and
 //! files that are huge, disappear or belong to another user.
 
+mod bytes;
 mod capture;
 mod child;
-mod detached_id;
+
 mod disk;
 mod exec_stub;
 pub mod file_locks;
@@ -26,8 +27,8 @@ pub mod ssh;
 mod stop;
 pub mod tls;
 
-pub use child::{End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
-pub use detached_id::DetachedId;
+pub use child::{DetachedId, End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
+
 pub use disk::{Attributes, Entry, FileContent, FileKind, Stat, Written, bytes_of, user_name};
 pub use exec_stub::{EXEC_STUB, exec_stub};
 pub use host::{Answer, Aside, Host, HostError, Replacement, Site, above};
@@ -42,6 +43,7 @@ pub use ssh::{Person, Trouble};
 pub use stop::{Stop, Stopper};
 pub use text::clean;
 
+use host::Result;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Locks a value. It stays usable after a panic of another thread.

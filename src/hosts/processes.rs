@@ -2,8 +2,12 @@
 
 use std::{fs, path::Path};
 
-use super::{HostError, disk::io_error};
-pub(super) use crate::file_locks::{holder_in, mounted, numbers};
+use crate::{
+    HostError, Result,
+    disk::{self, io_error},
+    file_locks::{holder_in, mounted, numbers},
+    host::HIDDEN,
+};
 
 /// Maximum number of processes; far above the usual `pid_max`.
 const PROCESSES_MAX: usize = 262_144;
@@ -11,9 +15,6 @@ const PROCESSES_MAX: usize = 262_144;
 const PAGE_BYTES: usize = 4_096;
 /// Ticks per second in `/proc/PID/stat` (`USER_HZ`): 100 on every Linux architecture.
 const TICKS: i64 = 100;
-
-/// The kernel's list of mount points.
-const MOUNTS: &str = "/proc/self/mountinfo";
 
 /// One process.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,16 +90,11 @@ pub(super) fn is_class(text: &str) -> bool {
         })
 }
 
-pub(super) fn all() -> Result<Vec<Proc>, HostError> {
+pub(super) fn all() -> Result<Vec<Proc>> {
     // With the mount option `hidepid`, processes of other users are hidden, so an empty result would mean
     // nothing.
     if fs::read("/proc/1/stat").is_err() {
-        let why = "processes of other users are hidden from this user".to_owned();
-        return Err(HostError::Io {
-            doing: "look at",
-            path: "/proc".to_owned(),
-            why,
-        });
+        return Err(HostError::io("look at", "/proc", HIDDEN));
     }
     let booted_ms = booted_ms();
     let names = fs::read_dir("/proc").map_err(io_error("list", Path::new("/proc")))?;
@@ -115,16 +111,16 @@ pub(super) fn all() -> Result<Vec<Proc>, HostError> {
 fn one(pid: i32, booted_ms: i64) -> Option<Proc> {
     let stat = fs::read(format!("/proc/{pid}/stat")).ok()?;
     let command_line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-    from_stat(pid, &stat, shown(&command_line), booted_ms)
+    from_stat(pid, &stat, split_args(&command_line, 0), booted_ms)
 }
 
-/// Splits a command line into its arguments.
-pub(super) fn shown(command_line: &[u8]) -> Vec<String> {
-    let args = command_line.strip_suffix(b"\0").unwrap_or(command_line);
+/// Splits a command line into its arguments, each of which ends with this byte.
+pub(super) fn split_args(command_line: &[u8], end: u8) -> Vec<String> {
+    let args = command_line.strip_suffix(&[end]).unwrap_or(command_line);
     if args.is_empty() {
         return Vec::new();
     }
-    args.split(|byte| *byte == 0)
+    args.split(|byte| *byte == end)
         .map(|arg| String::from_utf8_lossy(arg).into_owned())
         .collect()
 }
@@ -134,15 +130,15 @@ pub(super) fn from_stat(pid: i32, stat: &[u8], args: Vec<String>, booted_ms: i64
     // The name in parentheses may itself contain parentheses and spaces, so the fields start after the last
     // parenthesis.
     let after = stat.iter().rposition(|byte| *byte == b')')?;
-    let fields = String::from_utf8_lossy(stat.get(after + 1..)?).into_owned();
+    let fields = String::from_utf8_lossy(stat.get(after + 1..)?);
     let fields: Vec<&str> = fields.split_ascii_whitespace().collect();
-    let number = |at: usize| fields.get(at).and_then(|text| text.parse::<i64>().ok());
+
     Some(Proc {
         pid,
         zombie: matches!(fields.first(), Some(&("Z" | "X"))),
-        parent: number(1).and_then(|id| i32::try_from(id).ok())?,
-        session: number(3).and_then(|id| i32::try_from(id).ok())?,
-        started_ms: booted_ms + number(19)? * 1000 / TICKS,
+        parent: fields.get(1)?.parse().ok()?,
+        session: fields.get(3)?.parse().ok()?,
+        started_ms: booted_ms + fields.get(19)?.parse::<i64>().ok()? * 1000 / TICKS,
         args,
     })
 }
@@ -155,54 +151,25 @@ fn booted_ms() -> i64 {
     seconds.unwrap_or(0) * 1000
 }
 
-fn kernel_list(path: &str) -> Result<String, HostError> {
+fn kernel_list(path: &str) -> Result<String> {
     fs::read_to_string(path).map_err(io_error("read", Path::new(path)))
 }
 
 /// Returns the process with a lock on this file, after following links.
-pub(super) fn lock_holder(path: &Path, device: u64, inode: u64) -> Result<Option<i32>, HostError> {
-    let (locks, mounts) = (kernel_list("/proc/locks")?, kernel_list(MOUNTS)?);
-    let path = fs::canonicalize(path).map_err(io_error("follow", path))?;
-    Ok(holder_in(
-        &locks,
-        inode,
-        &[numbers(device), mounted(&mounts, &path.to_string_lossy())],
-    ))
-}
-
-/// Returns whether a path is a mount point, without following a link.
-pub(super) fn is_mount_point(path: &Path) -> Result<bool, HostError> {
-    let mounts = kernel_list(MOUNTS)?;
-    // The parent directory may be a link.
-    let real = match (path.parent().map(fs::canonicalize), path.file_name()) {
-        (Some(Ok(above)), Some(name)) => above.join(name),
-        (Some(Err(error)), _) if error.kind() != std::io::ErrorKind::NotFound => {
-            return Err(io_error("follow", path)(error));
-        }
-        _ => return Ok(false),
+pub(super) fn lock_holder(path: &Path) -> Result<Option<i32>> {
+    let Some(found) = disk::stat(path)? else {
+        return Ok(None);
     };
-    let mut points = mounts.lines().filter_map(|line| line.split(' ').nth(4));
-    Ok(points.any(|point| unescaped(point) == real.as_os_str().as_encoded_bytes()))
-}
-
-/// Decodes a path from the kernel's lists, where spaces and backslashes are octal numbers.
-pub(super) fn unescaped(listed: &str) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let mut rest = listed;
-    while let Some((before, after)) = rest.split_once('\\') {
-        bytes.extend_from_slice(before.as_bytes());
-        let digits = after
-            .get(..3)
-            .and_then(|digits| u8::from_str_radix(digits, 8).ok());
-        bytes.push(digits.unwrap_or(b'\\'));
-        rest = if digits.is_some() {
-            after.get(3..).unwrap_or_default()
-        } else {
-            after
-        };
-    }
-    bytes.extend_from_slice(rest.as_bytes());
-    bytes
+    let (locks, mounts) = (
+        kernel_list("/proc/locks")?,
+        kernel_list("/proc/self/mountinfo")?,
+    );
+    let path = fs::canonicalize(path).map_err(io_error("follow", path))?;
+    let devices = [
+        numbers(found.device),
+        mounted(&mounts, &path.to_string_lossy()),
+    ];
+    Ok(holder_in(&locks, found.inode, &devices))
 }
 
 #[cfg(test)]
@@ -225,11 +192,11 @@ mod tests {
             let stat = b"7 (java) S 1 7 7 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 5 0";
             from_stat(7, stat, args, 0).unwrap()
         };
-        let scheduler = "org.apache.aurora.scheduler.app.SchedulerMain";
-        let has = |program: &str, class: &str, len| process(program, class, len).has(scheduler);
-        assert_eq!(has("/usr/bin/java", scheduler, PAGE_BYTES), None);
-        assert_eq!(has("/usr/bin/java", scheduler, 2 * PAGE_BYTES), Some(false));
-        assert_eq!(has("/usr/bin/python3", scheduler, PAGE_BYTES), Some(false));
+        let service = "org.example.service.app.ServiceMain";
+        let has = |program: &str, class: &str, len| process(program, class, len).has(service);
+        assert_eq!(has("/usr/bin/java", service, PAGE_BYTES), None);
+        assert_eq!(has("/usr/bin/java", service, 2 * PAGE_BYTES), Some(false));
+        assert_eq!(has("/usr/bin/python3", service, PAGE_BYTES), Some(false));
         let short = |class: &str| {
             let mut process = process("java", class, PAGE_BYTES);
             let jars = PAGE_BYTES - "java -Xmx4g -cp  ".len() - class.len() - " -x=12345".len();
@@ -246,8 +213,8 @@ mod tests {
             assert!(process.is_cut_off());
             process
         };
-        assert_eq!(short("org.example.Other").has(scheduler), Some(false));
-        assert_eq!(short(scheduler).has(scheduler), Some(true));
-        assert_eq!(short(scheduler).has("-cluster_name=west"), None);
+        assert_eq!(short("org.example.Other").has(service), Some(false));
+        assert_eq!(short(service).has(service), Some(true));
+        assert_eq!(short(service).has("-cluster_name=west"), None);
     }
 }

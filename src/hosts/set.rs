@@ -6,19 +6,22 @@ use std::{
     sync::Arc,
 };
 
+use runbook::{
+    inventory::{Inventory, Reach},
+    model::{HostName, LOCAL},
+};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::{
+    sync::{OnceCell, Semaphore},
+    task::JoinSet,
+};
 
-use super::{
+use crate::{
     Host, HostError, Identity, LocalHost,
     helper::Binary,
     identity, local,
     shell::ShellHost,
     ssh::{self, Master, NotOpened, Person, SshLine, Trouble},
-};
-use runbook::{
-    inventory::{Inventory, Reach},
-    model::{HostName, LOCAL},
 };
 
 /// Number of open files per host: the socket of the connection, the pipes of a command, its output file, and a
@@ -37,7 +40,7 @@ const FILES_MIN: u64 = 256;
 #[derive(Debug, Clone)]
 pub struct Hosts {
     by_name: Arc<BTreeMap<HostName, Arc<dyn Host>>>,
-    ssh_hosts: Arc<Vec<SshHost>>,
+    ssh_hosts: Arc<[Arc<SshHost>]>,
     /// The hosts that are this machine.
     local_hosts: Arc<Vec<HostName>>,
     shared: Arc<ssh::Shared>,
@@ -49,7 +52,7 @@ pub struct Hosts {
 struct SshHost {
     name: HostName,
     master: Arc<Master>,
-    shell: Arc<ShellHost>,
+    shell: ShellHost,
     same_machine: bool,
 }
 
@@ -139,27 +142,23 @@ impl Hosts {
                 }
                 Reach::Ssh(reach) => {
                     let master = ssh::JumpHosts::host(&shared, &reach.to, reach.port);
-                    let (name, same_machine) = (host.name.clone(), reach.same_machine);
                     let line = SshLine::new(Arc::clone(&master), reach.sudo.clone());
-                    let shell = ShellHost::new(name.clone(), Arc::new(line));
-                    let shell = Arc::new(match &binary {
-                        Some(binary) => shell.with_helper(Arc::clone(binary)),
-                        None => shell,
-                    });
-                    ssh_hosts.push(SshHost {
-                        name,
+                    let shell = ShellHost::new(host.name.clone(), Arc::new(line))
+                        .with_helper(binary.clone());
+                    ssh_hosts.push(Arc::new(SshHost {
+                        name: host.name.clone(),
                         master,
-                        shell: Arc::clone(&shell),
-                        same_machine,
-                    });
-                    shell
+                        shell: shell.clone(),
+                        same_machine: reach.same_machine,
+                    }));
+                    Arc::new(shell)
                 }
             };
             by_name.insert(host.name.clone(), reached);
         }
         Self {
             by_name: Arc::new(by_name),
-            ssh_hosts: Arc::new(ssh_hosts),
+            ssh_hosts: ssh_hosts.into(),
             local_hosts: Arc::new(local_hosts),
             shared,
             at_once,
@@ -215,32 +214,28 @@ impl Hosts {
                 next.extend(connecting.log_in_to_jump_host(behind).await);
             }
         }
-        for (at, (reached, error)) in std::mem::take(&mut connecting.logins) {
-            connecting.log_in(at, reached, &error).await;
+        for (at, error) in std::mem::take(&mut connecting.logins) {
+            connecting.log_in(at, &error).await;
         }
         connecting.finished.into_values().collect()
     }
 
-    /// Connects to these hosts in parallel, without a user.
-    fn open_all(
-        &self,
-        hosts: &[usize],
-    ) -> tokio::task::JoinSet<(usize, (Reached, Option<NotOpened>))> {
-        let turns = Arc::new(Semaphore::new(self.at_once));
-        let mut opening = tokio::task::JoinSet::new();
-        for at in hosts.iter().copied() {
-            let Some(SshHost { name, master, .. }) = self.ssh_hosts.get(at) else {
-                continue;
-            };
-            let (turns, name, master) = (Arc::clone(&turns), name.clone(), Arc::clone(master));
-            let host = self.get(&name);
-            opening.spawn(async move {
-                let _turn = turns.acquire().await;
-                let reached = reach(&name, &master, host.as_deref(), Person::Away).await;
-                (at, reached)
-            });
-        }
-        opening
+    /// Opens the connection to the ssh host with this index, and asks for its identity.
+    async fn reach(&self, at: usize, person: Person) -> Option<(Reached, Option<NotOpened>)> {
+        let SshHost { name, master, .. } = &**self.ssh_hosts.get(at)?;
+        let error = master.open(person).await.err();
+        let found = match &error {
+            Some(error) => Err(error.why.clone()),
+            None => self.get(name)?.identity().await.map_err(String::from),
+        };
+        Some((
+            Reached {
+                name: name.clone(),
+                to: master.to().to_owned(),
+                found,
+            },
+            error,
+        ))
     }
 
     /// Returns a warning for each pair of names that are one machine, because everything would be done twice
@@ -292,12 +287,8 @@ impl Hosts {
     /// ended, and one about hosts where that is unknown. Unreachable hosts were already reported.
     pub async fn others(&self, session: &str) -> Vec<String> {
         let looked = self.on_all(|host| {
-            let (name, host, session) = (
-                host.name.clone(),
-                Arc::clone(&host.shell),
-                session.to_owned(),
-            );
-            async move { (name, host.others(&session).await) }
+            let session = session.to_owned();
+            async move { (host.name.clone(), host.shell.others(&session).await) }
         });
         let (mut sessions, mut hosts, mut unseen, mut why) =
             (BTreeSet::new(), Vec::new(), Vec::new(), None);
@@ -319,14 +310,14 @@ impl Hosts {
             format!(
                 "SOMEONE ELSE may be working on {}: {} ran commands there in the last 24 hours, without finishing. \
                  To continue your own session instead: `firstlight resume {first}`",
-                some(hosts),
-                some(sessions.iter().map(|session| named(session)).collect()),
+                first_names(hosts),
+                first_names(sessions.iter().map(|session| session_title(session)).collect()),
             )
         });
         let unknown = why.map(|why| {
             format!(
                 "it is unknown whether someone else is working on {}: {why}",
-                some(unseen)
+                first_names(unseen)
             )
         });
         others.into_iter().chain(unknown).collect()
@@ -335,8 +326,8 @@ impl Hosts {
     /// Deletes the files that hosts kept about a session's programs. Returns what could not be deleted.
     pub async fn clear(&self, session: &str) -> Vec<String> {
         let said = self.on_all(|host| {
-            let (host, session) = (Arc::clone(&host.shell), session.to_owned());
-            async move { host.clear(&session).await }
+            let session = session.to_owned();
+            async move { host.shell.clear(&session).await }
         });
         said.await.into_iter().flatten().collect()
     }
@@ -344,16 +335,10 @@ impl Hosts {
     /// Deletes the copies of Firstlight and closes all connections. If a program still runs over a connection,
     /// its result is unknown, unless the host keeps it.
     pub async fn close(&self) {
-        self.on_all(|host| {
-            let shell = Arc::clone(&host.shell);
-            async move { shell.leave().await }
-        })
-        .await;
-        self.on_all(|host| {
-            let master = Arc::clone(&host.master);
-            async move { master.close().await }
-        })
-        .await;
+        self.on_all(|host| async move { host.shell.leave().await })
+            .await;
+        self.on_all(|host| async move { host.master.close().await })
+            .await;
         for jump_host in self.shared.jump_hosts.all() {
             jump_host.close().await;
         }
@@ -363,11 +348,11 @@ impl Hosts {
     /// Runs a task on all ssh hosts, several at a time.
     async fn on_all<W: Future<Output: Send + 'static> + Send + 'static>(
         &self,
-        work: impl Fn(&SshHost) -> W,
+        work: impl Fn(Arc<SshHost>) -> W,
     ) -> Vec<W::Output> {
         let turns = Arc::new(Semaphore::new(self.at_once));
-        let mut doing = tokio::task::JoinSet::new();
-        for work in self.ssh_hosts.iter().map(work) {
+        let mut doing = JoinSet::new();
+        for work in self.ssh_hosts.iter().cloned().map(work) {
             let turns = Arc::clone(&turns);
             doing.spawn(async move {
                 let _turn = turns.acquire().await;
@@ -379,7 +364,7 @@ impl Hosts {
 }
 
 /// Returns the first names, and how many more there are.
-fn some(mut names: Vec<String>) -> String {
+fn first_names(mut names: Vec<String>) -> String {
     names.sort();
     let more = names.len().saturating_sub(NAMED_MAX);
     names.truncate(NAMED_MAX);
@@ -415,7 +400,7 @@ struct Connecting<'a> {
     tell: &'a dyn Fn(ReachEvent<'_>),
     finished: BTreeMap<usize, Reached>,
     /// Hosts whose own login needs the user.
-    logins: BTreeMap<usize, (Reached, NotOpened)>,
+    logins: BTreeMap<usize, NotOpened>,
     /// Jump hosts for which the user was already asked.
     asked: Vec<Arc<Master>>,
 }
@@ -428,10 +413,18 @@ impl Connecting<'_> {
 
     /// Connects to these hosts without the user. Returns the jump hosts that need the user.
     async fn open(&mut self, hosts: &[usize]) -> Vec<Behind> {
-        let mut opening = self.hosts.open_all(hosts);
+        let turns = Arc::new(Semaphore::new(self.hosts.at_once));
+        let mut opening = JoinSet::new();
+        for &at in hosts {
+            let (turns, hosts) = (Arc::clone(&turns), self.hosts.clone());
+            opening.spawn(async move {
+                let _turn = turns.acquire().await;
+                (at, hosts.reach(at, Person::Away).await)
+            });
+        }
         let mut waiting: Vec<Behind> = Vec::new();
         while let Some(done) = opening.join_next().await {
-            let Ok((at, (reached, error))) = done else {
+            let Ok((at, Some((reached, error)))) = done else {
                 continue;
             };
             let error = error
@@ -441,7 +434,7 @@ impl Connecting<'_> {
                 continue;
             };
             let Some(jump_host) = error.jump_host.clone() else {
-                self.logins.insert(at, (reached, error));
+                self.logins.insert(at, error);
                 continue;
             };
             if self
@@ -479,12 +472,7 @@ impl Connecting<'_> {
             .iter()
             .map(|(_, reached)| reached.name.to_string())
             .collect();
-        (self.tell)(ReachEvent::Asks(login(
-            &jump_host,
-            &error,
-            some(names),
-            true,
-        )));
+        self.announce(&jump_host, &error, first_names(names), true);
         let opened = jump_host.open(self.person).await;
         self.asked.push(jump_host);
         let Err(error) = opened else {
@@ -498,22 +486,28 @@ impl Connecting<'_> {
     }
 
     /// Lets the user log in to a host.
-    async fn log_in(&mut self, at: usize, reached: Reached, error: &NotOpened) {
-        let Some(SshHost { name, master, .. }) = self.hosts.ssh_hosts.get(at) else {
-            return;
-        };
+    async fn log_in(&mut self, at: usize, error: &NotOpened) {
         // The same login may have been necessary for another host.
-        if !master.is_open().await {
-            (self.tell)(ReachEvent::Asks(login(
-                master,
-                error,
-                reached.name.to_string(),
-                false,
-            )));
+        if let Some(host) = self.hosts.ssh_hosts.get(at)
+            && !host.master.is_open().await
+        {
+            self.announce(&host.master, error, host.name.to_string(), false);
         }
-        let host = self.hosts.get(name);
-        let (reached, _) = reach(name, master, host.as_deref(), self.person).await;
-        self.finish(at, reached);
+        if let Some((reached, _)) = self.hosts.reach(at, self.person).await {
+            self.finish(at, reached);
+        }
+    }
+
+    /// Tells the user that ssh is about to ask.
+    fn announce(&self, master: &Master, error: &NotOpened, hosts: String, is_jump_host: bool) {
+        (self.tell)(ReachEvent::Asks(Login {
+            to: master.to(),
+            user: master.user(),
+            hosts,
+            is_jump_host,
+            trouble: error.trouble,
+            why: &error.why,
+        }));
     }
 }
 
@@ -525,52 +519,13 @@ fn local_host(inventory: &Inventory, name: &HostName, stub: Option<&Path>) -> Ar
             .filter(|_| inventory.practice)
             .map(PathBuf::from)
     });
-    let host = LocalHost::new(name.clone(), stub).unless(off);
-    Arc::new(host.full_with(full))
+    let mut host = LocalHost::new(name.clone(), stub);
+    (host.off, host.full) = (off, full);
+    Arc::new(host)
 }
 
-fn login<'a>(
-    master: &'a Master,
-    error: &'a NotOpened,
-    hosts: String,
-    is_jump_host: bool,
-) -> Login<'a> {
-    let (trouble, why) = (error.trouble, error.why.as_str());
-    Login {
-        to: master.to(),
-        user: master.user(),
-        hosts,
-        is_jump_host,
-        trouble,
-        why,
-    }
-}
-
-async fn reach(
-    name: &HostName,
-    master: &Master,
-    host: Option<&dyn Host>,
-    person: Person,
-) -> (Reached, Option<NotOpened>) {
-    let (name, to) = (name.clone(), master.to().to_owned());
-    if let Err(error) = master.open(person).await {
-        return (
-            Reached {
-                name,
-                to,
-                found: Err(error.why.clone()),
-            },
-            Some(error),
-        );
-    }
-    let found = match host {
-        Some(host) => host.identity().await.map_err(|error| error.to_string()),
-        None => Err("it is not in the inventory".to_owned()),
-    };
-    (Reached { name, to, found }, None)
-}
 /// Names a session with the time when it began, which its id starts with.
-fn named(session: &str) -> String {
+fn session_title(session: &str) -> String {
     let parts = [(0, 4), (4, 6), (6, 8), (9, 11), (11, 13)].map(|(from, to)| {
         let part = session.get(from..to)?;
         part.bytes()

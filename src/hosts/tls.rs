@@ -3,16 +3,19 @@
 //! A server's certificate is always checked, with this machine's certificate authorities or with those of one
 //! file.
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
+use std::sync::Arc;
+
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, OtherError, RootCertStore,
     SignatureScheme,
+    client::{
+        WebPkiServerVerifier,
+        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
+        verify_server_name,
+    },
+    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject as _},
+    server::ParsedCertificate,
 };
-use std::sync::Arc;
 
 /// Maximum size of a file with certificate authorities; the complete list of a machine has about 250 KB.
 pub const CA_BYTES_MAX: usize = 4 << 20;
@@ -129,14 +132,14 @@ fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<Cli
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
-        .with_safe_default_protocol_versions();
-    let config = config.map_err(|error| error.to_string())?;
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?;
     let config = if named.is_empty() {
         config.with_root_certificates(roots)
     } else {
-        let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
-        let usual =
-            usual.map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
+        let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
+            .build()
+            .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
         config
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(Named {
@@ -147,15 +150,14 @@ fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<Cli
     let Some(identity) = identity else {
         return Ok(config.with_no_client_auth());
     };
-    let certificates: Result<Vec<_>, _> =
-        CertificateDer::pem_slice_iter(&identity.certificates).collect();
-    let certificates =
-        certificates.map_err(|error| format!("the client's certificate is not PEM: {error}"))?;
-    let key = PrivateKeyDer::from_pem_slice(&identity.key);
-    let key =
-        key.map_err(|error| format!("the key of the client's certificate is not PEM: {error}"))?;
-    let fits = config.with_client_auth_cert(certificates, key);
-    fits.map_err(|error| format!("the client's certificate and its key cannot be used: {error}"))
+    let certificates = CertificateDer::pem_slice_iter(&identity.certificates)
+        .collect::<Result<_, _>>()
+        .map_err(|error| format!("the client's certificate is not PEM: {error}"))?;
+    let key = PrivateKeyDer::from_pem_slice(&identity.key)
+        .map_err(|error| format!("the key of the client's certificate is not PEM: {error}"))?;
+    config
+        .with_client_auth_cert(certificates, key)
+        .map_err(|error| format!("the client's certificate and its key cannot be used: {error}"))
 }
 
 /// Creates a client without TLS. reqwest still needs a TLS configuration and would panic without one.

@@ -9,11 +9,11 @@ use std::fmt::Write as _;
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation, ask, ask_with},
+    ask::{Feed, Operation},
     text::{ALREADY_THERE, CHANGED, one_line, word},
     write::SYNC,
 };
-use crate::{HostError, above};
+use crate::{HostError, Result, above};
 
 /// Reason why a directory cannot be used.
 pub const OPEN_TO_ALL: &str = "everybody can write to its parent directory, and could replace it";
@@ -34,7 +34,7 @@ impl Claim {
     }
 
     /// Returns the temporary path for creating and removing it.
-    fn draft(&self) -> Result<String, HostError> {
+    fn draft(&self) -> Result<String> {
         let name = self.path.rsplit('/').next().unwrap_or_default();
         let why = if !self.path.starts_with('/') || name.is_empty() {
             "it is not the absolute path of a directory"
@@ -47,10 +47,7 @@ impl Claim {
                 self.by
             ));
         };
-        Err(HostError::Refused {
-            path: self.path.clone(),
-            why,
-        })
+        Err(HostError::refused(&self.path, why))
     }
 }
 
@@ -70,7 +67,7 @@ sync_dir_of "$t"
 "#;
 
 /// Sets the paths of a claim: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
-fn places(claim: &Claim) -> Result<String, HostError> {
+fn places(claim: &Claim) -> Result<String> {
     Ok(format!(
         "t={}; c={}; w={}\n{SYNC}",
         word(&claim.path)?,
@@ -83,7 +80,7 @@ pub(super) async fn take(
     host: &ShellHost,
     claim: &Claim,
     files: &[(String, String)],
-) -> Result<(), HostError> {
+) -> Result<()> {
     let mut fill = ":".to_owned();
     for (name, text) in files {
         let _ = write!(
@@ -96,17 +93,14 @@ pub(super) async fn take(
     let take = TAKE
         .replace("ALREADY_THERE", &ALREADY_THERE.to_string())
         .replace("OPEN_TO_ALL", OPEN_TO_ALL);
-    let script = host
-        .change_script(&format!("{}fill() {{ {fill}; }}\n{take}", places(claim)?))
-        .await?;
-    let operation = Operation::moment("take", &claim.path);
-    ask(&*host.line, &script, &operation)
+    let script = format!("{}fill() {{ {fill}; }}\n{take}", places(claim)?);
+    host.change(&script, Operation::moment("take", &claim.path))
         .await?
-        .success(&operation)
+        .success()
         .map(drop)
 }
 
-pub(super) async fn let_go(host: &ShellHost, claim: &Claim) -> Result<bool, HostError> {
+pub(super) async fn let_go(host: &ShellHost, claim: &Claim) -> Result<bool> {
     let script = format!(
         "{}rm -rf -- \"$w\"; [ -d \"$t/$c\" ] || {{ echo absent; exit 0; }}\n\
          mv -f -T -- \"$t/$c\" \"$w\" || exit 1\n\
@@ -114,18 +108,11 @@ pub(super) async fn let_go(host: &ShellHost, claim: &Claim) -> Result<bool, Host
         places(claim)?
     );
     let operation = Operation::moment("release", &claim.path);
-    let said = ask(&*host.line, &host.change_script(&script).await?, &operation)
-        .await?
-        .success(&operation)?;
+    let said = host.change(&script, operation).await?.success()?;
     Ok(said.starts_with(b"removed"))
 }
 
-pub(super) async fn append(
-    host: &ShellHost,
-    path: &str,
-    at: u64,
-    bytes: &[u8],
-) -> Result<(), HostError> {
+pub(super) async fn append(host: &ShellHost, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
     // If the directory was renamed in the meantime, the file counts as missing. The shell's message does not matter.
     let script = format!(
         "{SYNC}p={}\ntool stat; regular \"$p\"; i=$(stat -c '%d %i' -- \"$p\") || exit 1\n\
@@ -136,10 +123,9 @@ pub(super) async fn append(
         word(path)?
     );
     let operation = Operation::moment("write", path);
-    let script = host.change_script(&script).await?;
-    ask_with(&*host.line, &script, &operation, Feed::Bytes(bytes))
+    host.change_with(&script, operation, Feed::Bytes(bytes))
         .await?
-        .success(&operation)
+        .success()
         .map(drop)
 }
 

@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use session::Stream;
 use tokio::{
     io::AsyncWriteExt as _,
     time::{Instant, sleep, sleep_until, timeout},
@@ -17,18 +18,18 @@ use tokio::{
 
 use super::{
     ShellHost,
-    ask::{LEAK, Operation, ScriptOutput, ask},
+    ask::{Feed, Operation, ask, last_line},
     detached_output::{Piece, Pieces},
-    detached_scripts::{KeptProgram, Program, SECOND, STILL},
-    exec::{self, ENDING_MAX, HEARD_MAX, READ_BYTES, read},
+    detached_scripts::{KeptProgram, SECOND, STILL},
+    exec::{self, ENDING_MAX, HEARD_MAX},
     text::one_line,
 };
 use crate::{
-    DetachedId, End, HostError, Output, Ran, Run, Stop,
-    capture::{Capture, end_of},
+    DetachedId, End, HostError, Output, Ran, Result, Run, Stop,
+    bytes::random_key,
+    capture::{Capture, LEAK, Pipe, end_of},
     line::{RunningScript, ScriptEnd},
 };
-use session::Stream;
 
 /// Time between a lost connection and the next one.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -46,13 +47,12 @@ pub(super) async fn run(
     detached: &DetachedId,
     output: &dyn Output,
     stop: &Stop,
-) -> Result<Ran, HostError> {
-    let heard = Capture::new(run, output);
+) -> Result<Ran> {
     let follow = Follow {
         host,
         run,
         detached,
-        heard,
+        heard: Capture::new(run, output),
         known: [0; 2],
         pid: None,
         last: None,
@@ -63,7 +63,7 @@ pub(super) async fn run(
 }
 
 /// The purpose of the next connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 enum NextLine {
     Begin,
     Find,
@@ -97,7 +97,7 @@ struct Follow<'a> {
 }
 
 impl Follow<'_> {
-    async fn until_end(mut self, stop: &Stop) -> Result<Ran, HostError> {
+    async fn until_end(mut self, stop: &Stop) -> Result<Ran> {
         let begun = Instant::now();
         let deadline = begun + self.run.timeout;
         let mut how = if self.detached.begun {
@@ -113,7 +113,7 @@ impl Follow<'_> {
                 () = sleep_until(deadline), if ending.is_none() => Round::End(End::TimedOut),
                 () = stop.stopped(), if ending.is_none() => Round::End(End::Stopped),
                 () = sleep_until(give_up), if ending.is_some() => {
-                    return Err(self.lost("it was told to stop, and did not answer".to_owned()));
+                    return Err(self.run.lost("it was told to stop, and did not answer"));
                 }
             };
             how = NextLine::Find;
@@ -122,7 +122,7 @@ impl Follow<'_> {
                 Round::Broke(why)
                     if self.detached.begun && !self.met && begun.elapsed() > FOUND_MAX =>
                 {
-                    return Err(self.lost(why));
+                    return Err(self.run.lost(why));
                 }
                 Round::Broke(why) => self.broke(&why),
                 Round::End(why) => {
@@ -135,19 +135,18 @@ impl Follow<'_> {
     }
 
     /// Starts or finds the program, and follows it until it ends or the connection is lost.
-    async fn over_one_line(&mut self, how: NextLine) -> Result<Round, HostError> {
+    async fn over_one_line(&mut self, how: NextLine) -> Result<Round> {
         if self.broken {
             sleep(AGAIN_AFTER).await;
         }
-        let key = format!("{:032x}", fastrand::u128(..));
+        let key = random_key();
         let kept = self.kept(&key);
         let (script, input) = match how {
-            NextLine::Begin => (kept.begin(&self.program()?)?, self.input()),
-            NextLine::Find => (kept.find()?, String::new()),
-        };
-        let script = match how {
-            NextLine::Begin => self.host.change_script(&script).await,
-            NextLine::Find => self.host.checked_script(&script).await,
+            NextLine::Begin => (
+                self.host.change_script(&kept.begin(self.run)?).await,
+                self.input(),
+            ),
+            NextLine::Find => (self.host.checked_script(&kept.find()?).await, String::new()),
         };
         let opened = match script {
             Ok(script) if input.is_empty() => self.host.line.open_plain(&script).await,
@@ -173,21 +172,7 @@ impl Follow<'_> {
         }
     }
 
-    fn program(&self) -> Result<Program, HostError> {
-        // The input is sent as one line, so that a lost connection never leaves the program with half of it.
-        let input = if self.run.stdin.is_some() {
-            "IFS= read -r y || exit 1\n"
-        } else {
-            ""
-        };
-        Ok(Program {
-            before: format!("{}{input}", exec::around(self.run)?),
-            has_input: self.run.stdin.is_some(),
-            words: exec::quoted_command(self.run)?,
-            longest: exec::longest(self.run),
-        })
-    }
-
+    /// The input is sent as one line, so that a lost connection never leaves the program with half of it.
     fn input(&self) -> String {
         let own = self
             .run
@@ -203,100 +188,68 @@ impl Follow<'_> {
         input: &[u8],
         mut pieces: Pieces,
         how: NextLine,
-    ) -> Result<Round, HostError> {
+    ) -> Result<Round> {
         let RunningScript {
             mut stdin,
             stdout,
             stderr,
             mut ended,
         } = open;
-        let (mut stdout, mut stderr) = (Some(stdout), Some(stderr));
-        let (mut out_bytes, mut err_bytes) = (vec![0; READ_BYTES], vec![0; READ_BYTES]);
+        let (mut stdout, mut stderr) = (Pipe::new(Some(stdout)), Pipe::new(Some(stderr)));
         let mut feeding = Box::pin(async move {
             let _ = stdin.write_all(input).await;
             let _ = stdin.shutdown().await;
         });
         let (mut fed, mut words, mut over) = (false, Vec::new(), None);
         let mut silent = Instant::now() + SILENT_MAX;
-        while over.is_none() || stdout.is_some() || stderr.is_some() {
+        while over.is_none() || stdout.is_open() || stderr.is_open() {
             tokio::select! {
                 found = &mut ended, if over.is_none() => {
                     over = Some(found);
                     silent = Instant::now() + LEAK;
                 }
-                some = read(&mut stdout, &mut out_bytes), if stdout.is_some() => match some {
-                    Some(bytes) => {
-                        pieces.take(bytes).into_iter().for_each(|piece| self.take(piece));
-                        if self.last.is_some() {
-                            // After the result, only the end of the connection follows.
-                            if over.is_none() {
-                                let _ = timeout(LEAK, ended).await;
-                            }
-                            return Ok(Round::Told);
+                bytes = stdout.read(), if stdout.is_open() => {
+                    pieces.take(bytes).into_iter().for_each(|piece| self.take(piece));
+                    if self.last.is_some() {
+                        // After the result, only the end of the connection follows.
+                        if over.is_none() {
+                            let _ = timeout(LEAK, ended).await;
                         }
+                        return Ok(Round::Told);
+                    }
+                    if !bytes.is_empty() {
                         silent = Instant::now() + if over.is_none() { SILENT_MAX } else { LEAK };
                     }
-                    None => stdout = None,
-                },
-                some = read(&mut stderr, &mut err_bytes), if stderr.is_some() => match some {
-                    Some(bytes) => words.extend(bytes.iter().take(WORDS_BYTES.saturating_sub(words.len()))),
-                    None => stderr = None,
-                },
+                }
+                bytes = stderr.read(), if stderr.is_open() => {
+                    words.extend(bytes.iter().take(WORDS_BYTES.saturating_sub(words.len())));
+                }
                 () = &mut feeding, if !fed => fed = true,
                 () = sleep_until(silent) => break,
             }
         }
-        self.without_a_word(over, words, how)
+        self.why_broken(over, &words, how).map(Round::Broke)
     }
 
-    /// Handles the end of a connection before the host said how the program ended.
-    fn without_a_word(
-        &self,
-        over: Option<ScriptEnd>,
-        err: Vec<u8>,
-        how: NextLine,
-    ) -> Result<Round, HostError> {
-        let code = match over {
-            Some(ScriptEnd::Exited(0)) => {
-                return Ok(Round::Broke("the host's answer is incomplete".to_owned()));
-            }
-            Some(ScriptEnd::Exited(code)) => code,
-            Some(ScriptEnd::NotStarted { why }) if how == NextLine::Begin => {
-                return Err(HostError::NotReached { why });
-            }
-            Some(ScriptEnd::NotStarted { why } | ScriptEnd::Lost { why }) => {
-                return Ok(Round::Broke(why));
-            }
-            Some(ScriptEnd::Signalled(signal)) => {
-                return Ok(Round::Broke(format!(
-                    "its shell was killed by signal {signal}"
-                )));
-            }
-            None => {
-                return Ok(Round::Broke(format!(
-                    "no data for {}",
-                    ::text::words::span(SILENT_MAX)
-                )));
-            }
-        };
-        let said = ScriptOutput {
-            code,
-            out: Vec::new(),
-            err,
-            sent: 0,
-        };
-        let operation = Operation::moment("run", self.path());
-        match code {
-            SECOND => Err(self.lost(format!(
-                "attempt {} was already started on this host by another process, and is not started twice",
-                self.detached.attempt
-            ))),
-            STILL => {
-                let why = format!("{}; nothing else was started", said.last_error());
-                Err(HostError::Io { doing: "run", path: self.path().to_owned(), why })
-            }
-            _ if how == NextLine::Begin => Err(said.failure(&operation)),
-            _ => Err(self.lost(format!("its result cannot be looked up: {}", said.failure(&operation)))),
+    /// Returns why a connection ended before the host said how the program ended, or an error if another connection
+    /// would not help.
+    fn why_broken(&self, over: Option<ScriptEnd>, err: &[u8], how: NextLine) -> Result<String> {
+        let operation = Operation::moment("run", self.run.program());
+        match over {
+            None => Ok(format!("no data for {}", text::words::span(SILENT_MAX))),
+            Some(ScriptEnd::NotStarted { why }) if how == NextLine::Begin => Err(HostError::NotReached { why }),
+            Some(ScriptEnd::NotStarted { why } | ScriptEnd::Lost { why }) => Ok(why),
+            Some(ScriptEnd::Signalled(signal)) => Ok(format!("its shell was killed by signal {signal}")),
+            Some(ScriptEnd::Exited(code)) => Err(match code {
+                0 => return Ok("the host's answer is incomplete".to_owned()),
+                SECOND => operation.lost(format!(
+                    "attempt {} was already started on this host by another process, and is not started twice",
+                    self.detached.attempt
+                )),
+                STILL => operation.io(format!("{}; nothing else was started", last_line(err))),
+                _ if how == NextLine::Begin => operation.failure(code, err),
+                _ => operation.lost(format!("its result cannot be looked up: {}", operation.failure(code, err))),
+            }),
         }
     }
 
@@ -332,7 +285,7 @@ impl Follow<'_> {
         }
     }
 
-    fn result(mut self, ending: Option<End>) -> Result<Ran, HostError> {
+    fn result(mut self, ending: Option<End>) -> Result<Ran> {
         let last = self.last.take().unwrap_or_default();
         let mut words = last.split_ascii_whitespace();
         let first = words.next().unwrap_or_default();
@@ -351,67 +304,49 @@ impl Follow<'_> {
         if let Some(why) = ending.filter(|_| code == "gone") {
             return Ok(self.heard.ran(why, held));
         }
-        Err(match code {
-            "never" if self.pid.is_some() || self.known != [0; 2] => self.lost(
+        let DetachedId { begun, number, .. } = *self.detached;
+        Err(self.run.lost(match code {
+            "never" if self.pid.is_some() || self.known != [0; 2] => {
                 "the host no longer knows this program: the host was restarted, or the program's files were removed"
-                    .to_owned(),
-            ),
+            }
             // The traces of an attempt's first program may have been deleted. For later ones, a missing trace
             // proves that they never started.
-            "never" if self.detached.begun && self.detached.number == 1 => self.lost(
-                "the host does not know this program: it never started there, or its files were removed".to_owned(),
-            ),
-            "never" if self.detached.begun => HostError::NotReached {
-                why: "the process that ran it had ended before this program started".to_owned(),
-            },
-            "never" => HostError::NotReached {
-                why: "the connection broke before the program started, and it will not start".to_owned(),
-            },
-            "restarted" => self.lost("the host was restarted while it ran".to_owned()),
-            "unbegun" => self.lost("the host was about to start it, but did not".to_owned()),
-            _ => self.lost("it is gone and left no exit code: someone killed it".to_owned()),
-        })
+            "never" if begun && number == 1 => {
+                "the host does not know this program: it never started there, or its files were removed"
+            }
+            "never" => {
+                return Err(HostError::not_reached(if begun {
+                    "the process that ran it had ended before this program started"
+                } else {
+                    "the connection broke before the program started, and it will not start"
+                }));
+            }
+            "restarted" => "the host was restarted while it ran",
+            "unbegun" => "the host was about to start it, but did not",
+            _ => "it is gone and left no exit code: someone killed it",
+        }))
     }
 
     /// Ends the whole process group on the host, or prevents the program from starting.
-    async fn end(&self) -> Result<(), HostError> {
-        let operation = Operation {
-            within: ENDING_MAX,
-            ..Operation::moment("end", "a program")
-        };
+    async fn end(&self) -> Result<()> {
         let script = self.kept("").end()?;
         let told = async {
-            ask(
-                &*self.host.line,
-                &self.host.checked_script(&script).await?,
-                &operation,
-            )
-            .await?
-            .success(&operation)
+            let script = self.host.checked_script(&script).await?;
+            ask(&*self.host.line, &script, exec::ending(), Feed::Nothing)
+                .await?
+                .success()
         };
         match timeout(ENDING_MAX, told).await {
-            Ok(Ok(said)) if said.starts_with(b"never") => Err(HostError::NotReached {
-                why: "it was stopped before it started".to_owned(),
-            }),
+            Ok(Ok(said)) if said.starts_with(b"never") => {
+                Err(HostError::not_reached("it was stopped before it started"))
+            }
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(error)) => Err(self.lost(format!(
+            Ok(Err(error)) => Err(self.run.lost(format!(
                 "it could not be stopped, and may still be running there: {error}"
             ))),
-            Err(_) => {
-                Err(self.lost("it could not be stopped, and may still be running there".to_owned()))
-            }
-        }
-    }
-
-    fn path(&self) -> &str {
-        self.run.argv.first().map_or("", String::as_str)
-    }
-
-    fn lost(&self, why: String) -> HostError {
-        HostError::Lost {
-            doing: "run",
-            path: self.path().to_owned(),
-            why,
+            Err(_) => Err(self
+                .run
+                .lost("it could not be stopped, and may still be running there")),
         }
     }
 }

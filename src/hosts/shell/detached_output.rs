@@ -5,11 +5,13 @@
 
 use session::Stream;
 
+use crate::bytes::cut;
+
 /// Maximum length of a piece's first line.
 const HEAD_BYTES_MAX: usize = 256;
 
 /// One piece or a part of it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, PartialEq)]
 pub(super) enum Piece {
     /// The program runs as this process, which leads its own session.
     Runs(i32),
@@ -20,7 +22,6 @@ pub(super) enum Piece {
 }
 
 /// Splits a stream into pieces.
-#[derive(Debug)]
 pub(super) struct Pieces {
     sign: Vec<u8>,
     pending: Vec<u8>,
@@ -59,19 +60,15 @@ impl Pieces {
             return false;
         };
         self.pending.drain(..at);
-        let Some(line_end) = self.pending.iter().position(|byte| *byte == b'\n') else {
+        let Some(head) = cut(&mut self.pending, "\n") else {
             let endless = self.pending.len() > HEAD_BYTES_MAX;
             if endless {
                 self.pending.drain(..self.sign.len());
             }
             return endless;
         };
-        let head: Vec<u8> = self
-            .pending
-            .drain(..=line_end)
-            .skip(self.sign.len())
-            .collect();
-        found.extend(self.headed(&String::from_utf8_lossy(&head)));
+        let head = head.get(self.sign.len()..).unwrap_or_default();
+        found.extend(self.headed(&String::from_utf8_lossy(head)));
         true
     }
 

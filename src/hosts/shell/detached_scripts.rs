@@ -17,8 +17,8 @@
 //! if scripts arrive late. A script that searches for a missing program also creates the file, and so
 //! prevents a delayed script from starting it.
 
-use super::text::word;
-use crate::{DetachedId, HostError};
+use super::{exec, text::word};
+use crate::{DetachedId, Result, Run};
 
 /// Maximum size of each saved output. The program continues if it prints more.
 pub(super) const KEPT_BYTES_MAX: u64 = 8 * 1024 * 1024;
@@ -129,38 +129,26 @@ pub(super) struct KeptProgram<'a> {
     pub known: [u64; 2],
 }
 
-/// The program to start.
-pub(super) struct Program {
-    /// Sets its environment and directory, and its input as `$y`.
-    pub before: String,
-    pub has_input: bool,
-    /// The quoted command line.
-    pub words: String,
-    /// The host ends it after this many seconds.
-    pub longest: u64,
-}
-
 impl KeptProgram<'_> {
     /// Returns the script that starts and follows the program.
-    pub fn begin(&self, program: &Program) -> Result<String, HostError> {
-        let Program {
-            before,
-            has_input,
-            words,
-            longest,
-        } = program;
-        let (feed, from) = if *has_input {
-            ("(exec 2> /dev/null; printf %b \"$y\") | ", "")
-        } else {
-            ("", "< /dev/null ")
+    pub fn begin(&self, run: &Run) -> Result<String> {
+        let before = exec::around(run)?;
+        // The input arrives as one line, and is kept in `$y`.
+        let (input, feed, from) = match run.stdin {
+            Some(_) => (
+                "IFS= read -r y || exit 1\n",
+                "(exec 2> /dev/null; printf %b \"$y\") | ",
+                "",
+            ),
+            None => ("", "", "< /dev/null "),
         };
-        let keeper = KEEPER.replace("BLOCKS", &(KEPT_BYTES_MAX / BLOCK_BYTES).to_string());
-        let keeper = keeper
+        let keeper = KEEPER
+            .replace("BLOCKS", &(KEPT_BYTES_MAX / BLOCK_BYTES).to_string())
             .replace("LATE", &crate::capture::LATE.to_string())
-            .replace("LONGEST", &longest.to_string());
-        let keeper = keeper.replace("WORDS", words);
+            .replace("LONGEST", &exec::longest(run).to_string())
+            .replace("WORDS", &exec::quoted_command(run)?);
         Ok(format!(
-            "tool setsid\n{before}{place}\
+            "tool setsid\n{before}{input}{place}\
              set --; for b in $l; do if [ -e \"$b/$s/$i\" ]; then exit {SECOND}; fi\n\
              for x in \"$b/$s\"/*; do case ${{x##*/}} in {attempt}-* | *.* | '*') continue;; esac\n\
              if runs \"$x\"; then echo \"${{x##*/}} still runs there, as process $p: wait for it, or end it with kill -- -$p\" >&2; exit {STILL}; fi\n\
@@ -178,7 +166,7 @@ impl KeptProgram<'_> {
 
     /// Returns the script that searches for the program and follows it. If it does not exist, it will never
     /// start.
-    pub fn find(&self) -> Result<String, HostError> {
+    pub fn find(&self) -> Result<String> {
         Ok(format!(
             "{sought}[ -n \"$j\" ] || {{ printf '\\036{key}ended never\\n'; exit 0; }}\n\
              exec < /dev/null\n{follow}",
@@ -189,7 +177,7 @@ impl KeptProgram<'_> {
     }
 
     /// Returns the script that ends the program. It answers `never` if it prevented the start.
-    pub fn end(&self) -> Result<String, HostError> {
+    pub fn end(&self) -> Result<String> {
         Ok(format!(
             "{sought}[ -n \"$j\" ] || {{ echo never; exit 0; }}\n\
              n=0; until runs \"$d\"; do if [ \"$z\" = . ] || [ $n -ge 30 ]; then exit 0; fi\n\
@@ -200,7 +188,7 @@ impl KeptProgram<'_> {
 
     /// Sets `$d` to the program's file. If the program was never started, creates the file to prevent that, and
     /// `$j` is empty.
-    fn sought(&self) -> Result<String, HostError> {
+    fn sought(&self) -> Result<String> {
         Ok(format!(
             "{place}fill() {{ :; }}\nj=; for b in $l; do d=$b/$s/$i; if [ -e \"$d\" ]; then j=there; break; fi; done\n\
              [ -n \"$j\" ] || take || exit 1\n",
@@ -209,7 +197,7 @@ impl KeptProgram<'_> {
     }
 
     /// Sets the variables for the directories: `$s` and `$i` below each of `$l`.
-    fn place(&self) -> Result<String, HostError> {
+    fn place(&self) -> Result<String> {
         let DetachedId {
             session,
             attempt,
@@ -245,7 +233,7 @@ const AT_WORK_MINUTES: u32 = 24 * 60;
 
 /// Prints the names of other sessions that recently started something here and have not ended, once per
 /// program.
-pub(super) fn others(session: &str) -> Result<String, HostError> {
+pub(super) fn others(session: &str) -> Result<String> {
     Ok(format!(
         "s={own}\n{PLACES}for b in $l; do find \"$b\" -mindepth 3 -type f -mmin -{AT_WORK_MINUTES} 2> /dev/null |\n\
          while IFS= read -r x; do x=${{x#\"$b\"/}}; x=${{x%%/*}}; [ \"$x\" = {own} ] || printf '%s\\n' \"$x\"; done; done; exit 0",
@@ -255,7 +243,7 @@ pub(super) fn others(session: &str) -> Result<String, HostError> {
 
 /// Deletes the files of a session and old files. Prints programs that still run, and keeps them. Also keeps the
 /// user's directory, because another session may be about to use it.
-pub(super) fn clear(session: &str) -> Result<String, HostError> {
+pub(super) fn clear(session: &str) -> Result<String> {
     Ok(format!(
         "{BOUND}{RUNS}s={session}\n{PLACES}for b in $l; do s=$b/{session}\n\
          for x in \"$s\"/*/*; do case ${{x##*/}} in *.* | '*') continue;; esac\n\

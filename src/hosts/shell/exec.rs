@@ -8,22 +8,23 @@
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    io::AsyncWriteExt as _,
     time::{Instant, sleep_until, timeout},
 };
 
 use super::{
     ShellHost,
-    ask::{LEAK, Operation, ScriptOutput, ask},
+    ask::Operation,
     detached,
     detached_scripts::{BOUND, END},
-    text::{NO_CWD, argument, one_line, reading_script, word},
+    text::{NO_CWD, argument, one_line, word},
 };
 use crate::{
-    End, HostError, Output, Ran, Run, Stop,
-    capture::{Capture, LATE, end_of},
+    End, HostError, Output, Ran, Result, Run, Stop,
+    bytes::{number, split_once},
+    capture::{Capture, LATE, LEAK, Pipe, end_of},
     frame::{Frame, Marks},
-    line::{RunningScript, ScriptEnd},
+    line::{Out, ScriptEnd, ScriptEnding},
 };
 
 /// After our time limit, the host waits this long before it ends the program itself, in case nobody else does.
@@ -32,8 +33,6 @@ const BEYOND: Duration = Duration::from_mins(1);
 pub(super) const ENDING_MAX: Duration = Duration::from_secs(20);
 /// Time after that for the host to report the end.
 pub(super) const HEARD_MAX: Duration = Duration::from_secs(10);
-/// Size of one read.
-pub(super) const READ_BYTES: usize = 16 * 1024;
 /// Environment for every program: English messages and no questions.
 const ENVIRONMENT: &str = "LC_ALL=C TERM=dumb PAGER=cat SYSTEMD_PAGER=cat SYSTEMD_COLORS=0 DEBIAN_FRONTEND=noninteractive\n\
                            export LC_ALL TERM PAGER SYSTEMD_PAGER SYSTEMD_COLORS DEBIAN_FRONTEND\n";
@@ -43,19 +42,20 @@ pub(super) async fn run(
     run: &Run,
     output: &dyn Output,
     stop: &Stop,
-) -> Result<Ran, HostError> {
+) -> Result<Ran> {
     if let Some(detached) = &run.detached {
         return detached::run(host, run, detached, output, stop).await;
     }
     let marks = Marks::new(fastrand::u128(..));
     let script = host.checked_script(&script(run, &marks)?).await?;
-    let RunningScript {
-        mut stdin,
-        stdout,
-        stderr,
-        ended,
-    } = host.line.open(&script).await?;
-    let input = input(run);
+    let open = host.line.open(&script).await?;
+    // The environment comes first, one line per variable, then the program's own input.
+    let input = [
+        variables(run).as_bytes(),
+        run.stdin.as_deref().unwrap_or_default(),
+    ]
+    .concat();
+    let mut stdin = open.stdin;
     let feeding = tokio::spawn(async move {
         // It is no error if the program does not read all of its input.
         let _ = stdin.write_all(&input).await;
@@ -70,21 +70,10 @@ pub(super) async fn run(
         heard: Capture::new(run, output),
         ending: None,
     };
-    let open = Streams {
-        stdout: Some(stdout),
-        stderr: Some(stderr),
-        ended,
-    };
-    let ran = watch.until_end(open, stop).await;
+    let pipes = [open.stdout, open.stderr].map(|from| Pipe::new(Some(from)));
+    let ran = watch.until_end(pipes, open.ended, stop).await;
     feeding.abort();
     ran
-}
-
-/// Returns the environment, one line per variable, followed by the program's own input.
-fn input(run: &Run) -> Vec<u8> {
-    let mut input = variables(run).into_bytes();
-    input.extend(run.stdin.as_deref().unwrap_or_default());
-    input
 }
 
 /// Returns the values of the variables, one per line.
@@ -96,23 +85,19 @@ pub(super) fn variables(run: &Run) -> String {
 }
 
 /// Returns the program and its arguments as words of a script.
-pub(super) fn quoted_command(run: &Run) -> Result<String, HostError> {
-    if run.argv.is_empty() {
-        return Err(HostError::Refused {
-            path: String::new(),
-            why: "there is no program to run",
-        });
-    }
-    Ok(run
-        .argv
-        .iter()
-        .map(|text| argument(text))
-        .collect::<Result<Vec<_>, _>>()?
-        .join(" "))
+pub(super) fn quoted_command(run: &Run) -> Result<String> {
+    run.check_program()?;
+    let words: Result<Vec<_>, _> = run.argv.iter().map(|text| argument(text)).collect();
+    Ok(words?.join(" "))
+}
+
+/// Returns the operation that ends a program.
+pub(super) fn ending() -> Operation<'static> {
+    Operation::moment("end", "a program").within(ENDING_MAX)
 }
 
 /// Returns the script that sets variables and directory. The values are read from the input.
-pub(super) fn around(run: &Run) -> Result<String, HostError> {
+pub(super) fn around(run: &Run) -> Result<String> {
     let cwd = match &run.cwd {
         Some(cwd) => format!("cd -- {} || exit {NO_CWD}\n", word(cwd)?),
         None => String::new(),
@@ -128,7 +113,7 @@ pub(super) fn longest(run: &Run) -> u64 {
         .min(u64::from(u32::MAX))
 }
 
-fn script(run: &Run, marks: &Marks) -> Result<String, HostError> {
+fn script(run: &Run, marks: &Marks) -> Result<String> {
     let (program, seconds) = (quoted_command(run)?, longest(run));
     let (begin, end) = (marks.begin_text(), marks.end_text());
     Ok(format!(
@@ -142,25 +127,22 @@ fn script(run: &Run, marks: &Marks) -> Result<String, HostError> {
 
 /// Returns the script that reads the variables from the input, so that their values are not visible in the
 /// process list.
-fn environment(env: &BTreeMap<String, String>) -> Result<String, HostError> {
+fn environment(env: &BTreeMap<String, String>) -> Result<String> {
     let mut script = String::new();
     for name in env.keys() {
         let first = name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_');
         if name.len() == 1 && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
-            return Err(HostError::Refused {
-                path: name.clone(),
-                why: "over ssh, the name of a variable needs more than one letter",
-            });
+            return Err(HostError::refused(
+                name,
+                "over ssh, the name of a variable needs more than one letter",
+            ));
         }
         if !first
             || !name
                 .chars()
                 .all(|char| char.is_ascii_alphanumeric() || char == '_')
         {
-            return Err(HostError::Refused {
-                path: name.clone(),
-                why: "it is not a valid variable name",
-            });
+            return Err(HostError::refused(name, "it is not a valid variable name"));
         }
         let _ = writeln!(
             script,
@@ -170,14 +152,8 @@ fn environment(env: &BTreeMap<String, String>) -> Result<String, HostError> {
     Ok(script)
 }
 
-struct Streams {
-    stdout: Option<crate::line::Out>,
-    stderr: Option<crate::line::Out>,
-    ended: crate::line::ScriptEnding,
-}
-
 /// The process on the host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 struct RemoteProcess {
     pid: i32,
     /// Start time in ticks since boot, to detect that the id was reused.
@@ -197,27 +173,25 @@ struct Watch<'a> {
 }
 
 impl Watch<'_> {
-    async fn until_end(mut self, mut open: Streams, stop: &Stop) -> Result<Ran, HostError> {
+    async fn until_end(
+        mut self,
+        [mut out, mut err]: [Pipe<Out>; 2],
+        mut script_end: ScriptEnding,
+        stop: &Stop,
+    ) -> Result<Ran> {
         let deadline = Instant::now() + self.run.timeout;
         let mut give_up = deadline;
-        let (mut out_bytes, mut err_bytes) = (vec![0; READ_BYTES], vec![0; READ_BYTES]);
         let mut ended = None;
         let mut held = false;
         let mut leak = deadline;
-        while ended.is_none() || open.stdout.is_some() || open.stderr.is_some() {
+        while ended.is_none() || out.is_open() || err.is_open() {
             tokio::select! {
-                found = &mut open.ended, if ended.is_none() => {
+                found = &mut script_end, if ended.is_none() => {
                     ended = Some(found);
                     leak = Instant::now() + LEAK;
                 }
-                read = read(&mut open.stdout, &mut out_bytes), if open.stdout.is_some() => match read {
-                    Some(bytes) => self.take_out(bytes),
-                    None => open.stdout = None,
-                },
-                read = read(&mut open.stderr, &mut err_bytes), if open.stderr.is_some() => match read {
-                    Some(bytes) => self.heard.err(bytes),
-                    None => open.stderr = None,
-                },
+                bytes = out.read(), if out.is_open() => self.take_out(bytes),
+                bytes = err.read(), if err.is_open() => self.heard.err(bytes),
                 () = sleep_until(leak), if ended.is_some() => {
                     held = true;
                     break;
@@ -229,103 +203,74 @@ impl Watch<'_> {
                     give_up = self.end(End::Stopped).await?;
                 }
                 () = sleep_until(give_up), if self.ending.is_some() && ended.is_none() => {
-                    return Err(self.lost("it was told to stop, and did not answer".to_owned()));
+                    return Err(self.run.lost("it was told to stop, and did not answer"));
                 }
             }
         }
-        let rest = self.frame.rest();
-        self.keep_out(&rest);
+        if self.head.is_none() {
+            self.heard.out(&self.frame.rest());
+        }
         self.result(ended, held)
     }
 
-    fn result(mut self, ended: Option<ScriptEnd>, held: bool) -> Result<Ran, HostError> {
-        let end = match (self.ending, ended) {
-            (Some(why), Some(ScriptEnd::Exited(_))) => why,
-            (_, Some(ScriptEnd::Exited(code))) => match self.frame.exit_code() {
-                Some(code) => end_of(code),
-                // The program was not started, and the script says why.
-                None if self.started.is_none() => {
-                    let said = ScriptOutput {
-                        code,
-                        out: Vec::new(),
-                        err: self.heard.take_err(),
-                        sent: 0,
-                    };
-                    return Err(said.failure(&Operation::moment("run", self.program())));
+    fn result(mut self, ended: Option<ScriptEnd>, held: bool) -> Result<Ran> {
+        let why = match ended {
+            Some(ScriptEnd::Exited(code)) => {
+                match self.ending.or(self.frame.exit_code().map(end_of)) {
+                    Some(end) => return Ok(self.heard.ran(end, held)),
+                    // The program was not started, and the script says why.
+                    None if self.started.is_none() => {
+                        let operation = Operation::moment("run", self.run.program());
+                        return Err(operation.failure(code, &self.heard.take_err()));
+                    }
+                    None => "its exit code is missing".to_owned(),
                 }
-                None => return Err(self.lost("its exit code is missing".to_owned())),
-            },
-            (_, Some(ScriptEnd::NotStarted { why })) => return Err(HostError::NotReached { why }),
-            (_, Some(ScriptEnd::Lost { why })) => return Err(self.lost(why)),
-            (_, Some(ScriptEnd::Signalled(signal))) => {
-                return Err(self.lost(format!("its shell was killed by signal {signal}")));
             }
-            (_, None) => return Err(self.lost("it did not end".to_owned())),
+            Some(ScriptEnd::NotStarted { why }) => return Err(HostError::NotReached { why }),
+            Some(ScriptEnd::Lost { why }) => why,
+            Some(ScriptEnd::Signalled(signal)) => {
+                format!("its shell was killed by signal {signal}")
+            }
+            None => "it did not end".to_owned(),
         };
-        Ok(self.heard.ran(end, held))
-    }
-
-    fn program(&self) -> &str {
-        self.run.argv.first().map_or("", String::as_str)
-    }
-
-    fn lost(&self, why: String) -> HostError {
-        HostError::Lost {
-            doing: "run",
-            path: self.program().to_owned(),
-            why,
-        }
+        Err(self.run.lost(why))
     }
 
     fn take_out(&mut self, bytes: &[u8]) {
         let own = self.frame.take(bytes);
         let Some(head) = &mut self.head else {
-            return self.keep_out(&own);
+            return self.heard.out(&own);
         };
         head.extend(own);
-        let Some(line_end) = head.iter().position(|byte| *byte == b'\n') else {
+        let Some((line, rest)) = split_once(head, "\n") else {
             return;
         };
-        let rest = head.split_off(line_end + 1);
-        let text = String::from_utf8_lossy(head).into_owned();
-        self.head = None;
-        let mut numbers = text.split_ascii_whitespace();
-        let pid = numbers.next().and_then(|text| text.parse().ok());
-        let at = numbers.next().and_then(|text| text.parse().ok());
-        self.started = pid.zip(at).map(|(pid, at)| RemoteProcess { pid, at });
+        self.started = split_once(line, " ").and_then(|(pid, at)| {
+            Some(RemoteProcess {
+                pid: number(pid)?,
+                at: number(at)?,
+            })
+        });
         if let Some(started) = self.started {
             self.host.running().insert(started.pid);
         }
-        self.keep_out(&rest);
-    }
-
-    fn keep_out(&mut self, bytes: &[u8]) {
-        if bytes.is_empty() || self.head.is_some() {
-            return;
-        }
-        self.heard.out(bytes);
+        self.heard.out(rest);
+        self.head = None;
     }
 
     /// Ends the whole group on the host. Returns the time after which the result counts as unknown.
-    async fn end(&mut self, why: End) -> Result<Instant, HostError> {
+    async fn end(&mut self, why: End) -> Result<Instant> {
         self.ending = Some(why);
         let Some(RemoteProcess { pid, at }) = self.started else {
-            return Err(self.lost("it was stopped before it reported that it runs".to_owned()));
+            return Err(self
+                .run
+                .lost("it was stopped before it reported that it runs"));
         };
         let script = format!("p={pid}; t={at}\n{END}");
-        let operation = Operation {
-            within: ENDING_MAX,
-            ..Operation::moment("end", "a program")
-        };
-        match timeout(
-            ENDING_MAX,
-            ask(&*self.host.line, &reading_script(&script), &operation),
-        )
-        .await
-        {
+        match timeout(ENDING_MAX, self.host.look(&script, ending())).await {
             Ok(Ok(_)) => Ok(Instant::now() + HEARD_MAX),
-            Ok(Err(error)) => Err(self.lost(format!("it could not be stopped: {error}"))),
-            Err(_) => Err(self.lost("it could not be stopped".to_owned())),
+            Ok(Err(error)) => Err(self.run.lost(format!("it could not be stopped: {error}"))),
+            Err(_) => Err(self.run.lost("it could not be stopped")),
         }
     }
 }
@@ -336,13 +281,4 @@ impl Drop for Watch<'_> {
             self.host.running().remove(&started.pid);
         }
     }
-}
-
-/// Reads some bytes; `None` at the end.
-pub(super) async fn read<'b>(
-    pipe: &mut Option<crate::line::Out>,
-    into: &'b mut [u8],
-) -> Option<&'b [u8]> {
-    let count = pipe.as_mut()?.read(into).await.ok()?;
-    into.get(..count).filter(|bytes| !bytes.is_empty())
 }

@@ -1,7 +1,15 @@
 //! Reads the metadata of files with find and stat.
 
-use super::mount_point::LOST_AND_FOUND;
-use crate::{Attributes, Entry, FileKind, HostError, Stat, disk::name_text, processes};
+use std::collections::BTreeMap;
+
+use super::{
+    ask::{Operation, ScriptOutput},
+    mount_point::LOST_AND_FOUND,
+};
+use crate::{
+    Attributes, Entry, FileKind, HostError, Result, Stat,
+    disk::{bytes_of, name_text, sort_by_name},
+};
 
 /// Maximum depth of a directory tree, as on this machine.
 const DEPTH_MAX: usize = 65;
@@ -56,7 +64,7 @@ pub(super) fn is_mount_point(said: &[u8]) -> bool {
     let text = String::from_utf8_lossy(said);
     let mut lines = text.lines();
     let path = lines.next().unwrap_or_default();
-    lines.any(|point| processes::unescaped(point) == path.as_bytes())
+    lines.any(|point| unescaped(point) == path.as_bytes())
 }
 
 /// Returns the script for a path and everything below it, with digests if all files together have at most
@@ -87,54 +95,41 @@ pub(super) fn read(bytes: &[u8], limit: usize) -> Result<Vec<Entry>, String> {
     let mut found: Vec<Entry> = Vec::new();
     while let (Some(facts), Some(name)) = (records.next(), records.next()) {
         if facts == DIGESTS {
-            digests(&mut found, &mut records);
+            let mut digests = BTreeMap::new();
+            while let (Some(digest), Some(name)) = (records.next(), records.next()) {
+                digests.insert(name, digest);
+            }
+            for entry in found.iter_mut().filter(|entry| entry.is_file()) {
+                entry.sha256 = digests.remove(&entry.name);
+            }
             break;
         }
         if found.len() > limit {
             break;
         }
         let stat = stat(&facts).ok_or_else(|| format!("its facts cannot be read: {facts:?}"))?;
-        found.push(Entry {
-            name,
-            stat,
-            sha256: None,
-        });
+        found.push(Entry::new(name, stat));
     }
     Ok(found)
 }
 
-fn digests(found: &mut [Entry], records: &mut impl Iterator<Item = String>) {
-    let mut by_name: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();
-    while let (Some(digest), Some(name)) = (records.next(), records.next()) {
-        by_name.insert(name, digest);
-    }
-    for entry in found
-        .iter_mut()
-        .filter(|entry| entry.stat.kind == FileKind::File)
-    {
-        entry.sha256 = by_name.remove(&entry.name);
-    }
-}
-
 /// Parses the metadata of one file in either format.
 fn stat(facts: &str) -> Option<Stat> {
-    let mut fields = facts.splitn(2, ' ');
-    let (form, rest) = (fields.next()?, fields.next()?);
-    match form {
-        "F" => {
-            let mut fields = rest.splitn(9, ' ');
-            let kind = match fields.next()? {
+    let (kind, mode, rest) = match facts.split_once(' ')? {
+        ("F", rest) => {
+            let (letter, rest) = rest.split_once(' ')?;
+            let (mode, rest) = rest.split_once(' ')?;
+            let kind = match letter {
                 "f" => FileKind::File,
                 "d" => FileKind::Directory,
                 "l" => FileKind::Link,
                 _ => FileKind::Other,
             };
-            let mode = u32::from_str_radix(fields.next()?, 8).ok()?;
-            rest_of(kind, mode, fields)
+            (kind, u32::from_str_radix(mode, 8).ok()?, rest)
         }
-        "S" => {
-            let mut fields = rest.splitn(8, ' ');
-            let raw = u32::from_str_radix(fields.next()?, 16).ok()?;
+        ("S", rest) => {
+            let (raw, rest) = rest.split_once(' ')?;
+            let raw = u32::from_str_radix(raw, 16).ok()?;
             // The upper bits contain the type, see inode(7).
             let kind = match raw >> 12 {
                 0o10 => FileKind::File,
@@ -142,36 +137,27 @@ fn stat(facts: &str) -> Option<Stat> {
                 0o12 => FileKind::Link,
                 _ => FileKind::Other,
             };
-            rest_of(kind, raw & 0o7777, fields)
+            (kind, raw & 0o7777, rest)
         }
-        _ => None,
-    }
-}
-
-fn rest_of<'a>(
-    kind: FileKind,
-    mode: u32,
-    mut fields: impl Iterator<Item = &'a str>,
-) -> Option<Stat> {
-    let len = fields.next()?.parse().ok()?;
-    let (uid, gid): (u32, u32) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
-    let modified_ms = milliseconds(fields.next()?)?;
-    let (device, inode) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
-    let owner = fields.next()?.to_owned();
-    // busybox has no name for an unlisted user.
-    let owner = if owner == "UNKNOWN" {
-        uid.to_string()
-    } else {
-        owner
+        _ => return None,
+    };
+    let fields: Vec<_> = rest.splitn(7, ' ').collect();
+    let [len, uid, gid, modified, device, inode, owner] = *fields else {
+        return None;
     };
     Some(Stat {
         kind,
-        len,
-        attributes: Attributes { uid, gid, mode },
-        owner,
-        modified_ms,
-        device,
-        inode,
+        len: len.parse().ok()?,
+        attributes: Attributes {
+            uid: uid.parse().ok()?,
+            gid: gid.parse().ok()?,
+            mode,
+        },
+        // busybox has no name for an unlisted user.
+        owner: if owner == "UNKNOWN" { uid } else { owner }.to_owned(),
+        modified_ms: milliseconds(modified)?,
+        device: device.parse().ok()?,
+        inode: inode.parse().ok()?,
     })
 }
 
@@ -183,13 +169,77 @@ fn milliseconds(text: &str) -> Option<i64> {
     Some((seconds.checked_mul(1000)? + thousandths.parse::<i64>().ok()?).max(0))
 }
 
-/// Returns the error for a list that is too long.
-pub(super) fn too_many(path: &str, limit: usize) -> HostError {
-    HostError::Io {
-        doing: "list",
-        path: path.to_owned(),
-        why: format!("more than {limit} names"),
+/// Decodes a path from the kernel's lists, where spaces and backslashes are octal numbers.
+fn unescaped(mut rest: &str) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    while let Some((before, after)) = rest.split_once('\\') {
+        let decoded = after
+            .split_at_checked(3)
+            .and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 8).ok()?, rest)));
+        let (byte, after) = decoded.unwrap_or((b'\\', after));
+        bytes.extend(before.bytes().chain([byte]));
+        rest = after;
     }
+    bytes.extend(rest.bytes());
+    bytes
+}
+
+/// Parses the output of [`walk_script`], up to a limit.
+fn parse_walk(said: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
+    // Files that disappear in the meantime are skipped; find reports them and continues.
+    let vanished = String::from_utf8_lossy(&said.err)
+        .lines()
+        .all(|line| line.contains("No such file"));
+    if said.code != 0 && (said.out.is_empty() || !vanished) {
+        return Err(said.failure());
+    }
+    let mut found =
+        read(&said.out, limit.saturating_add(1)).map_err(|why| said.operation.io(why))?;
+    sort_by_name(&mut found);
+    Ok(found)
+}
+
+fn at_most(found: Vec<Entry>, path: &str, limit: usize) -> Result<Vec<Entry>> {
+    if found.len() > limit {
+        return Err(HostError::too_many(path, limit));
+    }
+    Ok(found)
+}
+
+/// Parses the output of [`list_script`].
+pub(super) fn parse_list(said: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
+    at_most(parse_walk(said, limit)?, said.operation.path, limit)
+}
+
+/// Parses the output of [`tree_script`].
+pub(super) fn parse_tree(said: &ScriptOutput, limit: usize, digested: u64) -> Result<Vec<Entry>> {
+    let path = said.operation.path;
+    let mut found = parse_walk(said, limit.saturating_add(1))?;
+    // For a directory, only its contents are returned; for anything else, itself.
+    found.retain(|entry| !(entry.name.is_empty() && entry.stat.kind == FileKind::Directory));
+    if digested > 0
+        && bytes_of(&found) <= digested
+        && let Some(entry) = found
+            .iter()
+            .find(|entry| entry.is_file() && entry.sha256.is_none())
+    {
+        return Err(HostError::NotFound(format!("{path}/{}", entry.name)));
+    }
+    at_most(found, path, limit)
+}
+
+/// Parses the output of [`stat_script`] for this path.
+pub(super) fn parse_stat(said: &ScriptOutput, path: &str) -> Result<Option<Stat>> {
+    let operation = Operation::moment("look at", path);
+    if said.code != 0 {
+        return match operation.failure(said.code, &said.err) {
+            HostError::NotFound(_) => Ok(None),
+            HostError::Io { why, .. } if why.contains("Not a directory") => Ok(None),
+            error => Err(error),
+        };
+    }
+    let found = read(&said.out, 1).map_err(|why| operation.io(why))?;
+    Ok(found.into_iter().next().map(|entry| entry.stat))
 }
 
 #[cfg(test)]

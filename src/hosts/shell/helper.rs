@@ -4,17 +4,17 @@
 //! sent again. If the host cannot run programs from any writable directory, it is not used. Copies of killed
 //! processes are deleted when the next one is sent.
 
-use std::{sync::Arc, time::Duration};
+use std::{fmt::Display, sync::Arc, time::Duration};
 
 use tokio::{sync::watch, time::timeout};
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation, ask, ask_with},
-    text::{reading_script, word},
+    ask::{Feed, Operation, ScriptOutput, ask, look},
+    text::word,
 };
 use crate::{
-    End, Host as _, HostError, Output, Run, Stop, clean,
+    End, Host as _, HostError, Output, Result, Run, Stop, clean,
     helper::{ANSWER, Binary, Packed},
     line::Line,
 };
@@ -38,17 +38,17 @@ const RUN: &str = "h=$(sha256sum 2> /dev/null < \"$0\") && [ \"${h%% *}\" = \"$1
                    touch -- \"${0%/*}\" 2> /dev/null; exec \"$0\" \"$2\"";
 
 /// The copy on one machine.
-#[derive(Debug)]
 pub(super) struct Helper {
     binary: Arc<Binary>,
     state: Arc<watch::Sender<State>>,
 }
 
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 enum State {
-    /// It was never sent, or the transfer failed for this reason.
+    /// It was never sent.
     #[default]
     Away,
+    /// The transfer failed for this reason.
     Lost(HostError),
     Coming,
     /// It is in this directory.
@@ -57,22 +57,19 @@ enum State {
     Useless(HostError, Option<String>),
 }
 
-impl State {
-    fn dir(self) -> Option<String> {
-        match self {
-            Self::There(dir) => Some(dir),
-            Self::Useless(_, dir) => dir,
-            Self::Away | Self::Lost(_) | Self::Coming => None,
-        }
-    }
+fn io(why: impl Display) -> HostError {
+    HostError::io("run", OWN, why)
 }
 
-fn io(why: String) -> HostError {
-    HostError::Io {
-        doing: "run",
-        path: OWN.to_owned(),
-        why,
-    }
+/// Changes the state if the condition is true of it, and returns whether it did.
+fn change_if(state: &watch::Sender<State>, condition: impl Fn(&State) -> bool, to: State) -> bool {
+    state.send_if_modified(|state| {
+        let is_met = condition(state);
+        if is_met {
+            *state = to;
+        }
+        is_met
+    })
 }
 
 impl Helper {
@@ -91,7 +88,7 @@ impl Helper {
         within: Duration,
         output: &dyn Output,
         stop: &Stop,
-    ) -> Result<Option<Vec<u8>>, HostError> {
+    ) -> Result<Option<Vec<u8>>> {
         let Some(packed) = self.binary.packed().await.map_err(io)? else {
             return Ok(None);
         };
@@ -105,7 +102,7 @@ impl Helper {
                 &packed.sha256,
                 ANSWER,
             ];
-            let mut run = Run::new(argv.map(str::to_owned).to_vec(), within);
+            let mut run = Run::of(&argv, within);
             run.stdin = Some(question.to_vec());
             run.keep_bytes = ANSWER_BYTES_MAX;
             let ran = host.exec(&run, output, stop).await?;
@@ -114,15 +111,16 @@ impl Helper {
                 .unwrap_or_default();
             match ran.end {
                 End::Exited(0) if ran.stdout_cut => {
-                    return Err(io("its answer is too long".to_owned()));
+                    return Err(io("its answer is too long"));
                 }
                 End::Exited(0) => return Ok(Some(ran.stdout)),
                 End::Exited(NOT_OURS) => self.forget(&*host.line, dir).await,
                 End::TimedOut | End::Stopped => {
-                    return Err(io("it was stopped before it answered".to_owned()));
+                    return Err(io("it was stopped before it answered"));
                 }
                 End::Exited(code) => {
-                    return Err(self.useless(format!("it exited with {code}: {words}"), Some(dir)));
+                    let why = format!("it exited with {code}: {words}");
+                    return Err(self.useless(why, Some(dir)));
                 }
                 End::Signalled(signal) => {
                     return Err(
@@ -132,33 +130,30 @@ impl Helper {
             }
         }
         Err(self.useless(
-            "it is changed or removed there as soon as it is copied".to_owned(),
+            "it is changed or removed there as soon as it is copied",
             None,
         ))
     }
 
     /// After a failure, it is not tried again.
-    fn useless(&self, why: String, dir: Option<String>) -> HostError {
+    fn useless(&self, why: impl Display, dir: Option<String>) -> HostError {
         let error = io(why);
         self.state.send_replace(State::Useless(error.clone(), dir));
         error
     }
 
     /// Returns the directory of the copy, and sends it first if necessary.
-    async fn place(&self, host: &ShellHost, packed: &Packed) -> Result<String, HostError> {
+    async fn place(&self, host: &ShellHost, packed: &Packed) -> Result<String> {
         if let State::There(dir) = &*self.state.borrow() {
             return Ok(dir.clone());
         }
         let key = format!("{:016x}", fastrand::u64(..));
         let script = host.checked_script(&bring_script(packed, &key)).await?;
-        let mine = self.state.send_if_modified(|state| {
-            let mine = matches!(state, State::Away | State::Lost(_));
-            if mine {
-                *state = State::Coming;
-            }
-            mine
-        });
-        if mine {
+        if change_if(
+            &self.state,
+            |state| matches!(state, State::Away | State::Lost(_)),
+            State::Coming,
+        ) {
             // The caller may have less time than the transfer needs, but the next caller benefits from it.
             let coming = Coming {
                 state: Arc::clone(&self.state),
@@ -174,9 +169,7 @@ impl Helper {
         match settled.map(|state| state.clone()) {
             Ok(State::There(dir)) => Ok(dir),
             Ok(State::Useless(error, _) | State::Lost(error)) => Err(error),
-            Ok(State::Away | State::Coming) | Err(_) => {
-                Err(io("someone has removed it".to_owned()))
-            }
+            Ok(State::Away | State::Coming) | Err(_) => Err(io("someone has removed it")),
         }
     }
 
@@ -188,37 +181,29 @@ impl Helper {
             state.wait_for(|state| !matches!(state, State::Coming)),
         )
         .await;
-        if let Some(dir) = self.state.send_replace(State::Away).dir() {
+        if let State::There(dir) | State::Useless(_, Some(dir)) =
+            self.state.send_replace(State::Away)
+        {
             remove(line, &dir).await;
         }
     }
 
     /// Another request may already have sent a new copy.
     async fn forget(&self, line: &dyn Line, dir: String) {
-        self.state.send_if_modified(|state| {
-            let same = matches!(state, State::There(found) if *found == dir);
-            if same {
-                *state = State::Away;
-            }
-            same
-        });
+        change_if(
+            &self.state,
+            |state| matches!(state, State::There(found) if *found == dir),
+            State::Away,
+        );
         remove(line, &dir).await;
     }
 }
 
 /// If a directory remains, the next session that sends a copy finds it.
 async fn remove(line: &dyn Line, dir: &str) {
-    let operation = Operation {
-        within: LEAVE_MAX,
-        ..Operation::moment("remove", OWN)
-    };
+    let operation = Operation::moment("remove", OWN).within(LEAVE_MAX);
     if let Ok(dir) = word(dir) {
-        let _ = ask(
-            line,
-            &reading_script(&format!("rm -rf -- {dir}")),
-            &operation,
-        )
-        .await;
+        let _ = look(line, &format!("rm -rf -- {dir}"), operation).await;
     }
 }
 
@@ -234,8 +219,8 @@ impl Coming {
         let Ok(Some(packed)) = self.binary.packed().await else {
             return;
         };
-        let said = ask_with(line, script, &operation, Feed::Bytes(&packed.gzip)).await;
-        let state = match said.and_then(|said| said.success(&operation)) {
+        let said = ask(line, script, operation, Feed::Bytes(&packed.gzip)).await;
+        let state = match said.and_then(ScriptOutput::success) {
             Ok(dir) => State::There(
                 String::from_utf8_lossy(&dir)
                     .trim_end_matches('\n')
@@ -252,13 +237,11 @@ impl Coming {
 
 impl Drop for Coming {
     fn drop(&mut self) {
-        self.state.send_if_modified(|state| {
-            let unseen = matches!(state, State::Coming);
-            if unseen {
-                *state = State::Away;
-            }
-            unseen
-        });
+        change_if(
+            &self.state,
+            |state| matches!(state, State::Coming),
+            State::Away,
+        );
     }
 }
 

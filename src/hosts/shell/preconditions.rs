@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::text::{MARK, NO_LONGER, argument, word};
-use crate::{HostError, Precondition, processes::is_class, ssh};
+use crate::{Precondition, Result, processes::is_class, ssh};
 
 /// `nobody TEXT WORD CLASS` fails if a process has the text in its command line, twice in a row, because the
 /// first match may be somebody else's search for the same text. WORD is a part of the text without spaces, to
@@ -34,7 +34,7 @@ a=; [ ! -d "/proc/$o" ] || IFS= read -r a 2> /dev/null < "/proc/$o/stat"; case $
 
 /// Returns the script. At the first condition that is no longer met, it exits with [`NO_LONGER`] and prints the
 /// reason to standard error.
-pub(super) fn script(all: &[Precondition]) -> Result<String, HostError> {
+pub(super) fn script(all: &[Precondition]) -> Result<String> {
     let mut script = String::new();
     if all
         .iter()
@@ -85,14 +85,14 @@ mod tests {
     use std::{fs, process::Command};
 
     use super::CUT_OFF;
-    use crate::processes::{from_stat, shown};
+    use crate::processes::{from_stat, split_args};
 
     /// The shell on a host and the program here judge alike what an old kernel shows.
     #[test]
     fn what_is_cut_off_may_hold_the_text() {
         let dir = tempfile::TempDir::new().unwrap();
         let file = dir.path().join("cmdline");
-        let scheduler = "org.apache.aurora.scheduler.app.SchedulerMain";
+        let service = "org.example.service.app.ServiceMain";
         let line = |program: &str, class: &str, jars: usize| {
             format!(
                 "{program}\0-Xmx4g\0-cp\0{}\0{class}\0-x=1\0{}",
@@ -101,21 +101,21 @@ mod tests {
             )
         };
         for (text, line, may_be) in [
-            (scheduler, line("/usr/bin/java", scheduler, 4_100), true),
-            (scheduler, line("java", "org.example.Other", 100), false),
-            (scheduler, line("/usr/bin/python3", "x", 4_100), false),
-            ("-cluster_name=west", line("java", scheduler, 100), true),
+            (service, line("/usr/bin/java", service, 4_100), true),
+            (service, line("java", "org.example.Other", 100), false),
+            (service, line("/usr/bin/python3", "x", 4_100), false),
+            ("-cluster_name=west", line("java", service, 100), true),
         ] {
             let shown_bytes = line.as_bytes().get(..4_096).unwrap();
             fs::write(&file, shown_bytes).unwrap();
             let process = from_stat(
                 7,
                 b"7 (java) S 1 7 7 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 5 0",
-                shown(shown_bytes),
+                split_args(shown_bytes, 0),
                 0,
             );
             assert_eq!(process.unwrap().has(text).is_none(), may_be, "{text}");
-            let class = if text == scheduler { "class" } else { "" };
+            let class = if text == service { "class" } else { "" };
             let script = format!("{CUT_OFF}cut_off \"$1\" \"$2\"");
             let ran = Command::new("sh")
                 .args(["-c", &script, "sh"])

@@ -1,4 +1,4 @@
-//! Copies a replica's directory for the log reader, because random access is not possible over a shell.
+//! Copies a service's directory for readers that need random access, which is not possible over a shell.
 //!
 //! If a copy of Firstlight is allowed on the host, it reads the directory there, and only small or empty ones
 //! are copied.
@@ -12,34 +12,36 @@ use std::{
     time::Duration,
 };
 
+use text::directory::{FileEntry, Source, SourceError};
 use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{
-    ask::{Operation, ask},
+    ask::{Operation, look},
     facts,
-    text::{reading_script, word},
+    text::word,
 };
-use crate::{Entry, FileKind, HostError, line::Line};
-use text::directory::{FileEntry, Source, SourceError};
+use crate::{
+    Entry, FileKind, HostError,
+    bytes::{random_key, split_once},
+    line::Line,
+};
 
-/// Maximum size of a copied directory; a replicated log usually has some ten million bytes, more after years
-/// without a snapshot.
-const BYTES_MAX: u64 = 256 * 1024 * 1024;
+/// Maximum size of a copied directory; the data of a coordination service usually has some ten million bytes.
+const BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Maximum number of names in it.
 const NAMES_MAX: usize = 20_000;
 /// Additional size for names, metadata and markers.
 const AROUND_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Maximum number of copies if files appear or disappear, and the time between them. A replica only replaces
+/// Maximum number of copies if files appear or disappear, and the time between them. A service only replaces
 /// its files at the start and from time to time.
 const COPIES_MAX: u32 = 5;
 const BETWEEN: Duration = Duration::from_millis(500);
 /// Exit code if the directory could not be listed.
 const LISTING: i32 = 6;
-/// The file that replicas lock.
+/// The file that the service locks.
 const LOCK: &str = "LOCK";
 
 /// A directory that is copied on the first access.
-#[derive(Debug)]
 pub(super) struct Copied {
     line: Arc<dyn Line>,
     path: String,
@@ -47,7 +49,6 @@ pub(super) struct Copied {
     found: OnceLock<Result<Vec<File>, SourceError>>,
 }
 
-#[derive(Debug, Clone)]
 struct File {
     entry: FileEntry,
     content: Result<Vec<u8>, SourceError>,
@@ -102,13 +103,10 @@ impl Source for Copied {
             .find(|file| file.entry.name == name)
             .ok_or(SourceError::NotFound)?;
         let content = found.content.as_ref().map_err(Clone::clone)?;
-        let from = usize::try_from(offset)
-            .unwrap_or(usize::MAX)
-            .min(content.len());
-        let to = from
-            .saturating_add(usize::try_from(len).unwrap_or(usize::MAX))
-            .min(content.len());
-        Ok(content.get(from..to).unwrap_or_default().to_vec())
+        let [offset, len] =
+            [offset, len].map(|number| usize::try_from(number).unwrap_or(usize::MAX));
+        let rest = content.get(offset..).unwrap_or_default();
+        Ok(rest.get(..len).unwrap_or(rest).to_vec())
     }
 }
 
@@ -135,17 +133,13 @@ async fn fetch_one_state(line: &dyn Line, path: &str) -> Result<Vec<File>, Sourc
 
 /// Returns the files, and whether some appeared or disappeared in the meantime.
 async fn fetch(line: &dyn Line, path: &str) -> Result<(Vec<File>, bool), SourceError> {
-    let key = format!("{:032x}", fastrand::u128(..));
+    let key = random_key();
     let script = script(&word(path).map_err(source_error)?, &key);
-    let limit = usize::try_from(BYTES_MAX)
-        .unwrap_or(usize::MAX)
-        .saturating_add(AROUND_BYTES_MAX);
+    let limit = BYTES_MAX + AROUND_BYTES_MAX;
     let operation = Operation::moment("read", path).long().at_most(limit);
-    let said = ask(line, &reading_script(&script), &operation)
-        .await
-        .map_err(source_error)?;
+    let said = look(line, &script, operation).await.map_err(source_error)?;
     match said.code {
-        0 => taken_apart(&said.out, &key),
+        0 => parse_copy(&said.out, &key),
         3 => Err(SourceError::NoParent),
         4 => Err(SourceError::NotADirectory),
         5 => {
@@ -156,11 +150,11 @@ async fn fetch(line: &dyn Line, path: &str) -> Result<(Vec<File>, bool), SourceE
             )))
         }
         // The directory exists, so the error is about a file that was just in it.
-        LISTING => Err(match source_error(said.failure(&operation)) {
+        LISTING => Err(match source_error(said.failure()) {
             SourceError::NotFound => SourceError::Changed,
             other => other,
         }),
-        _ => Err(source_error(said.failure(&operation))),
+        _ => Err(source_error(said.failure())),
     }
 }
 
@@ -182,14 +176,9 @@ fn script(path: &str, key: &str) -> String {
     )
 }
 
-fn taken_apart(said: &[u8], key: &str) -> Result<(Vec<File>, bool), SourceError> {
+fn parse_copy(said: &[u8], key: &str) -> Result<(Vec<File>, bool), SourceError> {
     let broken = || SourceError::Io("the copy is damaged".to_owned());
-    let first = format!("{key}\n");
-    let at = memchr::memmem::find(said, first.as_bytes()).ok_or_else(broken)?;
-    let (names, rest) = (
-        said.get(..at).unwrap_or_default(),
-        said.get(at + first.len()..).unwrap_or_default(),
-    );
+    let (names, rest) = split_once(said, format!("{key}\n")).ok_or_else(broken)?;
     let names = read(names)?;
     let mut contents = contents(rest, key).ok_or_else(broken)?;
     let after = contents
@@ -237,26 +226,16 @@ fn identities(entries: &[Entry]) -> BTreeSet<(&str, u64)> {
 type Contents = std::collections::BTreeMap<String, Result<Vec<u8>, SourceError>>;
 
 fn contents(mut rest: &[u8], key: &str) -> Option<Contents> {
-    let mark = format!("\n{key}");
     let mut found = Contents::new();
     while !rest.is_empty() {
-        let name_end = rest.iter().position(|byte| *byte == 0)?;
-        let name = String::from_utf8_lossy(rest.get(..name_end)?).into_owned();
-        rest = rest.get(name_end + 1..)?;
-        let end = memchr::memmem::find(rest, mark.as_bytes())?;
-        let content = rest.get(..end)?.to_vec();
-        rest = rest.get(end + mark.len()..)?;
-        let line_end = rest.iter().position(|byte| *byte == b'\n')?;
-        let well = rest.get(..line_end)? == b"0";
-        rest = rest.get(line_end + 1..)?;
-        found.insert(
-            name,
-            if well {
-                Ok(content)
-            } else {
-                Err(SourceError::Denied)
-            },
-        );
+        let (name, after) = split_once(rest, "\0")?;
+        let (content, after) = split_once(after, format!("\n{key}"))?;
+        let (code, after) = split_once(after, "\n")?;
+        rest = after;
+        let content = (code == b"0")
+            .then(|| content.to_vec())
+            .ok_or(SourceError::Denied);
+        found.insert(String::from_utf8_lossy(name).into_owned(), content);
     }
     Some(found)
 }

@@ -3,7 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::text::MARK;
-use crate::{Proc, processes, ssh};
+use crate::{
+    Proc,
+    bytes::{number, split_once},
+    processes, ssh,
+};
 
 /// Prints the boot time, then every `stat` file and every argument list, each with its path in front and a
 /// final NUL. If grep cannot do that, the arguments are in one record, separated by `\1`. Processes may end in
@@ -23,38 +27,21 @@ exit 0"#;
 /// missing, because others may be hidden too.
 pub(super) fn read(bytes: &[u8], ours: &BTreeSet<i32>) -> Option<Vec<Proc>> {
     let mut booted_ms = 0;
-    let mut stats: BTreeMap<i32, Vec<u8>> = BTreeMap::new();
+    let mut stats: BTreeMap<i32, &[u8]> = BTreeMap::new();
     let mut arguments: BTreeMap<i32, Vec<String>> = BTreeMap::new();
     for record in bytes.split(|byte| *byte == 0) {
         if let Some(text) = record.strip_prefix(b"boot:btime ") {
-            let seconds: Option<i64> = std::str::from_utf8(text)
-                .ok()
-                .and_then(|text| text.trim().parse().ok());
-            booted_ms = seconds.unwrap_or(0) * 1000;
+            booted_ms = number(text).unwrap_or(0) * 1000;
         } else if let Some((pid, file, content)) = parts(record) {
             match file {
-                b"stat" => drop(stats.insert(pid, content.to_vec())),
+                b"stat" => drop(stats.insert(pid, content)),
                 b"cmdline" => {
                     arguments
                         .entry(pid)
                         .or_default()
                         .push(String::from_utf8_lossy(content).into_owned());
                 }
-                b"args" => {
-                    let parted = content
-                        .strip_suffix(b"\x01")
-                        .unwrap_or(content)
-                        .split(|byte| *byte == 1);
-                    let parted = parted.map(|part| String::from_utf8_lossy(part).into_owned());
-                    arguments.insert(
-                        pid,
-                        if content.is_empty() {
-                            Vec::new()
-                        } else {
-                            parted.collect()
-                        },
-                    );
-                }
+                b"args" => drop(arguments.insert(pid, processes::split_args(content, 1))),
                 _ => {}
             }
         }
@@ -62,12 +49,12 @@ pub(super) fn read(bytes: &[u8], ours: &BTreeSet<i32>) -> Option<Vec<Proc>> {
     if !stats.contains_key(&1) {
         return None;
     }
-    let all: Vec<Proc> = stats
+    let mut all: Vec<Proc> = stats
         .into_iter()
         .filter_map(|(pid, stat)| {
             processes::from_stat(
                 pid,
-                &stat,
+                stat,
                 arguments.remove(&pid).unwrap_or_default(),
                 booted_ms,
             )
@@ -86,14 +73,8 @@ pub(super) fn read(bytes: &[u8], ours: &BTreeSet<i32>) -> Option<Vec<Proc>> {
         .filter(|process| scripts.contains(&process.pid) || scripts.contains(&process.parent))
         .map(|process| process.session);
     let sessions: BTreeSet<i32> = begun.chain(ours.iter().copied()).collect();
-    Some(
-        all.iter()
-            .filter(|process| {
-                !scripts.contains(&process.pid) && !sessions.contains(&process.session)
-            })
-            .cloned()
-            .collect(),
-    )
+    all.retain(|process| !scripts.contains(&process.pid) && !sessions.contains(&process.session));
+    Some(all)
 }
 
 /// Returns whether a process runs one of our scripts.
@@ -101,17 +82,14 @@ fn is_script(process: &Proc) -> bool {
     process
         .args
         .iter()
-        .any(|argument| argument.contains(MARK) || ssh::is_ours(argument))
+        .any(|argument| argument.contains(MARK) || argument.contains(ssh::READ_BACK))
 }
 
 /// Splits `/proc/PID/FILE:CONTENT`.
 fn parts(record: &[u8]) -> Option<(i32, &[u8], &[u8])> {
-    let rest = record.strip_prefix(b"/proc/")?;
-    let slash = rest.iter().position(|byte| *byte == b'/')?;
-    let pid = std::str::from_utf8(rest.get(..slash)?).ok()?.parse().ok()?;
-    let rest = rest.get(slash + 1..)?;
-    let colon = rest.iter().position(|byte| *byte == b':')?;
-    Some((pid, rest.get(..colon)?, rest.get(colon + 1..)?))
+    let (pid, rest) = split_once(record.strip_prefix(b"/proc/")?, "/")?;
+    let (file, content) = split_once(rest, ":")?;
+    Some((number(pid)?, file, content))
 }
 
 #[cfg(test)]
@@ -134,9 +112,9 @@ mod tests {
         };
         let text = table(&[
             (1, 0, 1, "init"),
-            (10, 1, 10, "java scheduler"),
+            (10, 1, 10, "java service"),
             (20, 1, 20, "sh -c :firstlight-script"),
-            (21, 20, 20, "grep scheduler"),
+            (21, 20, 20, "grep service"),
             // An unknown program, and the command that it runs.
             (22, 20, 22, "sh stop"),
             (23, 22, 22, "sleep 1"),
@@ -144,7 +122,7 @@ mod tests {
             (30, 10, 10, "ssh a :firstlight-script"),
             (40, 1, 40, "sleep 5"),
             // Started in the foreground by somebody who is gone.
-            (50, 1, 50, "java scheduler"),
+            (50, 1, 50, "java service"),
         ]);
         let found = read(text.as_bytes(), &BTreeSet::from([40])).unwrap();
         assert_eq!(
@@ -153,7 +131,7 @@ mod tests {
         );
         assert_eq!(
             read(
-                table(&[(10, 1, 10, "java scheduler")]).as_bytes(),
+                table(&[(10, 1, 10, "java service")]).as_bytes(),
                 &BTreeSet::new()
             ),
             None

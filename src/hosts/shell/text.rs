@@ -1,6 +1,6 @@
 //! Text of scripts: quoting, exit codes and shared functions.
 
-use crate::{HostError, Identity};
+use crate::{HostError, Identity, Result};
 
 /// Exit codes for results that no program's message tells. This one: a condition of the change is no longer
 /// met.
@@ -46,12 +46,9 @@ pub(super) const GROUP: &str =
     "group() { kill -s \"$1\" -- \"-$2\" 2> /dev/null || kill -s \"$1\" \"-$2\" 2> /dev/null; }\n";
 
 /// Quotes a path for a script. If it begins with a dash, it must not look like an option.
-pub(super) fn word(text: &str) -> Result<String, HostError> {
+pub(super) fn word(text: &str) -> Result<String> {
     if text.is_empty() {
-        return Err(HostError::Refused {
-            path: String::new(),
-            why: "the path is empty",
-        });
+        return Err(HostError::refused("", "the path is empty"));
     }
     if text.starts_with('-') {
         return argument(&format!("./{text}"));
@@ -60,13 +57,10 @@ pub(super) fn word(text: &str) -> Result<String, HostError> {
 }
 
 /// Quotes an argument for a script. Unlike a path, it may be empty or begin with a dash.
-pub(super) fn argument(text: &str) -> Result<String, HostError> {
+pub(super) fn argument(text: &str) -> Result<String> {
     shlex::try_quote(text)
         .map(std::borrow::Cow::into_owned)
-        .map_err(|_| HostError::Refused {
-            path: text.to_owned(),
-            why: "it has a NUL byte in it",
-        })
+        .map_err(|_| HostError::refused(text, "it has a NUL byte in it"))
 }
 
 /// Returns a script that only reads.

@@ -13,19 +13,20 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, BufReader, ReadBuf};
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation, ScriptOutput, ask, ask_with},
-    host::first_line,
+    ask::{Feed, Operation, ScriptOutput},
     mount_point::{is_within, put_back_script, set_aside_script},
-    text::{ALREADY_THERE, CHANGED, OTHER_DIGEST, OVERWRITTEN, word},
+    text::{
+        ALREADY_THERE, CHANGED, OTHER_DIGEST, OTHER_FILE_SYSTEM, OVERWRITTEN, reading_script, word,
+    },
 };
 use crate::{
-    Aside, Attributes, HostError, Replacement, Written, disk,
+    Aside, Attributes, HostError, Replacement, Result, Written, disk,
     line::{Line, Out, RunningScript, ScriptEnd, ScriptEnding},
 };
 
 /// Without a known digest, up to this many bytes are read before they are sent, to calculate it: an interrupted
 /// stream must not count as a complete file. The manifest of a large backup directory can be large.
-const HELD_BYTES_MAX: usize = 64 * 1024 * 1024;
+const HELD_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Files of at least this size are compressed for the transfer, if the host can do that.
 const PACKED_FROM: usize = 256 * 1024;
 /// Says that the file is compressed.
@@ -90,39 +91,24 @@ v=$(printf '%02x:%02x' \"${v%:*}\" \"${v#*:}\")
 x=$(cat /proc/locks) || exit 1; case $x in *\" $k:$l \"* | *\" $v:$l \"*) exit 89;; esac; fi
 ";
 
-/// Interprets the result of a rename.
-pub(super) fn renamed(
-    said: ScriptOutput,
-    operation: &Operation<'_>,
-    to: &str,
-) -> Result<(), HostError> {
-    if said.code == ALREADY_THERE {
-        return Err(HostError::AlreadyThere(to.to_owned()));
-    }
-    match said.success(operation) {
-        Ok(_) => Ok(()),
-        Err(HostError::OtherFileSystem { from, .. }) => Err(HostError::OtherFileSystem {
-            from,
-            to: to.to_owned(),
+/// Interprets the result of a rename, and returns its answer.
+pub(super) fn renamed(said: ScriptOutput, to: &str) -> Result<Vec<u8>> {
+    let to = to.to_owned();
+    match said.code {
+        ALREADY_THERE => Err(HostError::AlreadyThere(to)),
+        OTHER_FILE_SYSTEM => Err(HostError::OtherFileSystem {
+            from: said.operation.path.to_owned(),
+            to,
         }),
-        Err(error) => Err(error),
+        _ => said.success(),
     }
 }
 
 /// Writes a manifest and renames the path in one script.
-pub(super) async fn set_aside(
-    host: &ShellHost,
-    path: &str,
-    aside: &Aside<'_>,
-) -> Result<(), HostError> {
-    disk::guard(Path::new(path))?;
-    disk::guard(Path::new(aside.to))?;
-    let (path, to) = (path.trim_end_matches('/'), aside.to.trim_end_matches('/'));
-    let (operation, t, manifest) = (
-        Operation::moment("rename", path).long(),
-        word(to)?,
-        word(aside.manifest)?,
-    );
+pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &Aside<'_>) -> Result<()> {
+    let (path, to) = (disk::guard(path)?, disk::guard(aside.to)?);
+    let operation = Operation::moment("rename", path).long();
+    let (t, manifest) = (word(to)?, word(aside.manifest)?);
     let digest = sha256_hex(aside.text);
     let private = Attributes {
         mode: 0o600,
@@ -138,15 +124,8 @@ pub(super) async fn set_aside(
          c=$?; [ \"$c\" = 0 ] || [ -e {t} ] || [ -L {t} ] || rm -f -- {manifest}; exit \"$c\"",
         write = write_script(&manifest, &private, &digest, ""),
     );
-    let script = host.change_script(&script).await?;
-    let said = ask_with(
-        &*host.line,
-        &script,
-        &operation,
-        Feed::Bytes(aside.text.as_bytes()),
-    )
-    .await?;
-    renamed(said, &operation, to)
+    let feed = Feed::Bytes(aside.text.as_bytes());
+    renamed(host.change_with(&script, operation, feed).await?, to).map(drop)
 }
 
 /// Renames something back in one script. An empty directory at the destination is removed last.
@@ -155,24 +134,18 @@ pub(super) async fn put_back(
     from: &str,
     to: &str,
     [aside, manifest]: [&str; 2],
-) -> Result<bool, HostError> {
-    [from, to, aside, manifest]
-        .into_iter()
-        .try_for_each(|path| disk::guard(Path::new(path)))?;
-    let (from, to) = (from.trim_end_matches('/'), to.trim_end_matches('/'));
-    let (operation, f, t) = (
-        Operation::moment("rename", from).long(),
-        word(from)?,
-        word(to)?,
-    );
+) -> Result<bool> {
+    let (from, to) = (disk::guard(from)?, disk::guard(to)?);
+    disk::guard(aside)?;
+    disk::guard(manifest)?;
+    let operation = Operation::moment("rename", from).long();
+    let (f, t) = (word(from)?, word(to)?);
     let (w, m) = (word(aside)?, word(manifest)?);
     if is_within(from, to) {
         let back = put_back_script(&f, &t, &w);
         let script = format!("( {back} ) || exit\nrm -f -- {m}\n[ ! -e {w} ] || echo {STAYS}");
-        let said = ask(&*host.line, &host.change_script(&script).await?, &operation).await?;
-        return said
-            .success(&operation)
-            .map(|out| out.starts_with(STAYS.as_bytes()));
+        let said = host.change(&script, operation).await?.success()?;
+        return Ok(said.starts_with(STAYS.as_bytes()));
     }
     let script = format!(
         "s=; if [ -e {t} ] || [ -L {t} ]; then s=1; ( {clear} ) || exit; fi\n( {rename} )\n\
@@ -181,12 +154,8 @@ pub(super) async fn put_back(
         clear = rename_script(&t, &w, [UNLOCKED, ""]),
         rename = rename_script(&f, &t, [""; 2]),
     );
-    let said = ask(&*host.line, &host.change_script(&script).await?, &operation).await?;
-    if said.code == 0 {
-        Ok(said.out.starts_with(STAYS.as_bytes()))
-    } else {
-        renamed(said, &operation, to).map(|()| false)
-    }
+    let said = renamed(host.change(&script, operation).await?, to)?;
+    Ok(said.starts_with(STAYS.as_bytes()))
 }
 
 /// For [`rename_script`]: creates an empty directory in place of a renamed one, or undoes the rename.
@@ -216,24 +185,22 @@ pub(super) async fn atomic(
     from: &mut (dyn AsyncRead + Send + Unpin),
     like: &Attributes,
     wanted: Option<&str>,
-) -> Result<Written, HostError> {
+) -> Result<Written> {
     let operation = Operation::moment("write", path).long();
     let (held, wanted) = match wanted {
         Some(wanted) => (None, wanted.to_ascii_lowercase()),
         None => {
-            let bytes = hold(from, &operation).await?;
+            let bytes = hold(from, path).await?;
             let digest = sha256_hex(&bytes);
             (Some(bytes), digest)
         }
     };
-    let script = host
-        .change_script(&write_script(&word(path)?, like, &word(&wanted)?, ""))
-        .await?;
+    let script = write_script(&word(path)?, like, &word(&wanted)?, "");
     let feed = match &held {
         Some(bytes) => Feed::Bytes(bytes),
         None => Feed::Stream(from),
     };
-    let said = ask_with(&*host.line, &script, &operation, feed).await?;
+    let said = host.change_with(&script, operation, feed).await?;
     if said.code == OTHER_DIGEST {
         let found = String::from_utf8_lossy(&said.out).trim().to_owned();
         return Err(HostError::Digest {
@@ -243,7 +210,7 @@ pub(super) async fn atomic(
         });
     }
     let len = said.sent;
-    said.success(&operation)?;
+    said.success()?;
     Ok(Written {
         len,
         sha256: wanted,
@@ -251,11 +218,7 @@ pub(super) async fn atomic(
 }
 
 /// Replaces a file in one script, if it is still as it was read.
-pub(super) async fn replace(
-    host: &ShellHost,
-    path: &str,
-    change: &Replacement<'_>,
-) -> Result<(), HostError> {
+pub(super) async fn replace(host: &ShellHost, path: &str, change: &Replacement<'_>) -> Result<()> {
     let (operation, q) = (Operation::moment("write", path).long(), word(path)?);
     let (seen, wanted) = (change.seen.map(sha256_hex), sha256_hex(change.with));
     let mut script = String::new();
@@ -278,29 +241,21 @@ pub(super) async fn replace(
         " || exit 1\nh=$(sha256sum < \"$t\") && [ \"${{h%% *}}\" = {wanted} ] || exit {OVERWRITTEN}"
     );
     script.push_str(&back);
-    let script = host.change_script(&script).await?;
-    ask_with(&*host.line, &script, &operation, Feed::Bytes(change.with))
+    host.change_with(&script, operation, Feed::Bytes(change.with))
         .await?
-        .success(&operation)
+        .success()
         .map(drop)
 }
 
-async fn hold(
-    from: &mut (dyn AsyncRead + Send + Unpin),
-    operation: &Operation<'_>,
-) -> Result<Vec<u8>, HostError> {
+async fn hold(from: &mut (dyn AsyncRead + Send + Unpin), path: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let limit = HELD_BYTES_MAX as u64;
-    let read = from.take(limit + 1).read_to_end(&mut bytes).await;
-    read.map_err(disk::io_error(
-        "read the source of",
-        Path::new(operation.path),
-    ))?;
-    if bytes.len() as u64 > limit {
+    let read = from.take(HELD_BYTES_MAX + 1).read_to_end(&mut bytes).await;
+    let len = read.map_err(disk::io_error("read the source of", Path::new(path)))? as u64;
+    if len > HELD_BYTES_MAX {
         return Err(HostError::TooLarge {
-            path: operation.path.to_owned(),
-            len: bytes.len() as u64,
-            limit,
+            path: path.to_owned(),
+            len,
+            limit: HELD_BYTES_MAX,
         });
     }
     Ok(bytes)
@@ -333,8 +288,8 @@ pub(super) fn whole_script(path: &str, limit: u64) -> String {
 }
 
 /// Returns a script that streams a file. Its first line says that the file is open, and is empty or [`PACKED`].
-/// Backups and logs shrink to a tenth, which saves most of the time on a slow connection.
-pub(super) fn read_script(path: &str) -> String {
+/// Large files often shrink to a tenth, which saves most of the time on a slow connection.
+fn read_script(path: &str) -> String {
     format!(
         "regular {path}; exec 3< {path} || exit 1\n\
          if [ \"$(size {path})\" -ge {PACKED_FROM} ] && command -v gzip > /dev/null 2>&1; then echo {PACKED}; gzip -1 <&3\n\
@@ -343,25 +298,22 @@ pub(super) fn read_script(path: &str) -> String {
 }
 
 /// Returns a file as a stream that ends with an error if it is incomplete.
-pub(super) async fn reader(
-    line: &dyn Line,
-    script: &str,
-    operation: &Operation<'_>,
-) -> Result<Box<dyn AsyncRead + Send + Unpin>, HostError> {
+pub(super) async fn reader(line: &dyn Line, path: &str) -> Result<Out> {
+    let script = reading_script(&read_script(&word(path)?));
     let RunningScript {
         stdin,
         mut stdout,
         mut stderr,
         ended,
-    } = line.open(script).await?;
+    } = line.open(&script).await?;
     drop(stdin);
-    if let Some(how) = first_line(&mut *stdout, PACKED.len() + 1).await {
+    if let Some(how) = first_line(&mut stdout).await {
         // Unread messages of the script must not block it.
         tokio::spawn(async move { tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await });
         let whole = ScriptStream {
             out: stdout,
             ended: Some(ended),
-            path: operation.path.to_owned(),
+            path: path.to_owned(),
         };
         if how.is_empty() {
             return Ok(Box::new(whole));
@@ -375,20 +327,24 @@ pub(super) async fn reader(
     let mut said = stderr.take(WORDS_BYTES_MAX);
     let (_, ended) = tokio::join!(said.read_to_end(&mut err), ended);
     Err(match ended {
-        ScriptEnd::Exited(code) => ScriptOutput {
-            code,
-            out: Vec::new(),
-            err,
-            sent: 0,
-        }
-        .failure(operation),
+        ScriptEnd::Exited(code) => Operation::moment("read", path).failure(code, &err),
         ScriptEnd::NotStarted { why } => HostError::NotReached { why },
-        ScriptEnd::Signalled(_) | ScriptEnd::Lost { .. } => HostError::Lost {
-            doing: operation.doing,
-            path: operation.path.to_owned(),
-            why: ending_text(&ended),
-        },
+        ScriptEnd::Signalled(_) | ScriptEnd::Lost { .. } => {
+            HostError::lost("read", path, ending_text(&ended))
+        }
     })
+}
+
+/// Reads the first line of [`read_script`] byte by byte, so that nothing after it is consumed.
+async fn first_line(from: &mut Out) -> Option<Vec<u8>> {
+    let mut line = Vec::new();
+    while line.len() <= PACKED.len() {
+        match from.read_u8().await.ok()? {
+            b'\n' => return Some(line),
+            byte => line.push(byte),
+        }
+    }
+    None
 }
 
 fn ending_text(ended: &ScriptEnd) -> String {

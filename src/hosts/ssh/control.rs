@@ -10,8 +10,7 @@ use std::{
     sync::Mutex,
 };
 
-use crate::HostError;
-use crate::lock;
+use crate::{HostError, Result, lock};
 
 /// Start of the directory's name; the process id follows.
 const PREFIX: &str = "firstlight-";
@@ -28,7 +27,7 @@ pub struct ControlDir {
 
 impl ControlDir {
     /// Returns the path of a socket with this short name.
-    pub fn socket(&self, name: &str) -> Result<PathBuf, HostError> {
+    pub fn socket(&self, name: &str) -> Result<PathBuf> {
         let mut made = lock(&self.made);
         let dir = match &*made {
             Some(dir) => dir.clone(),
@@ -59,7 +58,7 @@ fn bases() -> Vec<PathBuf> {
     runtime.into_iter().chain([PathBuf::from("/tmp")]).collect()
 }
 
-fn make(name_bytes: usize) -> Result<PathBuf, HostError> {
+fn make(name_bytes: usize) -> Result<PathBuf> {
     let own = format!("{PREFIX}{}-{:08x}", std::process::id(), fastrand::u32(..));
     let mut why = "there is no short enough path for its sockets".to_owned();
     for base in bases() {
@@ -72,47 +71,38 @@ fn make(name_bytes: usize) -> Result<PathBuf, HostError> {
             Err(error) => why = format!("{}: {error}", dir.display()),
         }
     }
-    Err(HostError::NotReached {
-        why: format!("cannot create a private directory for ssh: {why}"),
-    })
+    Err(HostError::not_reached(format!(
+        "cannot create a private directory for ssh: {why}"
+    )))
 }
 
 /// Returns the directories and sockets of this user's processes that have ended.
 pub fn left_behind() -> (Vec<PathBuf>, Vec<PathBuf>) {
-    let own = rustix::process::getuid().as_raw();
-    let names = bases()
-        .into_iter()
-        .filter_map(|base| fs::read_dir(base).ok())
-        .flatten()
-        .flatten();
-    let dirs = names
-        .map(|name| name.path())
-        .filter(|path| is_left_behind(path, own))
-        .take(OTHERS_MAX);
-    let dirs: Vec<PathBuf> = dirs.collect();
-    let sockets = dirs
-        .iter()
-        .filter_map(|dir| fs::read_dir(dir).ok())
-        .flatten()
-        .flatten()
-        .map(|name| name.path());
-    (sockets.collect(), dirs)
+    let dirs: Vec<_> = entries(&bases())
+        .filter(|path| is_left_behind(path))
+        .take(OTHERS_MAX)
+        .collect();
+    (entries(&dirs).collect(), dirs)
 }
 
-fn is_left_behind(path: &Path, own: u32) -> bool {
-    let name = path
-        .file_name()
-        .map(|name| name.to_string_lossy().into_owned())
-        .unwrap_or_default();
-    let Some((pid, _)) = name
-        .strip_prefix(PREFIX)
-        .and_then(|rest| rest.split_once('-'))
-    else {
-        return false;
-    };
-    let Ok(pid) = pid.parse::<u32>() else {
-        return false;
-    };
-    let ours = fs::symlink_metadata(path).is_ok_and(|found| found.is_dir() && found.uid() == own);
-    ours && !Path::new(&format!("/proc/{pid}")).exists()
+fn entries(dirs: &[PathBuf]) -> impl Iterator<Item = PathBuf> {
+    dirs.iter()
+        .flat_map(fs::read_dir)
+        .flatten()
+        .flatten()
+        .map(|name| name.path())
+}
+
+fn is_left_behind(dir: &Path) -> bool {
+    let own = rustix::process::getuid().as_raw();
+    creator(dir).is_some_and(|pid| {
+        fs::symlink_metadata(dir).is_ok_and(|found| found.is_dir() && found.uid() == own)
+            && !Path::new(&format!("/proc/{pid}")).exists()
+    })
+}
+
+/// Returns the process id in the name of a directory for sockets.
+fn creator(dir: &Path) -> Option<u32> {
+    let name = dir.file_name()?.to_string_lossy();
+    name.strip_prefix(PREFIX)?.split_once('-')?.0.parse().ok()
 }

@@ -82,11 +82,7 @@ pub fn explain(
     jump_host: Option<&str>,
 ) -> (Trouble, String) {
     let words = words(&ran.stderr);
-    let in_brackets = if words.is_empty() {
-        String::new()
-    } else {
-        format!(" ({words})")
-    };
+    let in_brackets = in_brackets(&words);
     if ran.end == End::TimedOut {
         // Without a terminal, a request for a second factor looks like this.
         return (
@@ -133,6 +129,15 @@ pub fn explain(
         Trouble::Other | Trouble::NoAnswer => format!("{to} cannot be reached: {words}"),
     };
     (trouble, why)
+}
+
+/// Returns messages as an addition to a sentence, if there are any.
+pub fn in_brackets(words: &str) -> String {
+    if words.is_empty() {
+        String::new()
+    } else {
+        format!(" ({words})")
+    }
 }
 
 /// Returns whether the host accepts no more keys, so that another key would not help.
@@ -228,11 +233,11 @@ mod tests {
 
     #[test]
     fn sudo_is_answered_with_the_line_that_is_missing() {
-        let said = sudo_refusal(b"sudo: a password is required\n", "aurora", "me").unwrap();
-        assert!(said.contains("me ALL=(aurora) NOPASSWD: ALL"), "{said}");
+        let said = sudo_refusal(b"sudo: a password is required\n", "service", "me").unwrap();
+        assert!(said.contains("me ALL=(service) NOPASSWD: ALL"), "{said}");
         let said = sudo_refusal(
             b"sudo: sorry, you must have a tty to run sudo\n",
-            "aurora",
+            "service",
             "me",
         )
         .unwrap();
@@ -246,7 +251,7 @@ mod tests {
                 .contains("unknown user")
         );
         assert_eq!(
-            sudo_refusal(b"cat: x: No such file\n", "aurora", "me"),
+            sudo_refusal(b"cat: x: No such file\n", "service", "me"),
             None
         );
     }

@@ -30,7 +30,7 @@ impl JumpHosts {
         let known = masters
             .iter()
             .filter_map(Weak::upgrade)
-            .find(|master| master.destination() == to);
+            .find(|master| master.destination == *to);
         known.unwrap_or_else(|| {
             let master = Arc::new(Master::new(Arc::clone(shared), to.clone(), masters.len()));
             masters.push(Arc::downgrade(&master));
@@ -62,14 +62,10 @@ impl JumpHosts {
     /// Waits until no other login to this server is in progress. A server may accept only a few at a time
     /// (`MaxStartups`), and others log in there too.
     pub(super) async fn turn(&self, server: &str) -> Option<OwnedSemaphorePermit> {
-        let turns = {
-            let mut logins = lock(&self.logins);
-            Arc::clone(
-                logins
-                    .entry(server.to_owned())
-                    .or_insert_with(|| Arc::new(Semaphore::new(1))),
-            )
-        };
+        let turns = lock(&self.logins)
+            .entry(server.to_owned())
+            .or_insert_with(|| Arc::new(Semaphore::new(1)))
+            .clone();
         turns.acquire_owned().await.ok()
     }
 }

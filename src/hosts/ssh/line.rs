@@ -7,7 +7,10 @@
 //! code in the last marker counts. If the connection is lost before that, the result is unknown, and ssh's exit
 //! code does not count.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use tokio::{
@@ -21,15 +24,16 @@ use tokio::{
 
 use super::{
     diagnostics,
-    master::{Carrying, Master, Waiting},
+    master::{Link, Master, Waiting},
     mux_client::SessionEnd,
     remote_command,
     session::Session,
 };
 use crate::{
-    HostError,
+    HostError, Result,
     frame::{Frame, Marks},
     line::{Input, Line, RunningScript, ScriptEnd},
+    lock,
 };
 
 /// A healthy host sends the script's first marker within this time. After that, the connection is tested.
@@ -54,19 +58,16 @@ impl SshLine {
         Self { master, sudo }
     }
 
-    fn command(&self, script: &str) -> Result<String, HostError> {
-        let too_long = HostError::Refused {
-            path: String::new(),
-            why: "the script is too long for one command",
-        };
-        remote_command::command(script, self.sudo.as_deref()).ok_or(too_long)
+    fn command(&self, script: &str) -> Result<String> {
+        remote_command::command(script, self.sudo.as_deref())
+            .ok_or_else(|| HostError::refused("", "the script is too long for one command"))
     }
 
     /// Waits until another script may run on the host.
-    async fn turn(&self) -> Result<OwnedSemaphorePermit, HostError> {
+    async fn turn(&self) -> Result<OwnedSemaphorePermit> {
         let turn = Arc::clone(&self.master.sessions).acquire_owned().await;
-        turn.map_err(|_| HostError::NotReached {
-            why: format!("the connection to {} was closed", self.master.to()),
+        turn.map_err(|_| {
+            HostError::not_reached(format!("the connection to {} was closed", self.master.to()))
         })
     }
 
@@ -79,38 +80,64 @@ impl SshLine {
         let is_heard = waiting.runtime == Handle::current().id();
         Some(waiting.session).filter(|session| is_heard && session.rests())
     }
+
+    /// Follows a script in a session. `to_send` is the script, if the session's shell reads one after the other.
+    fn follow(
+        &self,
+        session: Session,
+        marks: &Marks,
+        to_send: Option<String>,
+        turn: OwnedSemaphorePermit,
+        beginning: Option<OwnedSemaphorePermit>,
+    ) -> RunningScript {
+        let until = if to_send.is_some() {
+            Until::Mark
+        } else {
+            Until::End
+        };
+        let [out, err] = [session.stdout, session.stderr].map(|from| Pump::new(from, marks, until));
+        let mut pipe = session.stdin;
+        let (stdin, given): (Input, _) = match to_send {
+            None => (Box::new(pipe), None),
+            Some(script) => {
+                let given = tokio::spawn(async move {
+                    let text = format!("{}\n{script}", script.len());
+                    pipe.write_all(text.as_bytes()).await.ok().map(|()| pipe)
+                });
+                (Box::new(sink()), Some(given))
+            }
+        };
+        let script = Script {
+            line: self.clone(),
+            link: session.link,
+            over: session.over,
+            given,
+            turn,
+            beginning,
+            out: out.task,
+            err: err.task,
+        };
+        RunningScript {
+            stdin,
+            stdout: Box::new(out.own),
+            stderr: Box::new(err.own),
+            ended: Box::pin(script.until_end(out.begun, out.code)),
+        }
+    }
 }
 
 #[async_trait]
 impl Line for SshLine {
-    async fn open(&self, script: &str) -> Result<RunningScript, HostError> {
+    async fn open(&self, script: &str) -> Result<RunningScript> {
         let marks = Marks::new(fastrand::u128(..));
         let command = self.command(&marks.around(script))?;
         let turn = self.turn().await?;
         let beginning = self.master.beginning().await;
-        let Session {
-            link,
-            over,
-            stdin,
-            stdout,
-            stderr,
-        } = Session::open(&self.master, command).await?;
-        let (out, err) = (
-            Pump::new(stdout, &marks, Until::End),
-            Pump::new(stderr, &marks, Until::End),
-        );
-        let hold = Hold {
-            line: self.clone(),
-            link,
-            over,
-            given: None,
-            turn,
-            beginning,
-        };
-        Ok(opened(Box::new(stdin), out, err, hold))
+        let session = Session::open(&self.master, command).await?;
+        Ok(self.follow(session, &marks, None, turn, beginning))
     }
 
-    async fn open_plain(&self, script: &str) -> Result<RunningScript, HostError> {
+    async fn open_plain(&self, script: &str) -> Result<RunningScript> {
         let marks = Marks::new(fastrand::u128(..));
         let turn = self.turn().await?;
         let (session, beginning) = match self.waiting() {
@@ -121,54 +148,12 @@ impl Line for SshLine {
                 (Session::open(&self.master, command).await?, beginning)
             }
         };
-        let Session {
-            link,
-            over,
-            mut stdin,
-            stdout,
-            stderr,
-        } = session;
-        let (out, err) = (
-            Pump::new(stdout, &marks, Until::Mark),
-            Pump::new(stderr, &marks, Until::Mark),
-        );
-        let script = marks.around(script);
-        let given = Some(tokio::spawn(async move {
-            stdin
-                .write_all(format!("{}\n{script}", script.len()).as_bytes())
-                .await
-                .ok()
-                .map(|()| stdin)
-        }));
-        let hold = Hold {
-            line: self.clone(),
-            link,
-            over,
-            given,
-            turn,
-            beginning,
-        };
-        Ok(opened(Box::new(sink()), out, err, hold))
-    }
-}
-
-fn opened(stdin: Input, out: Pump, err: Pump, hold: Hold) -> RunningScript {
-    let script = Script {
-        hold,
-        out: out.task,
-        err: err.task,
-    };
-    let ended = Box::pin(script.until_end(out.begun, out.code));
-    RunningScript {
-        stdin,
-        stdout: Box::new(out.own),
-        stderr: Box::new(err.own),
-        ended,
+        Ok(self.follow(session, &marks, Some(marks.around(script)), turn, beginning))
     }
 }
 
 /// How long an output is read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 enum Until {
     /// Until it is closed, so that leftover processes do not block the connection.
     End,
@@ -212,8 +197,7 @@ async fn pump(
     let (mut begun, mut code) = (Some(begun), Some(code));
     let mut bytes = vec![0; PIPE_BYTES];
     while !(until == Until::Mark && frame.over())
-        && let Ok(count) = from.read(&mut bytes).await
-        && count > 0
+        && let Ok(count @ 1..) = from.read(&mut bytes).await
     {
         let own = frame.take(bytes.get(..count).unwrap_or_default());
         if frame.begun()
@@ -232,10 +216,10 @@ async fn pump(
     (frame, from)
 }
 
-/// What a script needs while it runs.
-struct Hold {
+/// A running script.
+struct Script {
     line: SshLine,
-    link: Arc<Carrying>,
+    link: Arc<Mutex<Link>>,
     /// Ends with the session.
     over: JoinSet<SessionEnd>,
     /// Returns the input of a shell that can run another script.
@@ -243,25 +227,6 @@ struct Hold {
     turn: OwnedSemaphorePermit,
     /// Held until the first output.
     beginning: Option<OwnedSemaphorePermit>,
-}
-
-impl Hold {
-    /// Returns the reason if the script does not start and the connection does not answer. Otherwise, it never
-    /// returns.
-    async fn until_unreachable(&mut self, begun: oneshot::Receiver<()>) -> String {
-        if timeout(BEGIN_MAX, begun).await.is_err()
-            && let Err(why) = self.line.master.probe(&self.link.get()).await
-        {
-            return why;
-        }
-        self.beginning = None;
-        std::future::pending().await
-    }
-}
-
-/// A running script.
-struct Script {
-    hold: Hold,
     out: Pumped,
     err: Pumped,
 }
@@ -274,17 +239,30 @@ impl Script {
     ) -> ScriptEnd {
         let code = tokio::select! {
             code = code => code,
-            why = self.hold.until_unreachable(begun) => return self.without_a_start(why).await,
+            why = self.until_unreachable(begun) => return self.without_a_start(why).await,
         };
         let Ok(code) = code else {
             return self.without_a_code().await;
         };
-        match self.hold.given.take() {
+        match self.given.take() {
             Some(given) => self.wait_for_another(given).await,
             // The caller may still be reading. The session ends when no process has the output open any more.
             None => drop(tokio::spawn(self.see_out())),
         }
         ScriptEnd::Exited(code)
+    }
+
+    /// Returns the reason if the script does not start and the connection does not answer. Otherwise, it never
+    /// returns.
+    async fn until_unreachable(&mut self, begun: oneshot::Receiver<()>) -> String {
+        if timeout(BEGIN_MAX, begun).await.is_err() {
+            let link = lock(&self.link).clone();
+            if let Err(why) = self.line.master.probe(&link).await {
+                return why;
+            }
+        }
+        self.beginning = None;
+        std::future::pending().await
     }
 
     /// Handles a connection that does not answer. An account that runs no commands may have printed the reason.
@@ -294,7 +272,7 @@ impl Script {
         if said.is_empty() {
             return ScriptEnd::Lost { why };
         }
-        let to = self.hold.line.master.to();
+        let to = self.line.master.to();
         ScriptEnd::Lost {
             why: format!("{to} does not run commands for this login. It says: {said} ({why})"),
         }
@@ -311,15 +289,10 @@ impl Script {
             return;
         };
         if out.is_last() && err.is_last() {
-            let Hold {
-                line: SshLine { master, sudo },
-                link,
-                over,
-                ..
-            } = self.hold;
+            let SshLine { master, sudo } = self.line;
             let session = Session {
-                link,
-                over,
+                link: self.link,
+                over: self.over,
                 stdin,
                 stdout,
                 stderr,
@@ -334,7 +307,7 @@ impl Script {
 
     /// Handles the end of the streams without an exit code.
     async fn without_a_code(mut self) -> ScriptEnd {
-        let over = timeout(HELD_MAX, self.hold.over.join_next())
+        let over = timeout(HELD_MAX, self.over.join_next())
             .await
             .ok()
             .flatten()
@@ -342,20 +315,11 @@ impl Script {
         let (out, err) = self.give_up().await;
         let begun =
             out.as_ref().is_some_and(Frame::begun) || err.as_ref().is_some_and(Frame::begun);
-        let words = said_instead(out.as_ref(), err.as_ref());
+        let words = diagnostics::in_brackets(&said_instead(out.as_ref(), err.as_ref()));
         let err = err.as_ref().map(Frame::noise).unwrap_or_default();
-        let to = self.hold.line.master.to();
-        let words = if words.is_empty() {
-            String::new()
-        } else {
-            format!(" ({words})")
-        };
-        if begun {
-            return ScriptEnd::Lost {
-                why: format!("the connection to {to} broke{words}"),
-            };
-        }
-        if let Some(user) = &self.hold.line.sudo
+        let to = self.line.master.to();
+        if !begun
+            && let Some(user) = &self.line.sudo
             && matches!(over, Some(SessionEnd::Exited(_)))
             && let Some(why) = diagnostics::sudo_refusal(err, user, login(to))
         {
@@ -365,41 +329,39 @@ impl Script {
         }
         match over {
             // The remote shell ended normally, so all its output has arrived, and the script did not run.
-            Some(SessionEnd::Exited(code)) => ScriptEnd::NotStarted {
+            Some(SessionEnd::Exited(code)) if !begun => ScriptEnd::NotStarted {
                 why: format!(
                     "the login shell on {to} exited with {code} before it ran anything{words}"
                 ),
             },
-            Some(SessionEnd::Refused(why)) => ScriptEnd::NotStarted {
+            Some(SessionEnd::Refused(why)) if !begun => ScriptEnd::NotStarted {
                 why: format!("the connection to {to} accepts no more commands ({why})"),
             },
-            Some(SessionEnd::Broke) | None => ScriptEnd::Lost {
+            _ => ScriptEnd::Lost {
                 why: format!("the connection to {to} broke{words}"),
             },
         }
     }
 
     async fn see_out(mut self) {
-        let _ = timeout(HELD_MAX, self.hold.over.join_next()).await;
-        self.hold.over.shutdown().await;
-        drop(self.hold.turn);
+        let _ = timeout(HELD_MAX, self.over.join_next()).await;
+        self.over.shutdown().await;
+        drop(self.turn);
     }
 
     /// Ends the session and returns the text of both streams.
     async fn give_up(&mut self) -> (Option<Frame>, Option<Frame>) {
-        self.hold.over.shutdown().await;
-        let out = timeout(HELD_MAX, &mut self.out)
-            .await
-            .ok()
-            .and_then(Result::ok)
-            .map(|(frame, _)| frame);
-        let err = timeout(HELD_MAX, &mut self.err)
-            .await
-            .ok()
-            .and_then(Result::ok)
-            .map(|(frame, _)| frame);
-        (out, err)
+        self.over.shutdown().await;
+        (
+            last_frame(&mut self.out).await,
+            last_frame(&mut self.err).await,
+        )
     }
+}
+
+async fn last_frame(pumped: &mut Pumped) -> Option<Frame> {
+    let (frame, _) = timeout(HELD_MAX, pumped).await.ok()?.ok()?;
+    Some(frame)
 }
 
 /// Returns the text that came instead of the script's output, in one line: from the login shell, or from a

@@ -6,6 +6,7 @@
 //! so that an old one never interferes.
 
 use std::{
+    fmt::Display,
     os::fd::OwnedFd,
     path::PathBuf,
     process::Stdio,
@@ -30,8 +31,7 @@ use super::{
     route::{self, Destination, Route},
     session::Session,
 };
-use crate::lock;
-use crate::{End, HostError, Quiet, Ran, Run, Stop, child};
+use crate::{End, HostError, Quiet, Ran, Result, Run, Stop, child, lock};
 
 /// Longest time to connect without a user.
 pub(super) const OPEN_MAX: Duration = Duration::from_secs(30);
@@ -94,21 +94,23 @@ pub struct Shared {
 }
 
 impl Shared {
+    /// Runs ssh on this machine, without a terminal.
+    async fn ssh(&self, argv: &[&str], within: Duration) -> Result<Ran> {
+        child::run(&self.stub, &Run::of(argv, within), &Quiet, &Stop::never()).await
+    }
+
     /// With `-V`, ssh reports an unknown option before it prints its version.
     async fn ask_client(&self) {
-        let asked = async || {
-            let run = Run::new(
-                ["ssh", NO_COMMAND, "-V"].map(str::to_owned).to_vec(),
-                CONTROL_MAX,
-            );
-            let ran = child::run(&self.stub, &run, &Quiet, &Stop::never()).await;
-            !ran.is_ok_and(|ran| {
-                String::from_utf8_lossy(&ran.stderr)
-                    .to_ascii_lowercase()
-                    .contains("remotecommand")
+        self.knows_no_command
+            .get_or_init(async || {
+                let ran = self.ssh(&["ssh", NO_COMMAND, "-V"], CONTROL_MAX).await;
+                !ran.is_ok_and(|ran| {
+                    String::from_utf8_lossy(&ran.stderr)
+                        .to_ascii_lowercase()
+                        .contains("remotecommand")
+                })
             })
-        };
-        self.knows_no_command.get_or_init(asked).await;
+            .await;
     }
 }
 
@@ -133,16 +135,12 @@ pub struct NotOpened {
 }
 
 impl NotOpened {
-    fn new(trouble: Trouble, why: String) -> Self {
+    fn new(trouble: Trouble, why: impl Display) -> Self {
         Self {
             trouble,
-            why,
+            why: why.to_string(),
             jump_host: None,
         }
-    }
-
-    fn login(why: String) -> Self {
-        Self::new(Trouble::Login, why)
     }
 }
 
@@ -150,7 +148,7 @@ impl NotOpened {
 #[derive(Debug)]
 pub struct Master {
     shared: Arc<Shared>,
-    destination: Destination,
+    pub(super) destination: Destination,
     /// Distinguishes the sockets of the hosts.
     number: usize,
     /// How ssh reaches the destination; determined before the first connection.
@@ -227,24 +225,6 @@ impl Link {
     }
 }
 
-/// The connection that currently carries a command.
-#[derive(Debug)]
-pub(super) struct Carrying(std::sync::Mutex<Link>);
-
-impl Carrying {
-    pub fn new(link: Link) -> Self {
-        Self(std::sync::Mutex::new(link))
-    }
-
-    pub fn get(&self) -> Link {
-        lock(&self.0).clone()
-    }
-
-    fn set(&self, link: Link) {
-        *lock(&self.0) = link;
-    }
-}
-
 impl Master {
     /// Creates the connection to a destination; it is opened when it is first needed.
     pub(super) fn new(shared: Arc<Shared>, destination: Destination, number: usize) -> Self {
@@ -265,11 +245,6 @@ impl Master {
         &self.destination.to
     }
 
-    /// Returns the destination with its options.
-    pub(super) fn destination(&self) -> &Destination {
-        &self.destination
-    }
-
     /// Returns the user who logs in, if it is known.
     pub fn user(&self) -> Option<&str> {
         self.route
@@ -287,38 +262,34 @@ impl Master {
     }
 
     /// Returns a working connection, and opens one without asking the user if necessary.
-    pub async fn link(&self) -> Result<Link, HostError> {
+    pub async fn link(&self) -> Result<Link> {
         self.open(Person::Away)
             .await
             .map_err(|error| HostError::NotReached { why: error.why })
     }
 
     /// Does the same and connects to its socket.
-    pub(super) async fn asked(&self) -> Result<(Link, UnixStream), HostError> {
+    pub(super) async fn asked(&self) -> Result<(Link, UnixStream)> {
         let link = self.link().await?;
-        let link = match UnixStream::connect(&link.socket).await {
-            Ok(master) => return Ok((link, master)),
-            // The connection has just ended, and nothing was requested over it.
-            Err(_) => {
-                self.give_up(&link).await;
-                self.link().await?
-            }
-        };
-        match UnixStream::connect(&link.socket).await {
-            Ok(master) => Ok((link, master)),
-            Err(error) => Err(HostError::NotReached {
-                why: format!(
-                    "the connection to {} accepts no commands: {error}",
-                    self.to()
-                ),
-            }),
+        if let Ok(master) = UnixStream::connect(&link.socket).await {
+            return Ok((link, master));
         }
+        // The connection has just ended, and nothing was requested over it.
+        self.give_up(&link).await;
+        let link = self.link().await?;
+        let master = UnixStream::connect(&link.socket).await.map_err(|error| {
+            HostError::not_reached(format!(
+                "the connection to {} accepts no commands: {error}",
+                self.to()
+            ))
+        })?;
+        Ok((link, master))
     }
 
     /// Runs a command over the connection `link`, or over another one if the server refuses it there.
     pub(super) async fn carry(
         master: Weak<Self>,
-        link: &Carrying,
+        link: &std::sync::Mutex<Link>,
         mut at: UnixStream,
         command: &str,
         ends: [OwnedFd; 3],
@@ -336,7 +307,8 @@ impl Master {
             // The waiting shell may occupy the last session.
             let freed = master.waiting().take().is_some();
             let may_open = !freed && waits.len() < AGAIN_AFTER_MS.len();
-            let next = match master.further(&link.get(), may_open).await {
+            let current = lock(link).clone();
+            let next = match master.further(&current, may_open).await {
                 Some(next) => next,
                 None => {
                     let Some(wait) = waits.next() else {
@@ -352,7 +324,7 @@ impl Master {
             let Ok(socket) = UnixStream::connect(&next.socket).await else {
                 return over;
             };
-            link.set(next);
+            *lock(link) = next;
             at = socket;
         }
     }
@@ -380,12 +352,7 @@ impl Master {
         if !may_open || state.more.len() >= MORE_MAX || state.no_more {
             return None;
         }
-        state.opened += 1;
-        let socket = self
-            .shared
-            .control
-            .socket(&format!("{}-{}", self.number, state.opened))
-            .ok()?;
+        let socket = self.next_socket(&mut state).ok()?;
         let opened = self.open_at(socket, Person::Away).await;
         state.no_more = opened.is_err();
         state.more.extend(opened.clone().ok());
@@ -420,14 +387,9 @@ impl Master {
         {
             return Err(error.clone());
         }
-        state.opened += 1;
-        let socket = self
-            .shared
-            .control
-            .socket(&format!("{}-{}", self.number, state.opened));
-        let opened = match socket {
+        let opened = match self.next_socket(&mut state) {
             Ok(socket) => self.open_at(socket, person).await,
-            Err(error) => Err(NotOpened::new(Trouble::Other, error.to_string())),
+            Err(error) => Err(NotOpened::new(Trouble::Other, error)),
         };
         match opened {
             Ok(link) => {
@@ -443,6 +405,13 @@ impl Master {
         }
     }
 
+    fn next_socket(&self, state: &mut State) -> Result<PathBuf> {
+        state.opened += 1;
+        self.shared
+            .control
+            .socket(&format!("{}-{}", self.number, state.opened))
+    }
+
     async fn open_at(&self, socket: PathBuf, person: Person) -> Result<Link, NotOpened> {
         self.shared.ask_client().await;
         let (route, jump_host) = (self.route().await, self.jump_host().await);
@@ -453,17 +422,16 @@ impl Master {
             }
             None => None,
         };
-        let through = through.iter().map(String::as_str).collect::<Vec<_>>();
+        let through: Vec<_> = through.as_deref().into_iter().collect();
         let _turn = self.shared.jump_hosts.turn(&route.server).await;
         let path = socket.display().to_string();
         match person {
             Person::Away => {
-                let options = [&through, AS_MASTER, QUIETLY].concat();
+                let options = [&through, AS_MASTER, QUIETLY, &["-S", &path]].concat();
                 let mut waits = TOO_MANY_AGAIN_AFTER_MS.into_iter();
                 loop {
-                    let ran = self.ssh(&options, &path, &[], OPEN_MAX).await;
-                    let ran =
-                        ran.map_err(|error| NotOpened::new(Trouble::Other, error.to_string()))?;
+                    let ran = self.ssh(&options, OPEN_MAX).await;
+                    let ran = ran.map_err(|error| NotOpened::new(Trouble::Other, error))?;
                     if ran.end == End::Exited(0) {
                         break;
                     }
@@ -478,7 +446,10 @@ impl Master {
                     sleep(Duration::from_millis(wait.ok_or(error)?)).await;
                 }
             }
-            Person::AtTheTerminal => self.open_with_a_person(&through, &path).await?,
+            Person::AtTheTerminal => self
+                .open_with_a_person(&through, &path)
+                .await
+                .map_err(|why| NotOpened::new(Trouble::Login, why))?,
         }
         let pid = self.pid_of(&path).await.ok_or_else(|| {
             let why = format!(
@@ -492,16 +463,12 @@ impl Master {
 
     /// Finds out how ssh reaches the destination. An old client cannot tell, and has no jump hosts either.
     async fn route(&self) -> Route {
-        let asked = async || {
-            let run = Run::new(self.words(&["-G"], &[]), CONTROL_MAX);
-            let ran = child::run(&self.shared.stub, &run, &Quiet, &Stop::never())
-                .await
-                .ok();
-            let ran = ran.filter(|ran| ran.end == End::Exited(0)).ok_or(())?;
-            Ok::<_, ()>(route::route(
+        let asked = async || match self.ssh(&["-G"], CONTROL_MAX).await {
+            Ok(ran) if ran.end == End::Exited(0) => Ok(route::route(
                 &String::from_utf8_lossy(&ran.stdout),
                 &self.destination,
-            ))
+            )),
+            _ => Err(()),
         };
         self.route
             .get_or_try_init(asked)
@@ -530,8 +497,7 @@ impl Master {
     /// are necessary if ssh can use a connection that the user has already opened.
     async fn passage(&self, relay: Option<&str>) -> Result<Option<String>, NotOpened> {
         if !self.is_open().await && self.route().await.shared {
-            let run = Run::new(self.words(&["-Ocheck", BATCH], &[]), CONTROL_MAX);
-            let ran = child::run(&self.shared.stub, &run, &Quiet, &Stop::never()).await;
+            let ran = self.ssh(&["-Ocheck", BATCH], CONTROL_MAX).await;
             if ran.is_ok_and(|ran| ran.end == End::Exited(0)) {
                 return Ok(None);
             }
@@ -570,35 +536,25 @@ impl Master {
     }
 
     /// ssh asks the user directly on the terminal: for a password, a second factor, or an unknown key.
-    async fn open_with_a_person(&self, through: &[&str], socket: &str) -> Result<(), NotOpened> {
-        let argv = self.argv(
-            &[through, AS_MASTER, &["-oStrictHostKeyChecking=ask"]].concat(),
-            socket,
-            &[],
-        );
-        let Some((program, arguments)) = argv.split_first() else {
-            return Err(NotOpened::login("no ssh".to_owned()));
-        };
-        let mut command = Command::new(program);
-        command
-            .args(arguments)
+    async fn open_with_a_person(&self, through: &[&str], socket: &str) -> Result<(), String> {
+        let options = [
+            through,
+            AS_MASTER,
+            &["-oStrictHostKeyChecking=ask", "-S", socket],
+        ];
+        let mut child = Command::new("ssh")
+            .args(self.argv(&options.concat()).into_iter().skip(1))
             .stdout(Stdio::null())
-            .kill_on_drop(true);
-        let mut child = command
+            .kill_on_drop(true)
             .spawn()
-            .map_err(|error| NotOpened::login(format!("ssh cannot be run: {error}")))?;
-        match timeout(PERSON_MAX, child.wait()).await {
-            Ok(Ok(status)) if status.success() => Ok(()),
-            Ok(Ok(_)) => Err(NotOpened::login(format!(
-                "ssh to {} could not log in; its messages are above",
-                self.to()
-            ))),
-            Ok(Err(error)) => Err(NotOpened::login(format!("ssh to {}: {error}", self.to()))),
-            Err(_) => Err(NotOpened::login(format!(
-                "ssh to {} did not log in within {PERSON_MAX:?}",
-                self.to()
-            ))),
-        }
+            .map_err(|error| format!("ssh cannot be run: {error}"))?;
+        let to = self.to();
+        Err(match timeout(PERSON_MAX, child.wait()).await {
+            Ok(Ok(status)) if status.success() => return Ok(()),
+            Ok(Ok(_)) => format!("ssh to {to} could not log in; its messages are above"),
+            Ok(Err(error)) => format!("ssh to {to}: {error}"),
+            Err(_) => format!("ssh to {to} did not log in within {PERSON_MAX:?}"),
+        })
     }
 
     /// Returns the equivalent command for a user.
@@ -617,10 +573,10 @@ impl Master {
 
     async fn pid_of(&self, socket: &str) -> Option<i32> {
         let ran = self
-            .ssh(&["-Ocheck", BATCH], socket, &[], CONTROL_MAX)
+            .ssh(&["-Ocheck", BATCH, "-S", socket], CONTROL_MAX)
             .await
             .ok()?;
-        let said = String::from_utf8_lossy(&ran.stderr).into_owned();
+        let said = String::from_utf8_lossy(&ran.stderr);
         let after = said.split_once("pid=")?.1;
         after
             .split(|char: char| !char.is_ascii_digit())
@@ -633,14 +589,11 @@ impl Master {
     /// next command opens another one.
     pub(super) async fn probe(&self, link: &Link) -> Result<(), String> {
         let path = link.socket.display().to_string();
-        let ran = self
-            .ssh(
-                &[QUIETLY, &[&no_other_way()]].concat(),
-                &path,
-                &["exit 0"],
-                PROBE_MAX,
-            )
-            .await;
+        // Without a proxy command that fails, ssh would open its own connection if the shared one is gone.
+        let no_other_way = format!("-oProxyCommand=echo {NO_MASTER} >&2; exit 1");
+        let mut argv = self.argv(&[QUIETLY, &[&no_other_way, "-S", &path]].concat());
+        argv.push("exit 0");
+        let ran = self.shared.ssh(&argv, PROBE_MAX).await;
         // If the server refuses another command, it still answered, which is all that matters.
         if matches!(&ran, Ok(ran) if ran.end != End::TimedOut) && link.lives() {
             return Ok(());
@@ -658,54 +611,33 @@ impl Master {
         let links = self.state.lock().await.all();
         for link in links {
             let path = link.socket.display().to_string();
-            let _ = self.ssh(&["-Oexit", BATCH], &path, &[], CONTROL_MAX).await;
+            let _ = self.ssh(&["-Oexit", BATCH, "-S", &path], CONTROL_MAX).await;
             link.end();
         }
     }
 
-    async fn ssh(
-        &self,
-        options: &[&str],
-        socket: &str,
-        rest: &[&str],
-        within: Duration,
-    ) -> Result<Ran, HostError> {
-        let run = Run::new(self.argv(options, socket, rest), within);
-        child::run(&self.shared.stub, &run, &Quiet, &Stop::never()).await
-    }
-
-    fn argv(&self, options: &[&str], socket: &str, rest: &[&str]) -> Vec<String> {
-        self.words(&[options, &["-S", socket]].concat(), rest)
+    /// Runs ssh for this destination.
+    async fn ssh(&self, options: &[&str], within: Duration) -> Result<Ran> {
+        self.shared.ssh(&self.argv(options), within).await
     }
 
     /// Returns a call of ssh. The first value of an option counts, so the destination's own options come last.
-    fn words(&self, options: &[&str], rest: &[&str]) -> Vec<String> {
-        let Destination {
-            config,
-            options: own,
-            to,
-        } = &self.destination;
-        let config = config.iter().flat_map(|config| ["-F", config.as_str()]);
-        let no_command =
-            Some(NO_COMMAND).filter(|_| self.shared.knows_no_command.get() != Some(&false));
-        let not_master = Some("-oControlMaster=no").filter(|_| !options.contains(&"-M"));
-        let options = ALWAYS
-            .iter()
-            .copied()
-            .chain(no_command)
-            .chain(options.iter().copied())
-            .chain(not_master);
-        let own = own.iter().map(String::as_str);
-        let words = ["ssh"]
-            .into_iter()
-            .chain(config)
-            .chain(options)
-            .chain(own)
-            .chain(["--", to.as_str()]);
-        words
-            .chain(rest.iter().copied())
-            .map(str::to_owned)
-            .collect()
+    fn argv<'a>(&'a self, options: &[&'a str]) -> Vec<&'a str> {
+        let mut argv = vec!["ssh"];
+        if let Some(config) = &self.destination.config {
+            argv.extend(["-F", config]);
+        }
+        argv.extend(ALWAYS);
+        if self.shared.knows_no_command.get() != Some(&false) {
+            argv.push(NO_COMMAND);
+        }
+        argv.extend(options);
+        if !options.contains(&"-M") {
+            argv.push("-oControlMaster=no");
+        }
+        argv.extend(self.destination.options.iter().map(String::as_str));
+        argv.extend(["--", self.to()]);
+        argv
     }
 }
 
@@ -716,28 +648,13 @@ impl Drop for Master {
     }
 }
 
-/// Returns a proxy command that fails with a message: without it, ssh would open its own connection if the
-/// shared one is gone.
-fn no_other_way() -> String {
-    format!("-oProxyCommand=echo {NO_MASTER} >&2; exit 1")
-}
-
 /// Closes the connections of this user's killed processes.
 pub async fn sweep(shared: &Shared) {
     let (sockets, dirs) = control::left_behind();
     for socket in sockets {
         let path = socket.display().to_string();
-        let argv = [
-            "ssh",
-            "-oBatchMode=yes",
-            "-Oexit",
-            "-S",
-            path.as_str(),
-            "left-behind",
-        ]
-        .map(str::to_owned);
-        let run = Run::new(argv.to_vec(), CONTROL_MAX);
-        let _ = child::run(&shared.stub, &run, &Quiet, &Stop::never()).await;
+        let argv = ["ssh", BATCH, "-Oexit", "-S", &path, "left-behind"];
+        let _ = shared.ssh(&argv, CONTROL_MAX).await;
     }
     for dir in dirs {
         let _ = std::fs::remove_dir_all(dir);

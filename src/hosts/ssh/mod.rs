@@ -18,4 +18,4 @@ pub use diagnostics::Trouble;
 pub use jump_hosts::JumpHosts;
 pub use line::SshLine;
 pub use master::{Link, Master, NotOpened, Person, Shared, sweep};
-pub use remote_command::{READ_BACK, is_ours};
+pub use remote_command::READ_BACK;

@@ -30,7 +30,7 @@ const NO_ESCAPE: u32 = u32::MAX;
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 
 /// How a session ended.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub enum SessionEnd {
     /// The host reported this exit code.
     Exited(i32),

@@ -50,11 +50,6 @@ pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
     (command.len() <= COMMAND_BYTES_MAX).then_some(command)
 }
 
-/// Returns whether an argument in a process list belongs to one of our scripts.
-pub fn is_ours(argument: &str) -> bool {
-    argument == READ_BACK || argument.contains(READ_BACK)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -150,12 +145,16 @@ mod tests {
 
     #[test]
     fn another_user_is_asked_of_sudo_without_a_password() {
-        let command = command("true", Some("aurora")).unwrap();
+        let command = command("true", Some("service")).unwrap();
         assert!(
-            command.starts_with("exec env LC_ALL=C sudo -n -u aurora -- sh -c '"),
+            command.starts_with("exec env LC_ALL=C sudo -n -u service -- sh -c '"),
             "{command}"
         );
-        assert!(command.split('\'').any(is_ours));
+        assert!(
+            command
+                .split('\'')
+                .any(|argument| argument.contains(READ_BACK))
+        );
         assert_eq!(super::command(&"x".repeat(COMMAND_BYTES_MAX), None), None);
     }
 }

@@ -13,7 +13,7 @@ const FOR_A_SHELL: &[char] = &[
 const JUMP: &str = "-oProxyJump=";
 
 /// A destination for ssh, with the options that belong to it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Destination {
     /// The configuration file, if it is not the user's own.
     pub config: Option<String>,
@@ -24,12 +24,11 @@ pub struct Destination {
 }
 
 /// How ssh reaches a destination.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default)]
 pub struct Route {
     /// The login user.
     pub user: String,
-    /// The address that ssh connects to.
-    pub address: String,
+
     /// Identifies the server whose limit of simultaneous logins applies (`MaxStartups`).
     pub server: String,
     /// The jump host, if there is one.
@@ -76,7 +75,7 @@ pub fn route(printed: &str, from: &Destination) -> Route {
     let shared = !matches!(value(printed, "controlpath"), "" | "none");
     Route {
         user: user.to_owned(),
-        address: address.to_owned(),
+
         server,
         jump,
         relay: relay.flatten(),
@@ -96,16 +95,13 @@ fn value<'a>(printed: &'a str, key: &str) -> &'a str {
 
 /// Returns the last jump host of `ProxyJump`, which is reached through the ones before it.
 fn jump_of_list(jumps: &str, config: Option<String>) -> Option<Destination> {
-    let (before, last) = jumps
-        .rsplit_once(',')
-        .map_or((None, jumps), |(before, last)| (Some(before), last));
+    let (before, last) = jumps.rsplit_once(',').unzip();
     let last = last
+        .unwrap_or(jumps)
         .trim()
         .trim_start_matches("ssh://")
         .trim_end_matches('/');
-    let (user, place) = last
-        .rsplit_once('@')
-        .map_or(("", last), |(user, place)| (user, place));
+    let (user, place) = last.rsplit_once('@').unwrap_or(("", last));
     let (host, port) = match place
         .strip_prefix('[')
         .and_then(|rest| rest.split_once(']'))
@@ -144,7 +140,7 @@ fn jump_of_command(command: &str) -> Option<(Destination, Option<String>)> {
     if command.contains(FOR_A_SHELL) {
         return None;
     }
-    let mut words = split(&command)?.into_iter();
+    let mut words = shlex::split(&command)?.into_iter();
     if !matches!(words.next()?.as_str(), "ssh" | "/usr/bin/ssh") {
         return None;
     }
@@ -195,24 +191,6 @@ fn jump_of_command(command: &str) -> Option<(Destination, Option<String>)> {
         }
     }
     (forwards && !jump.to.is_empty()).then_some((jump, None))
-}
-
-/// Splits a line into words, which may be in quotes.
-fn split(line: &str) -> Option<Vec<String>> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
-    for char in line.chars() {
-        match quote {
-            Some(end) if char == end => quote = None,
-            None if char == '"' || char == '\'' => {
-                quote = Some(char);
-                word.get_or_insert_default();
-            }
-            None if char.is_whitespace() => words.extend(word.take()),
-            _ => word.get_or_insert_default().push(char),
-        }
-    }
-    words.extend(word);
-    quote.is_none().then_some(words)
 }
 
 #[cfg(test)]

@@ -1,21 +1,25 @@
 //! A remote shell over a shared connection, with its input and outputs. Dropping it ends it.
 
-use std::{io, os::fd::OwnedFd, sync::Arc};
+use std::{
+    io,
+    os::fd::OwnedFd,
+    sync::{Arc, Mutex},
+};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::{net::unix::pipe, task::JoinSet};
 
 use super::{
-    master::{Carrying, Master},
+    master::{Link, Master},
     mux_client::SessionEnd,
 };
-use crate::HostError;
+use crate::{HostError, Result};
 
 /// One session of a connection.
 #[derive(Debug)]
 pub(super) struct Session {
     /// The connection that currently carries it.
-    pub link: Arc<Carrying>,
+    pub link: Arc<Mutex<Link>>,
     /// Returns how it ended.
     pub over: JoinSet<SessionEnd>,
     pub stdin: pipe::Sender,
@@ -25,12 +29,12 @@ pub(super) struct Session {
 
 impl Session {
     /// Starts a session with this command. Errors of the command are only seen later.
-    pub async fn open(master: &Arc<Master>, command: String) -> Result<Self, HostError> {
+    pub async fn open(master: &Arc<Master>, command: String) -> Result<Self> {
         let (link, socket) = master.asked().await?;
-        let (stdin, stdout, stderr, ends) = pipes().map_err(|error| HostError::NotReached {
-            why: format!("cannot create pipes to {}: {error}", master.to()),
+        let (stdin, stdout, stderr, ends) = pipes().map_err(|error| {
+            HostError::not_reached(format!("cannot create pipes to {}: {error}", master.to()))
         })?;
-        let link = Arc::new(Carrying::new(link));
+        let link = Arc::new(Mutex::new(link));
         let mut over = JoinSet::new();
         // A weak reference, because the connection may hold the session.
         let (by, carrying) = (Arc::downgrade(master), Arc::clone(&link));
