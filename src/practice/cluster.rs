@@ -4,10 +4,12 @@
 //! process id and start time, never by name.
 
 use std::{
+    fs,
     net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
     os::unix::process::CommandExt as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    thread,
     time::{Duration, Instant},
 };
 
@@ -15,12 +17,15 @@ use rustix::process::Signal;
 
 use super::{
     control::{Ask, Reply, Service, Verb, ask},
-    error::PracticeError,
+    error::{Context as _, PracticeError, Result},
     files,
     layout::{Layout, default_dir},
     options::{Options, Scenario},
-    plan::{LOOPBACK, OUTSIDE, Pids, Plan, PlannedScheduler, StartedProcess},
-    seed, writer, zookeeper,
+    plan::{
+        LOOPBACK, OUTSIDE, Pids, Plan, PlannedScheduler, StartedProcess, create_dir, now_ms,
+        write_file, write_json,
+    },
+    writer, zookeeper,
 };
 
 /// The version of `cluster.json`.
@@ -60,47 +65,33 @@ pub struct Status {
 
 impl Cluster {
     /// Creates a cluster without starting it. It replaces a stopped one in the same directory.
-    pub fn create(options: &Options) -> Result<Self, PracticeError> {
+    pub fn create(options: &Options) -> Result<Self> {
         options.check()?;
         let dir = match &options.dir {
-            Some(dir) => std::path::absolute(dir).map_err(PracticeError::io("finding", dir))?,
+            Some(dir) => std::path::absolute(dir).context("finding", dir)?,
             None => default_dir(options.scenario.name())?,
         };
-        let layout = Layout::new(&dir);
-        clear(&layout)?;
-        std::fs::create_dir_all(&dir).map_err(PracticeError::io("creating", &dir))?;
+        clear(&Layout::new(&dir))?;
+        create_dir(&dir)?;
         // Paths are compared later, and a symbolic link would make them differ.
-        let dir = dir
-            .canonicalize()
-            .map_err(PracticeError::io("finding", &dir))?;
-        let layout = Layout::new(dir);
+        let layout = Layout::new(dir.canonicalize().context("finding", &dir)?);
         let plan = plan(options)?;
-        plan.write(&layout)?;
+        write_json(&layout.plan(), &plan)?;
         if let Some(port) = plan.zookeeper_port {
             zookeeper::prepare(&layout, plan.address(), port)?;
         }
         files::write(&layout, &plan)?;
-        let history = seed::history(
-            options.scenario,
-            plan.seed,
-            plan.speed,
-            plan.schedulers.len(),
-            plan.created_ms,
-        );
-        writer::write(&layout, &plan, options.scenario, &history)?;
-        if let Some(dead) = plan
-            .schedulers
-            .last()
-            .filter(|_| options.scenario == Scenario::DeadHost)
+        writer::write(&layout, &plan, options.scenario)?;
+        if options.scenario == Scenario::DeadHost
+            && let Some(dead) = plan.schedulers.last()
         {
-            let off = layout.home(&dead.name).off_file();
-            std::fs::write(&off, "").map_err(PracticeError::io("writing", &off))?;
+            write_file(&layout.home(&dead.name).off_file(), "")?;
         }
         Ok(Self { layout, plan })
     }
 
     /// Opens a cluster that exists.
-    pub fn open(dir: &Path) -> Result<Self, PracticeError> {
+    pub fn open(dir: &Path) -> Result<Self> {
         let dir = dir
             .canonicalize()
             .map_err(|_| PracticeError::None(dir.to_owned()))?;
@@ -130,16 +121,14 @@ impl Cluster {
 
     /// Starts everything, and returns when every service has started. It first ends processes that a killed run left
     /// behind. The schedulers may still be electing a leader.
-    pub fn start(&self) -> Result<(), PracticeError> {
+    pub fn start(&self) -> Result<()> {
         if ask(&self.layout, &Ask::Ready).is_ok() {
             return Ok(());
         }
         self.down()?;
-        let log = self.layout.supervisor_log();
-        let file = std::fs::File::create(&log).map_err(PracticeError::io("creating", &log))?;
-        let second = file
-            .try_clone()
-            .map_err(PracticeError::io("creating", &log))?;
+        let log = self.dir().join("supervisor.log");
+        let file = fs::File::create(&log).context("creating", &log)?;
+        let second = file.try_clone().context("creating", &log)?;
         let mut child = Command::new(&self.plan.program)
             .args(["practice", "__supervise", "--dir"])
             .arg(self.layout.dir())
@@ -149,32 +138,28 @@ impl Cluster {
             // Ctrl-C in the terminal must not end it.
             .process_group(0)
             .spawn()
-            .map_err(PracticeError::io("starting", &self.plan.program))?;
+            .context("starting", &self.plan.program)?;
         let until = Instant::now() + START_WAIT;
         while ask(&self.layout, &Ask::Ready).is_err() {
             let ended = matches!(child.try_wait(), Ok(Some(_)));
             if ended || Instant::now() > until {
                 self.down()?;
-                let seconds = START_WAIT.as_secs();
                 return Err(PracticeError::Start {
                     what: "the practice cluster".to_owned(),
-                    seconds,
+                    seconds: START_WAIT.as_secs(),
                     log,
                 });
             }
-            std::thread::sleep(LOOK_EVERY);
+            thread::sleep(LOOK_EVERY);
         }
         // Reap it here. Otherwise it stays a zombie after `down`.
-        std::thread::spawn(move || child.wait());
+        thread::spawn(move || child.wait());
         Ok(())
     }
 
     /// Whether its supervisor lives.
     pub fn is_supervised(&self) -> bool {
-        Pids::read(&self.layout)
-            .alive()
-            .iter()
-            .any(|(name, _)| name == "supervisor")
+        Pids::read(&self.layout).is_supervised()
     }
 
     /// Returns whether the program that started it still runs, and will stop it.
@@ -185,49 +170,27 @@ impl Cluster {
                 .is_some_and(StartedProcess::alive)
     }
 
-    fn service_status(&self, name: &str) -> (String, Reply) {
-        let question = Ask::Service {
-            host: name.to_owned(),
-            service: Service::Scheduler,
-            verb: Verb::Status,
-        };
-        let reply = ask(&self.layout, &question);
-        let reply = reply.unwrap_or_else(|error| Reply::Refused {
-            why: error.to_string(),
-        });
-        (name.to_owned(), reply)
-    }
-
     /// What runs.
     pub fn status(&self) -> Status {
-        let alive = Pids::read(&self.layout).alive();
-        let supervised = alive.iter().any(|(name, _)| name == "supervisor");
-        let schedulers = if supervised {
-            self.plan
-                .schedulers
-                .iter()
-                .map(|scheduler| self.service_status(&scheduler.name))
-                .collect()
-        } else {
-            Vec::new()
-        };
+        let pids = Pids::read(&self.layout);
+        let supervised = pids.is_supervised();
+        let processes = pids.alive();
+        let mut schedulers = Vec::new();
+        if supervised {
+            for PlannedScheduler { name, .. } in &self.plan.schedulers {
+                let reply = self.service(name, Service::Scheduler, Verb::Status);
+                schedulers.push((name.clone(), reply.unwrap_or_else(Reply::refused)));
+            }
+        }
         Status {
             supervised,
-            processes: alive
-                .into_iter()
-                .map(|(name, started)| (name, started.pid))
-                .collect(),
+            processes,
             schedulers,
         }
     }
 
     /// Starts, stops or checks a service of a scheduler's host.
-    pub fn service(
-        &self,
-        host: &str,
-        service: Service,
-        verb: Verb,
-    ) -> Result<Reply, PracticeError> {
+    pub fn service(&self, host: &str, service: Service, verb: Verb) -> Result<Reply> {
         ask(
             &self.layout,
             &Ask::Service {
@@ -239,19 +202,18 @@ impl Cluster {
     }
 
     /// Makes the disk of a scheduler's host count as full, until someone deletes the file.
-    pub fn fill_disk(&self, host: &str) -> Result<(), PracticeError> {
-        let path = self.layout.home(host).full_file();
+    pub fn fill_disk(&self, host: &str) -> Result<()> {
         let text = format!("This file fills the disk of {host}. Delete it to free space.\n");
-        std::fs::write(&path, text).map_err(PracticeError::io("writing", &path))
+        write_file(&self.layout.home(host).full_file(), &text)
     }
 
     /// Stops everything, even if the supervisor was killed. It can safely run twice.
-    pub fn down(&self) -> Result<(), PracticeError> {
+    pub fn down(&self) -> Result<()> {
         stop_all(&self.layout)
     }
 }
 
-fn stop_all(layout: &Layout) -> Result<(), PracticeError> {
+fn stop_all(layout: &Layout) -> Result<()> {
     let pids = Pids::read(layout);
     if let Some(supervisor) = pids.supervisor {
         supervisor.signal(Signal::TERM);
@@ -259,18 +221,18 @@ fn stop_all(layout: &Layout) -> Result<(), PracticeError> {
         supervisor.signal(Signal::KILL);
     }
     // Its children end with it. Make sure of all that are in the record.
-    let children: Vec<StartedProcess> = pids.children.values().copied().collect();
-    wait_for(&children, LOOK_EVERY * 5);
-    for child in &children {
+    let mut processes: Vec<_> = pids.children.into_values().collect();
+    wait_for(&processes, LOOK_EVERY * 5);
+    for child in &processes {
         child.signal(Signal::KILL);
     }
-    let all: Vec<StartedProcess> = children.into_iter().chain(pids.supervisor).collect();
-    if !wait_for(&all, DOWN_WAIT) {
+    processes.extend(pids.supervisor);
+    if !wait_for(&processes, DOWN_WAIT) {
         return Err(PracticeError::Control("a process does not end".to_owned()));
     }
     for path in [layout.pids(), layout.socket()] {
         if path.exists() {
-            std::fs::remove_file(&path).map_err(PracticeError::io("removing", &path))?;
+            fs::remove_file(&path).context("removing", &path)?;
         }
     }
     Ok(())
@@ -278,34 +240,29 @@ fn stop_all(layout: &Layout) -> Result<(), PracticeError> {
 
 fn wait_for(processes: &[StartedProcess], limit: Duration) -> bool {
     let until = Instant::now() + limit;
-    loop {
-        if !processes.iter().any(|process| process.alive()) {
-            return true;
-        }
+    while processes.iter().any(|process| process.alive()) {
         if Instant::now() > until {
             return false;
         }
-        std::thread::sleep(LOOK_EVERY);
+        thread::sleep(LOOK_EVERY);
     }
+    true
 }
 
 /// Removes a stopped cluster. Refuses a running one, and any directory that is not a cluster.
-fn clear(layout: &Layout) -> Result<(), PracticeError> {
+fn clear(layout: &Layout) -> Result<()> {
     let dir = layout.dir();
     if !dir.exists() {
         return Ok(());
     }
     if layout.plan().exists() {
-        if Pids::read(layout)
-            .supervisor
-            .is_some_and(StartedProcess::alive)
-        {
+        if Pids::read(layout).is_supervised() {
             return Err(PracticeError::Running(dir.to_owned()));
         }
         stop_all(layout)?;
-        return std::fs::remove_dir_all(dir).map_err(PracticeError::io("removing", dir));
+        return fs::remove_dir_all(dir).context("removing", dir);
     }
-    let mut entries = std::fs::read_dir(dir).map_err(PracticeError::io("listing", dir))?;
+    let mut entries = fs::read_dir(dir).context("listing", dir)?;
     if entries.next().is_some() {
         Err(PracticeError::NotOurs(dir.to_owned()))
     } else {
@@ -313,47 +270,30 @@ fn clear(layout: &Layout) -> Result<(), PracticeError> {
     }
 }
 
-fn plan(options: &Options) -> Result<Plan, PracticeError> {
+fn plan(options: &Options) -> Result<Plan> {
     let mut ports = Ports::default();
     let mut schedulers = Vec::new();
+    let machines = options.machines.as_ref();
     for index in 1..=options.schedulers {
-        let name = format!("s{index}");
-        schedulers.push(
-            match options
-                .machines
-                .as_ref()
-                .and_then(|machines| machines.schedulers.get(index - 1))
-            {
-                Some(address) => {
-                    let (http_port, libprocess_port) = USUAL_PORTS;
-                    PlannedScheduler {
-                        name,
-                        address: address.clone(),
-                        http_port,
-                        libprocess_port,
-                    }
-                }
+        let (address, (http_port, libprocess_port)) =
+            match machines.and_then(|machines| machines.schedulers.get(index - 1)) {
+                Some(address) => (address.clone(), USUAL_PORTS),
                 None => {
                     let address = own_address(index);
-                    let (http_port, libprocess_port) =
-                        (ports.both(&address)?, ports.one(&address)?);
-                    PlannedScheduler {
-                        name,
-                        address,
-                        http_port,
-                        libprocess_port,
-                    }
+                    let free = (ports.both(&address)?, ports.one(&address)?);
+                    (address, free)
                 }
-            },
-        );
+            };
+        schedulers.push(PlannedScheduler {
+            name: format!("s{index}"),
+            address,
+            http_port,
+            libprocess_port,
+        });
     }
-    let elsewhere = options
-        .machines
-        .as_ref()
-        .is_some_and(|machines| machines.zookeeper.is_some());
+    let elsewhere = machines.is_some_and(|machines| machines.zookeeper.is_some());
     let zookeeper = options.zookeeper && !elsewhere && zookeeper::installed();
-    let program = std::path::absolute(&options.program)
-        .map_err(PracticeError::io("finding", &options.program))?;
+    let program = std::path::absolute(&options.program).context("finding", &options.program)?;
     Ok(Plan {
         format: FORMAT,
         cluster: "practice".to_owned(),
@@ -361,16 +301,12 @@ fn plan(options: &Options) -> Result<Plan, PracticeError> {
         seed: options.seed,
         speed: options.speed,
         program,
-        created_ms: jiff::Timestamp::now().as_millisecond(),
+        created_ms: now_ms(),
         user: user(),
         quorum: options.schedulers / 2 + 1,
         master_port: ports.one(LOOPBACK)?,
         dead_port: dead_port(&mut ports)?,
-        zookeeper_port: if zookeeper {
-            Some(ports.one(LOOPBACK)?)
-        } else {
-            None
-        },
+        zookeeper_port: zookeeper.then(|| ports.one(LOOPBACK)).transpose()?,
         schedulers,
         machines: options.machines.clone(),
     })
@@ -378,14 +314,8 @@ fn plan(options: &Options) -> Result<Plan, PracticeError> {
 
 /// Returns the current user's name for `sudo -u`, or the user id if there is no name.
 fn user() -> String {
-    let own = rustix::process::getuid().as_raw().to_string();
-    let text = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let named = text.lines().find_map(|line| {
-        let mut fields = line.split(':');
-        let name = fields.next()?;
-        (fields.nth(1)? == own).then(|| name.to_owned())
-    });
-    named.unwrap_or(own)
+    let uid = rustix::process::getuid().as_raw();
+    hosts::user_name(uid).unwrap_or_else(|| uid.to_string())
 }
 
 /// Returns the address of a scheduler. On Linux all of 127/8 is this machine, so each scheduler gets its own. On other
@@ -406,16 +336,16 @@ struct Ports {
 }
 
 impl Ports {
-    fn one(&mut self, address: &str) -> Result<u16, PracticeError> {
+    fn one(&mut self, address: &str) -> Result<u16> {
         let bound = TcpListener::bind((address, 0))
             .and_then(|listener| Ok((listener.local_addr()?.port(), listener)));
-        let (port, listener) = bound.map_err(PracticeError::io("finding a port on", address))?;
+        let (port, listener) = bound.context("finding a port on", address)?;
         self.held.push(listener);
         Ok(port)
     }
 
     /// Finds a port that is free on the inside and the outside address.
-    fn both(&mut self, address: &str) -> Result<u16, PracticeError> {
+    fn both(&mut self, address: &str) -> Result<u16> {
         for _ in 0..PORT_TRIES {
             let port = self.one(address)?;
             match TcpListener::bind((OUTSIDE, port)) {
@@ -435,7 +365,7 @@ impl Ports {
 }
 
 /// Finds a port that nobody listens on, preferably [`DEAD_PORT`].
-fn dead_port(ports: &mut Ports) -> Result<u16, PracticeError> {
+fn dead_port(ports: &mut Ports) -> Result<u16> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, DEAD_PORT));
     match TcpStream::connect_timeout(&address, Duration::from_millis(200)) {
         Ok(_) => ports.one(LOOPBACK),

@@ -5,6 +5,7 @@
 //! have only about a hundred bytes and a cluster's directory may be deeper than that.
 
 use std::{
+    fmt::Display,
     fs::File,
     io::{BufRead as _, BufReader, Write as _},
     os::{fd::AsRawFd as _, unix::net::UnixStream},
@@ -14,23 +15,24 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{error::PracticeError, layout::Layout};
+use super::{
+    error::{Context as _, PracticeError, Result},
+    layout::Layout,
+};
 
 /// Stopping may wait for a scheduler's orderly end and then for the kernel.
 const REPLY_WAIT: Duration = Duration::from_secs(30);
 
 /// A request to the supervisor.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "ask")]
 pub enum Ask {
     /// Whether everything was started once.
     Ready,
     /// About one service of a scheduler.
     Service {
-        /// The scheduler.
         host: String,
         service: Service,
-        /// The command.
         verb: Verb,
     },
 }
@@ -66,17 +68,25 @@ pub enum Verb {
 #[serde(rename_all = "kebab-case", tag = "is")]
 pub enum Reply {
     /// It runs, under this id if it is a process.
-    Running {
-        /// The process.
-        pid: Option<i32>,
-    },
+    Running { pid: Option<i32> },
     /// It does not run.
-    Stopped {
-        /// In what way.
-        detail: String,
-    },
+    Stopped { detail: String },
     /// It could not be done.
     Refused { why: String },
+}
+
+impl Reply {
+    pub(crate) fn refused(why: impl Display) -> Self {
+        Self::Refused {
+            why: why.to_string(),
+        }
+    }
+
+    pub(crate) fn stopped(detail: &str) -> Self {
+        Self::Stopped {
+            detail: detail.to_owned(),
+        }
+    }
 }
 
 /// Returns a short path of the socket. It is valid while `dir` is open.
@@ -85,23 +95,25 @@ pub fn short_path(dir: &File) -> PathBuf {
 }
 
 /// Asks the supervisor and waits for its reply.
-pub fn ask(layout: &Layout, ask: &Ask) -> Result<Reply, PracticeError> {
-    let failed =
-        |what: &str, why: &dyn std::fmt::Display| PracticeError::Control(format!("{what}: {why}"));
-    let dir = File::open(layout.dir()).map_err(PracticeError::io("opening", layout.dir()))?;
+pub fn ask(layout: &Layout, ask: &Ask) -> Result<Reply> {
+    let dir = File::open(layout.dir()).context("opening", layout.dir())?;
     let stream =
-        UnixStream::connect(short_path(&dir)).map_err(|error| failed("it does not run", &error))?;
+        UnixStream::connect(short_path(&dir)).map_err(|error| failed("it does not run", error))?;
     stream
         .set_read_timeout(Some(REPLY_WAIT))
-        .map_err(|error| failed("setting a limit", &error))?;
-    let mut line = serde_json::to_vec(ask).map_err(|error| failed("encoding", &error))?;
+        .map_err(|error| failed("setting a limit", error))?;
+    let mut line = serde_json::to_vec(ask).map_err(|error| failed("encoding", error))?;
     line.push(b'\n');
     (&stream)
         .write_all(&line)
-        .map_err(|error| failed("writing", &error))?;
+        .map_err(|error| failed("writing", error))?;
     let mut reply = String::new();
     BufReader::new(&stream)
         .read_line(&mut reply)
-        .map_err(|error| failed("waiting for its reply", &error))?;
-    serde_json::from_str(&reply).map_err(|error| failed("cannot read its reply", &error))
+        .map_err(|error| failed("waiting for its reply", error))?;
+    serde_json::from_str(&reply).map_err(|error| failed("cannot read its reply", error))
+}
+
+fn failed(doing: &str, why: impl Display) -> PracticeError {
+    PracticeError::Control(format!("{doing}: {why}"))
 }

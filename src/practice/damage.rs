@@ -3,13 +3,13 @@
 //! Each function returns a sentence about what it did. These functions do not check that the directory belongs to a
 //! practice cluster: pass only directories that you created.
 
-use std::fs;
-use std::io;
-use std::path::Path;
+use std::{fs, io, path::Path};
+
+use aurora::log_entry::{EntryClass, classify};
+use fastrand::Rng;
+use logs::replog::{ActionKind, Source, Status};
 
 use super::replica_store::{Directory, ReplicaStore, StoreError};
-use aurora::log_entry::{EntryClass, classify};
-use logs::replog::{ActionKind, Source, Status};
 
 /// Bytes of a table's footer; the last eight are its magic number.
 const FOOTER: usize = 48;
@@ -18,24 +18,24 @@ fn files(dir: &Path, kind: &str) -> io::Result<Vec<String>> {
     let listed = Directory::new(dir)
         .list()
         .map_err(|error| io::Error::other(error.to_string()))?;
-    let named = listed
+    Ok(listed
         .into_iter()
-        .filter(|file| file.len > 0 && file.name.ends_with(kind));
-    let found: Vec<String> = named.map(|file| file.name).collect();
-    if found.is_empty() {
-        return Err(io::Error::new(
-            io::ErrorKind::NotFound,
-            format!("no {kind} file in {}", dir.display()),
-        ));
-    }
-    Ok(found)
+        .filter(|file| file.len > 0 && file.name.ends_with(kind))
+        .map(|file| file.name)
+        .collect())
 }
 
-fn pick(names: &[String], seed: u64) -> io::Result<String> {
-    fastrand::Rng::with_seed(seed)
-        .choice(names)
-        .cloned()
-        .ok_or_else(|| io::Error::other("nothing to choose from"))
+fn missing(dir: &Path, kind: &str) -> io::Error {
+    io::Error::new(
+        io::ErrorKind::NotFound,
+        format!("no {kind} file in {}", dir.display()),
+    )
+}
+
+fn pick_table(dir: &Path, seed: u64) -> io::Result<String> {
+    Rng::with_seed(seed)
+        .choice(files(dir, ".ldb")?)
+        .ok_or_else(|| missing(dir, ".ldb"))
 }
 
 fn edit(dir: &Path, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> io::Result<()> {
@@ -53,7 +53,7 @@ fn flip(bytes: &mut [u8], at: usize, bit: u8) {
 
 /// Breaks the magic number at the end of a table. LevelDB then drops the whole table when it opens the log.
 pub fn corrupt_table_footer(dir: &Path, seed: u64) -> io::Result<String> {
-    let name = pick(&files(dir, ".ldb")?, seed)?;
+    let name = pick_table(dir, seed)?;
     edit(dir, &name, |bytes| {
         let at = bytes.len().saturating_sub(1 + (seed % 8) as usize);
         flip(bytes, at, 0);
@@ -63,8 +63,8 @@ pub fn corrupt_table_footer(dir: &Path, seed: u64) -> io::Result<String> {
 
 /// Flips a bit inside a table's blocks. Only a reader that verifies checksums notices it.
 pub fn corrupt_table_block(dir: &Path, seed: u64) -> io::Result<String> {
-    let name = pick(&files(dir, ".ldb")?, seed)?;
-    let mut rng = fastrand::Rng::with_seed(seed);
+    let name = pick_table(dir, seed)?;
+    let mut rng = Rng::with_seed(seed);
     let mut place = 0;
     edit(dir, &name, |bytes| {
         // The first half is data blocks in every table with more than a handful of entries.
@@ -82,11 +82,12 @@ pub fn remove_current(dir: &Path) -> io::Result<String> {
 
 /// Cuts the write-ahead log in the middle, as a power loss does.
 pub fn tear_wal(dir: &Path, seed: u64) -> io::Result<String> {
-    let names = files(dir, ".log")?;
-    let name = names.last().cloned().unwrap_or_default();
+    let name = files(dir, ".log")?
+        .pop()
+        .ok_or_else(|| missing(dir, ".log"))?;
     let mut cut = 0;
     edit(dir, &name, |bytes| {
-        cut = bytes.len() / 4 + fastrand::Rng::with_seed(seed).usize(..(bytes.len() / 2).max(1));
+        cut = bytes.len() / 4 + Rng::with_seed(seed).usize(..(bytes.len() / 2).max(1));
         bytes.truncate(cut);
     })?;
     Ok(format!("cut {name} at {cut} bytes"))
@@ -121,7 +122,7 @@ pub fn break_frame(dir: &Path, seed: u64) -> Result<Option<String>, StoreError> 
                 && matches!(classify(bytes), EntryClass::FrameChunk { len: 1.. })
         })
         .collect();
-    let mut rng = fastrand::Rng::with_seed(seed);
+    let mut rng = Rng::with_seed(seed);
     let Some((action, mut bytes)) = rng.choice(chunks) else {
         return Ok(None);
     };

@@ -1,6 +1,6 @@
 //! Errors of the practice cluster.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// An error of the practice cluster: what was being done, to what.
 #[derive(Debug, thiserror::Error)]
@@ -8,12 +8,9 @@ pub enum PracticeError {
     /// A file of the cluster.
     #[error("{doing} {path}: {source}")]
     Io {
-        /// The operation that failed.
         doing: &'static str,
-        /// To which file.
         path: PathBuf,
         /// Why it failed.
-        #[source]
         source: std::io::Error,
     },
     /// A name that is no scenario.
@@ -44,16 +41,10 @@ pub enum PracticeError {
     None(PathBuf),
     /// The cluster's own record does not read.
     #[error("cannot read {path}, the record of the practice cluster: {why}")]
-    Record {
-        /// The file.
-        path: PathBuf,
-        /// The problem.
-        why: String,
-    },
+    Record { path: PathBuf, why: String },
     /// A process did not start.
     #[error("{what} did not start within {seconds} s: see its log, {log}")]
     Start {
-        /// Which process.
         what: String,
         /// How long Firstlight waited.
         seconds: u64,
@@ -64,18 +55,11 @@ pub enum PracticeError {
     Control(String),
     /// ZooKeeper said no.
     #[error("{doing} in the practice cluster's ZooKeeper: {why}")]
-    ZooKeeper {
-        /// The operation that failed.
-        doing: &'static str,
-        /// The answer.
-        why: String,
-    },
+    ZooKeeper { doing: &'static str, why: String },
     /// The replicated log.
     #[error("{doing} the replicated log {path}: {why}")]
     Log {
-        /// The operation that failed.
         doing: &'static str,
-        /// The directory.
         path: PathBuf,
         /// The store's own words.
         why: String,
@@ -85,16 +69,29 @@ pub enum PracticeError {
     Encode { what: &'static str, why: String },
 }
 
-impl PracticeError {
-    pub(crate) fn io(
-        doing: &'static str,
-        path: impl Into<PathBuf>,
-    ) -> impl FnOnce(std::io::Error) -> Self {
-        let path = path.into();
-        move |source| Self::Io {
+pub type Result<T, E = PracticeError> = std::result::Result<T, E>;
+
+/// Adds the operation and its path to an error of the system.
+pub trait Context<T> {
+    fn context(self, doing: &'static str, path: impl Into<PathBuf>) -> Result<T>;
+}
+
+impl<T> Context<T> for std::io::Result<T> {
+    fn context(self, doing: &'static str, path: impl Into<PathBuf>) -> Result<T> {
+        self.map_err(|source| PracticeError::Io {
             doing,
-            path,
+            path: path.into(),
             source,
+        })
+    }
+}
+
+impl PracticeError {
+    pub(crate) fn log(doing: &'static str, path: &Path, why: impl ToString) -> Self {
+        Self::Log {
+            doing,
+            path: path.to_owned(),
+            why: why.to_string(),
         }
     }
 }

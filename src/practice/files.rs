@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, os::unix::fs::PermissionsExt as _, path::Path};
 use serde_json::{Value, json};
 
 use super::{
-    error::PracticeError,
+    error::{Context as _, Result},
     layout::{Home, Layout},
-    plan::{LOOPBACK, OUTSIDE, Plan, PlannedScheduler, write_json},
+    plan::{LOOPBACK, OUTSIDE, Plan, PlannedScheduler, write_file, write_json},
     scheduler::{CLASS, VERSION},
     writer::FRAME_BYTES,
 };
@@ -18,32 +18,28 @@ pub const SERVERSET: &str = "/aurora/scheduler";
 pub const LOG_GROUP: &str = "/aurora/replicated-log";
 
 /// Writes all of them.
-pub fn write(layout: &Layout, plan: &Plan) -> Result<(), PracticeError> {
+pub fn write(layout: &Layout, plan: &Plan) -> Result<()> {
     for scheduler in &plan.schedulers {
         let home = layout.home(&scheduler.name);
         home.create()?;
-        text(&home.flags_file(), &flags_file(plan, scheduler, &home))?;
+        write_file(&home.flags_file(), &flags_file(plan, scheduler, &home))?;
         script(&home.startup(), &startup(plan, scheduler, &home))?;
         script(&home.mesos_log(), &mesos_log(plan))?;
-        text(&home.log_file(), "")?;
+        write_file(&home.log_file(), "")?;
     }
-    text(&layout.inventory(), &inventory(layout, plan)?)?;
+    write_file(&layout.inventory(), &inventory(layout, plan))?;
     write_json(&layout.clusters_json(), &clusters(plan))
 }
 
-fn text(path: &Path, text: &str) -> Result<(), PracticeError> {
-    std::fs::write(path, text).map_err(PracticeError::io("writing", path))
-}
-
-fn script(path: &Path, body: &str) -> Result<(), PracticeError> {
-    text(path, body)?;
+fn script(path: &Path, body: &str) -> Result<()> {
+    write_file(path, body)?;
     let executable = std::fs::Permissions::from_mode(0o755);
-    std::fs::set_permissions(path, executable).map_err(PracticeError::io("making executable", path))
+    std::fs::set_permissions(path, executable).context("making executable", path)
 }
 
-/// Quotes a value, so that a shell reads it as one word.
-fn quoted(value: &str) -> String {
-    format!("'{}'", value.replace('\'', r"'\''"))
+/// Quotes a path, so that a shell reads it as one word.
+fn quoted(path: &Path) -> String {
+    format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"))
 }
 
 fn flags_file(plan: &Plan, scheduler: &PlannedScheduler, home: &Home) -> String {
@@ -105,16 +101,16 @@ fn startup(plan: &Plan, scheduler: &PlannedScheduler, home: &Home) -> String {
          \x20 -backup_dir=\"$BACKUP_DIR\" \\\n\
          \x20 $EXTRA_SCHEDULER_ARGS\n",
         address = scheduler.address,
-        flags = quoted(&home.flags_file().to_string_lossy()),
-        program = quoted(&plan.program.to_string_lossy()),
-        home = quoted(&home.dir().to_string_lossy()),
+        flags = quoted(&home.flags_file()),
+        program = quoted(&plan.program),
+        home = quoted(home.dir()),
     )
 }
 
 fn mesos_log(plan: &Plan) -> String {
     format!(
         "#!/bin/sh\nexec {} practice __mesos-log \"$@\"\n",
-        quoted(&plan.program.to_string_lossy())
+        quoted(&plan.program)
     )
 }
 
@@ -133,18 +129,13 @@ fn command_line(layout: &Layout, plan: &Plan, what: &str, verb: &str) -> Value {
     ])
 }
 
-fn inventory(layout: &Layout, plan: &Plan) -> Result<String, PracticeError> {
-    let mut scheduler = json!({
+fn inventory(layout: &Layout, plan: &Plan) -> String {
+    let scheduler = json!({
         "start": command_line(layout, plan, "service", "start"),
         "stop": command_line(layout, plan, "service", "stop"),
         "status": command_line(layout, plan, "service", "status"),
+        "pid_file": "{{ host.home }}/run/aurora-scheduler.pid",
     });
-    if let Some(map) = scheduler.as_object_mut() {
-        map.insert(
-            "pid_file".to_owned(),
-            json!("{{ host.home }}/run/aurora-scheduler.pid"),
-        );
-    }
     let prepared_address = format!("zk://localhost:{}/mesos/master", plan.dead_port);
     let zookeeper = plan.zookeeper().unwrap_or_else(|| "none".to_owned());
     let value = json!({
@@ -180,9 +171,7 @@ fn inventory(layout: &Layout, plan: &Plan) -> Result<String, PracticeError> {
         },
     });
     let body = runbook::raw::to_yaml(&value);
-    Ok(format!(
-        "# A practice cluster, made by `firstlight practice`.\n{body}"
-    ))
+    format!("# A practice cluster, made by `firstlight practice`.\n{body}")
 }
 
 fn host(layout: &Layout, scheduler: &PlannedScheduler) -> Value {

@@ -8,7 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::error::PracticeError;
+use super::{
+    error::{PracticeError, Result},
+    plan::create_dir,
+};
 
 /// The directory of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +40,7 @@ pub fn has_space(dir: &Path) -> io::Result<()> {
 }
 
 /// `$XDG_STATE_HOME/firstlight/practice/<name>`, with the specification's default for the variable.
-pub fn default_dir(name: &str) -> Result<PathBuf, PracticeError> {
+pub fn default_dir(name: &str) -> Result<PathBuf> {
     if name.is_empty()
         || !name
             .chars()
@@ -89,10 +92,6 @@ impl Layout {
         self.dir.join("control")
     }
 
-    pub fn supervisor_log(&self) -> PathBuf {
-        self.dir.join("supervisor.log")
-    }
-
     /// The Mesos master's directory.
     pub fn master(&self) -> PathBuf {
         self.dir.join("master")
@@ -108,18 +107,9 @@ impl Layout {
         self.master().join("kills.jsonl")
     }
 
-    pub fn master_log(&self) -> PathBuf {
-        self.master().join("mesos-master.log")
-    }
-
     /// ZooKeeper's directory.
     pub fn zookeeper(&self) -> PathBuf {
         self.dir.join("zookeeper")
-    }
-
-    /// Replaces the election if there is no ZooKeeper.
-    pub fn election_lock(&self) -> PathBuf {
-        self.dir.join("election.lock")
     }
 
     /// A scheduler's home.
@@ -200,7 +190,7 @@ impl Home {
     }
 
     /// Creates every directory except that of the replicated log, which its first writer creates.
-    pub fn create(&self) -> Result<(), PracticeError> {
+    pub fn create(&self) -> Result<()> {
         let files = [
             self.flags_file(),
             self.startup(),
@@ -210,7 +200,7 @@ impl Home {
         ];
         let parents = files.iter().filter_map(|file| file.parent());
         for dir in parents.chain([self.backup_dir().as_path()]) {
-            std::fs::create_dir_all(dir).map_err(PracticeError::io("creating", dir))?;
+            create_dir(dir)?;
         }
         Ok(())
     }

@@ -7,23 +7,18 @@
 //! It does not make offers and has no agents that could refuse anything.
 
 use std::{
-    cell::RefCell,
-    collections::BTreeMap,
-    io::Write as _,
-    path::{Path, PathBuf},
-    rc::Rc,
-    time::Duration,
+    cell::RefCell, collections::BTreeMap, io::Write as _, path::Path, rc::Rc, time::Duration,
 };
 
 use hyper::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio::{net::TcpListener, sync::Notify};
+use tokio::{net::TcpListener, sync::Notify, task::LocalSet};
 
 use super::{
-    error::PracticeError,
+    error::{Context as _, Result},
     layout::Layout,
-    plan::{LOOPBACK, Plan, read_json, write_json},
+    plan::{LOOPBACK, Plan, now_ms, read_json, write_json},
     web::{self, HttpRequest, HttpResponse},
     zookeeper,
 };
@@ -36,7 +31,7 @@ const COMPLETED_MAX: usize = 1000;
 const ANNOUNCE_EVERY: Duration = Duration::from_secs(1);
 
 /// The master's state.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct MasterState {
     /// Its own id, the prefix of the frameworks' ids.
     pub id: String,
@@ -53,8 +48,17 @@ pub struct MasterState {
     pub ended: Vec<MasterTask>,
 }
 
+impl MasterState {
+    /// Returns the running tasks of a framework.
+    fn tasks_of(&self, framework_id: &str) -> impl Iterator<Item = &MasterTask> {
+        self.tasks
+            .values()
+            .filter(move |task| task.framework_id == framework_id)
+    }
+}
+
 /// A framework.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Framework {
     /// Its name, `Aurora`.
     pub name: String,
@@ -73,7 +77,7 @@ pub struct Framework {
 }
 
 /// A task as the master sees it.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct MasterTask {
     pub id: String,
     /// Its name: `role/environment/job`.
@@ -92,7 +96,6 @@ pub struct MasterTask {
     pub until: Option<f64>,
     /// Why it ended.
     pub reason: Option<String>,
-    /// Processors.
     pub cpus: f64,
     /// Memory in MiB.
     pub mem: f64,
@@ -101,7 +104,7 @@ pub struct MasterTask {
 }
 
 /// A scheduler registers, or comes back with the framework id it had.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Register {
     /// The id from its storage, if there was one.
     pub framework_id: Option<String>,
@@ -116,7 +119,7 @@ pub struct Register {
 }
 
 /// The answer to a registration.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Registered {
     pub framework_id: String,
     /// Whether it was known before.
@@ -126,53 +129,63 @@ pub struct Registered {
 }
 
 /// Asks for the state of these tasks, or of all that run if there are none.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Reconcile {
-    /// Whose.
     pub framework_id: String,
     /// The tasks; `None` is the implicit form.
     pub task_ids: Option<Vec<String>>,
 }
 
 /// A task and its state.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct TaskStatus {
-    /// Which.
     pub task_id: String,
     /// `TASK_RUNNING`, `TASK_LOST`, …
     pub state: String,
 }
 
+impl TaskStatus {
+    fn new(task_id: &str, state: &str) -> Self {
+        Self {
+            task_id: task_id.to_owned(),
+            state: state.to_owned(),
+        }
+    }
+}
+
 /// Ends a task.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Kill {
-    /// Whose.
-    pub framework_id: String,
-    /// Which.
-    pub task_id: String,
-    /// Why.
-    pub reason: String,
+    framework_id: String,
+    task_id: String,
+    reason: String,
+}
+
+impl Kill {
+    pub fn new(framework_id: &str, task_id: &str, reason: &str) -> Self {
+        Self {
+            framework_id: framework_id.to_owned(),
+            task_id: task_id.to_owned(),
+            reason: reason.to_owned(),
+        }
+    }
 }
 
 /// Starts tasks.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Launch {
-    /// What.
     pub tasks: Vec<MasterTask>,
 }
 
 /// Runs the master until it is killed.
-pub fn run(dir: &Path) -> Result<(), PracticeError> {
+pub fn run(dir: &Path) -> Result<()> {
     let layout = Layout::new(dir);
     let plan = Plan::read(&layout)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(PracticeError::io("starting a runtime for", dir))?;
-    tokio::task::LocalSet::new().block_on(&runtime, serve(layout, plan))
+    let runtime = web::runtime(dir)?;
+    LocalSet::new().block_on(&runtime, serve(layout, plan))
 }
 
-async fn serve(layout: Layout, plan: Plan) -> Result<(), PracticeError> {
+async fn serve(layout: Layout, plan: Plan) -> Result<()> {
     let state: MasterState = read_json(&layout.master_state())?;
     // The supervisor waits for this port, so it is opened last.
     if let Some(session) = announce(&plan).await? {
@@ -180,14 +193,11 @@ async fn serve(layout: Layout, plan: Plan) -> Result<(), PracticeError> {
     }
     let listener = TcpListener::bind((plan.address(), plan.master_port))
         .await
-        .map_err(PracticeError::io("listening for", layout.master()))?;
+        .context("listening for", layout.master())?;
     let master = Rc::new(Master {
         started: seconds(),
-        address: format!("{}:{}", plan.address(), plan.master_port),
-        port: plan.master_port,
-        cluster: plan.cluster.clone(),
-        file: layout.master_state(),
-        kills: layout.master_kills(),
+        layout,
+        plan,
         state: RefCell::new(state),
         linked: RefCell::default(),
         torn_down: Notify::new(),
@@ -203,7 +213,7 @@ async fn serve(layout: Layout, plan: Plan) -> Result<(), PracticeError> {
 }
 
 /// Writes the master's address into ZooKeeper, where schedulers and agents look for it.
-async fn announce(plan: &Plan) -> Result<Option<zookeeper_client::Client>, PracticeError> {
+async fn announce(plan: &Plan) -> Result<Option<zookeeper_client::Client>> {
     let Some(client) = zookeeper::connect(plan).await? else {
         return Ok(None);
     };
@@ -242,13 +252,9 @@ async fn stays_announced(plan: Plan, mut session: zookeeper_client::Client) {
 type Refused = (StatusCode, String);
 
 struct Master {
+    layout: Layout,
+    plan: Plan,
     started: f64,
-    /// Its address, with the port.
-    address: String,
-    port: u16,
-    cluster: String,
-    file: PathBuf,
-    kills: PathBuf,
     state: RefCell<MasterState>,
     /// How many connections each framework's scheduler has open.
     linked: RefCell<BTreeMap<String, u32>>,
@@ -267,7 +273,7 @@ impl Master {
             return match path {
                 "/state" | "/state.json" => web::json(&self.state_json()),
                 "/health" => web::empty(StatusCode::OK),
-                "/redirect" => self.redirect(),
+                "/redirect" => web::redirect(&format!("//localhost:{}", self.plan.master_port)),
                 "/metrics/snapshot" => web::json(&json!({
                     "master/elected": 1.0,
                     "master/frameworks_active": self.active(),
@@ -308,7 +314,8 @@ impl Master {
     }
 
     fn save(&self) -> Result<(), Refused> {
-        write_json(&self.file, &*self.state.borrow()).map_err(|error| refuse(&error.to_string()))
+        write_json(&self.layout.master_state(), &*self.state.borrow())
+            .map_err(|error| refuse(&error.to_string()))
     }
 
     fn register(&self, ask: Register) -> Result<HttpResponse, Refused> {
@@ -335,7 +342,7 @@ impl Master {
         let master = format!(
             "id: \"{}\" ip: 16777343 port: {}",
             self.state.borrow().id,
-            self.port
+            self.plan.master_port
         );
         Ok(web::json(&Registered {
             framework_id: id,
@@ -361,78 +368,43 @@ impl Master {
     /// never register again.
     fn tear_down(&self, body: &[u8]) -> Result<HttpResponse, Refused> {
         let text = std::str::from_utf8(body).unwrap_or_default().trim();
-        let id = text.strip_prefix("frameworkId=").ok_or_else(|| {
-            (
-                StatusCode::BAD_REQUEST,
-                "Missing 'frameworkId' query parameter".to_owned(),
-            )
-        })?;
-        let tasks: Vec<String> = {
-            let mut state = self.state.borrow_mut();
-            let Some(mut framework) = state.frameworks.remove(id) else {
-                return Err((
-                    StatusCode::BAD_REQUEST,
-                    "No framework found with specified ID".to_owned(),
-                ));
-            };
-            framework.unregistered_time = seconds();
-            state.removed.insert(id.to_owned(), framework);
-            state
-                .tasks
-                .values()
-                .filter(|task| task.framework_id == id)
-                .map(|task| task.id.clone())
-                .collect()
-        };
-        for task_id in tasks {
-            let reason = "its framework was torn down".to_owned();
-            self.kill(&Kill {
-                framework_id: id.to_owned(),
-                task_id,
-                reason,
-            })?;
+        let id = text
+            .strip_prefix("frameworkId=")
+            .ok_or_else(|| bad_request("Missing 'frameworkId' query parameter"))?;
+        let mut state = self.state.borrow_mut();
+        let mut framework = state
+            .frameworks
+            .remove(id)
+            .ok_or_else(|| bad_request("No framework found with specified ID"))?;
+        framework.unregistered_time = seconds();
+        state.removed.insert(id.to_owned(), framework);
+        let tasks: Vec<_> = state.tasks_of(id).map(|task| task.id.clone()).collect();
+        drop(state);
+        for task in tasks {
+            self.kill(&Kill::new(id, &task, "its framework was torn down"))?;
         }
         self.save()?;
         self.torn_down.notify_waiters();
         Ok(web::empty(StatusCode::OK))
     }
 
-    fn redirect(&self) -> HttpResponse {
-        let mut answer = web::empty(StatusCode::TEMPORARY_REDIRECT);
-        if let Ok(location) = format!("//localhost:{}", self.port).parse() {
-            answer
-                .headers_mut()
-                .insert(hyper::header::LOCATION, location);
-        }
-        answer
-    }
-
     fn reconcile(&self, ask: &Reconcile) -> Vec<TaskStatus> {
         let state = self.state.borrow();
-        let found: Vec<(&String, &str)> = match &ask.task_ids {
+        match &ask.task_ids {
             None => state
-                .tasks
-                .values()
-                .filter(|task| task.framework_id == ask.framework_id)
-                .map(|task| (&task.id, task.state.as_str()))
+                .tasks_of(&ask.framework_id)
+                .map(|task| TaskStatus::new(&task.id, &task.state))
                 .collect(),
             Some(ids) => ids
                 .iter()
                 .map(|id| {
-                    (
+                    TaskStatus::new(
                         id,
                         state.tasks.get(id).map_or("TASK_LOST", |task| &task.state),
                     )
                 })
                 .collect(),
-        };
-        found
-            .into_iter()
-            .map(|(id, state)| TaskStatus {
-                task_id: id.clone(),
-                state: state.to_owned(),
-            })
-            .collect()
+        }
     }
 
     fn kill(&self, ask: &Kill) -> Result<HttpResponse, Refused> {
@@ -459,7 +431,7 @@ impl Master {
         std::fs::OpenOptions::new()
             .create(true)
             .append(true)
-            .open(&self.kills)
+            .open(self.layout.master_kills())
             .and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()))
             .map_err(|error| refuse(&error.to_string()))?;
         Ok(web::empty(StatusCode::OK))
@@ -471,10 +443,7 @@ impl Master {
         let mut state = self.state.borrow_mut();
         for mut task in ask.tasks {
             if state.tasks.contains_key(&task.id) {
-                refused.push(TaskStatus {
-                    task_id: task.id,
-                    state: "TASK_ERROR".to_owned(),
-                });
+                refused.push(TaskStatus::new(&task.id, "TASK_ERROR"));
                 continue;
             }
             "TASK_RUNNING".clone_into(&mut task.state);
@@ -498,21 +467,21 @@ impl Master {
             .iter()
             .map(|(id, host)| self.agent_json(&state, id, host))
             .collect();
-        let address = &self.address;
+        let pid = format!("master@{}:{}", self.plan.address(), self.plan.master_port);
         json!({
             "version": VERSION,
             "start_time": self.started,
             "elected_time": self.started,
             "id": state.id,
-            "pid": format!("master@{address}"),
+            "pid": pid,
             "hostname": "localhost",
-            "cluster": self.cluster,
-            "leader": format!("master@{address}"),
-            "leader_info": { "id": state.id, "hostname": "localhost", "port": self.port, "pid": format!("master@{address}") },
+            "cluster": self.plan.cluster,
+            "leader": pid,
+            "leader_info": { "id": state.id, "hostname": "localhost", "port": self.plan.master_port, "pid": pid },
             "activated_slaves": slaves.len(),
             "deactivated_slaves": 0,
             "unreachable_slaves": 0,
-            "flags": { "cluster": self.cluster, "port": self.port.to_string() },
+            "flags": { "cluster": self.plan.cluster, "port": self.plan.master_port.to_string() },
             "slaves": slaves,
             "frameworks": frameworks,
             "completed_frameworks": completed,
@@ -544,12 +513,7 @@ impl Master {
 
     fn framework_json(&self, state: &MasterState, id: &str, framework: &Framework) -> Value {
         let linked = self.is_linked(id);
-        let tasks: Vec<Value> = state
-            .tasks
-            .values()
-            .filter(|task| task.framework_id == id)
-            .map(task_json)
-            .collect();
+        let tasks: Vec<Value> = state.tasks_of(id).map(task_json).collect();
         let ended: Vec<Value> = state
             .ended
             .iter()
@@ -596,13 +560,11 @@ impl Drop for Link {
 }
 
 fn task_json(task: &MasterTask) -> Value {
-    let end = task
-        .until
-        .map(|until| json!({ "state": task.state, "timestamp": until }));
-    let statuses: Vec<Value> =
-        std::iter::once(json!({ "state": "TASK_RUNNING", "timestamp": task.since }))
-            .chain(end)
-            .collect();
+    let mut statuses = vec![json!({ "state": "TASK_RUNNING", "timestamp": task.since })];
+    statuses.extend(
+        task.until
+            .map(|until| json!({ "state": task.state, "timestamp": until })),
+    );
     json!({
         "id": task.id,
         "name": task.name,
@@ -619,8 +581,11 @@ fn task_json(task: &MasterTask) -> Value {
 }
 
 fn parse<T: serde::de::DeserializeOwned>(asked: &HttpRequest) -> Result<T, Refused> {
-    serde_json::from_slice(&asked.body)
-        .map_err(|error| (StatusCode::BAD_REQUEST, error.to_string()))
+    asked.json().map_err(|why| bad_request(&why))
+}
+
+fn bad_request(why: &str) -> Refused {
+    (StatusCode::BAD_REQUEST, why.to_owned())
 }
 
 fn refuse(why: &str) -> Refused {
@@ -628,5 +593,5 @@ fn refuse(why: &str) -> Refused {
 }
 
 fn seconds() -> f64 {
-    jiff::Timestamp::now().as_millisecond() as f64 / 1000.0
+    now_ms() as f64 / 1000.0
 }

@@ -16,16 +16,7 @@ pub struct Outcome {
     pub out: String,
     /// On standard error.
     pub err: String,
-    /// The exit code.
     pub code: i32,
-}
-
-fn refuse(err: String) -> Outcome {
-    Outcome {
-        err: format!("{err}\n"),
-        code: 1,
-        ..Outcome::default()
-    }
 }
 
 fn parse_position(text: Option<&str>, default: u64) -> Result<u64, String> {
@@ -37,44 +28,46 @@ fn parse_position(text: Option<&str>, default: u64) -> Result<u64, String> {
 
 /// Runs the tool.
 pub fn run(args: &[String]) -> Outcome {
-    let Some((command, flags)) = args.split_first() else {
-        return refuse(
-            "Usage: mesos-log <command> [OPTIONS]\n\nAvailable commands: initialize, read"
-                .to_owned(),
-        );
-    };
-    match command.as_str() {
-        "initialize" | "read" => {}
-        other => return refuse(format!("Cannot find command '{other}'")),
+    match perform(args) {
+        Ok(out) => Outcome {
+            out,
+            ..Outcome::default()
+        },
+        Err(why) => Outcome {
+            out: String::new(),
+            err: why + "\n",
+            code: 1,
+        },
     }
-    let [path, from, to] = ["path", "from", "to"].map(|name| {
-        flags.iter().find_map(|flag| {
-            flag.strip_prefix("--")?
-                .strip_prefix(name)?
-                .strip_prefix('=')
-        })
-    });
-    let Some(path) = path else {
-        return refuse("Missing required option --path".to_owned());
-    };
-    if command == "initialize" {
-        return match initialize(Path::new(path)) {
-            Ok(()) => Outcome::default(),
-            Err(error) => refuse(words(&error)),
-        };
-    }
-    read(Path::new(path), from, to).unwrap_or_else(refuse)
 }
 
-fn words(error: &StoreError) -> String {
+/// Returns the output, or the error message.
+fn perform(args: &[String]) -> Result<String, String> {
+    let (command, flags) = args
+        .split_first()
+        .ok_or("Usage: mesos-log <command> [OPTIONS]\n\nAvailable commands: initialize, read")?;
+    if !matches!(command.as_str(), "initialize" | "read") {
+        return Err(format!("Cannot find command '{command}'"));
+    }
+    let [path, from, to] = ["--path=", "--from=", "--to="]
+        .map(|name| flags.iter().find_map(|flag| flag.strip_prefix(name)));
+    let path = Path::new(path.ok_or("Missing required option --path")?);
+    if command == "read" {
+        return read(path, from, to);
+    }
+    initialize(path).map_err(words)?;
+    Ok(String::new())
+}
+
+fn words(error: StoreError) -> String {
     match error {
         StoreError::Recover(_) => format!("EXIT with status 1: {error}"),
         other => other.to_string(),
     }
 }
 
-fn read(path: &Path, from: Option<&str>, to: Option<&str>) -> Result<Outcome, String> {
-    let (store, restored) = ReplicaStore::open(path).map_err(|error| words(&error))?;
+fn read(path: &Path, from: Option<&str>, to: Option<&str>) -> Result<String, String> {
+    let (store, restored) = ReplicaStore::open(path).map_err(words)?;
     let (from, to) = (
         parse_position(from, restored.begin)?,
         parse_position(to, restored.end)?,
@@ -88,18 +81,11 @@ fn read(path: &Path, from: Option<&str>, to: Option<&str>) -> Result<Outcome, St
     if to > restored.end {
         return Err("Bad read range (past end of log)".to_owned());
     }
-    let out = store
+    Ok(store
         .read(from..=to)
         .iter()
-        .fold(String::new(), |mut out, (action, bytes)| {
-            // Writing to a string does not fail.
-            let _ = write!(out, "{LINE}\n{}", shown(action, bytes));
-            out
-        });
-    Ok(Outcome {
-        out,
-        ..Outcome::default()
-    })
+        .map(|(action, bytes)| format!("{LINE}\n{}", shown(action, bytes)))
+        .collect())
 }
 
 /// Protobuf's text form.
@@ -135,19 +121,12 @@ fn shown(action: &Action, bytes: &[u8]) -> String {
 }
 
 fn escaped(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        match byte {
-            b'\n' => out.push_str("\\n"),
-            b'\r' => out.push_str("\\r"),
-            b'\t' => out.push_str("\\t"),
-            b'"' => out.push_str("\\\""),
-            b'\'' => out.push_str("\\'"),
-            b'\\' => out.push_str("\\\\"),
-            0x20..=0x7e => out.push(char::from(*byte)),
-            other => {
-                let _ = write!(out, "\\{other:03o}");
-            }
-        }
-        out
-    })
+    let mut out = String::new();
+    for byte in bytes {
+        let _ = match byte {
+            b'\n' | b'\r' | b'\t' | b' '..=b'~' => write!(out, "{}", byte.escape_ascii()),
+            _ => write!(out, "\\{byte:03o}"),
+        };
+    }
+    out
 }

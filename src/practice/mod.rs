@@ -30,7 +30,7 @@ pub use control::{Reply, Service, Verb};
 pub use error::PracticeError;
 pub use files::host_vars;
 pub use layout::{Home, Layout, default_dir};
-pub use master::{MasterState, MasterTask, run as run_master};
+pub use master::run as run_master;
 pub use mesos_log::{Outcome, run as run_mesos_log};
 pub use options::{Machines, Options, SCHEDULERS_MAX, SPEED_DEFAULT, Scenario};
 pub use plan::{LOOPBACK, OUTSIDE, Plan, PlannedScheduler};

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::error::PracticeError;
+use super::error::{PracticeError, Result};
 
 /// More than seven replicas vote nowhere: quorum 4 already waits for four disks on every write.
 pub const SCHEDULERS_MAX: usize = 7;
@@ -79,7 +79,7 @@ scenarios! {
 
 impl Scenario {
     /// The scenario with this name.
-    pub fn parse(name: &str) -> Result<Self, PracticeError> {
+    pub fn parse(name: &str) -> Result<Self> {
         Self::ALL
             .into_iter()
             .find(|scenario| scenario.name() == name)
@@ -140,7 +140,7 @@ impl Options {
     }
 
     /// Refuses impossible settings.
-    pub fn check(&self) -> Result<(), PracticeError> {
+    pub fn check(&self) -> Result<()> {
         if !(1..=SCHEDULERS_MAX).contains(&self.schedulers) {
             return Err(PracticeError::SchedulerCount(self.schedulers));
         }

@@ -5,14 +5,17 @@
 
 use std::{
     collections::BTreeMap,
-    io::Write,
+    fs::{self, File},
+    io::Write as _,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
-    error::PracticeError,
+    error::{Context as _, PracticeError, Result},
     layout::{Home, Layout},
     options::{Machines, Scenario},
 };
@@ -89,16 +92,15 @@ fn loopback() -> String {
 }
 
 /// A process that was started.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct StartedProcess {
-    /// Its id.
     pub pid: i32,
     /// Its start time in clock ticks since boot, as in field 22 of `/proc/PID/stat`.
     pub start: u64,
 }
 
 /// What runs.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Pids {
     pub supervisor: Option<StartedProcess>,
     /// The program that started the cluster, and will stop it.
@@ -110,16 +112,12 @@ pub struct Pids {
 
 impl Plan {
     /// Reads the plan of a cluster.
-    pub fn read(layout: &Layout) -> Result<Self, PracticeError> {
+    pub fn read(layout: &Layout) -> Result<Self> {
         let path = layout.plan();
         if !path.exists() {
             return Err(PracticeError::None(layout.dir().to_owned()));
         }
         read_json(&path)
-    }
-
-    pub fn write(&self, layout: &Layout) -> Result<(), PracticeError> {
-        write_json(&layout.plan(), self)
     }
 
     /// The scheduler with this name.
@@ -130,7 +128,7 @@ impl Plan {
     }
 
     /// The plan and the scheduler that a home belongs to.
-    pub fn of_home(home: &Home) -> Result<(Layout, Self, PlannedScheduler), PracticeError> {
+    pub fn of_home(home: &Home) -> Result<(Layout, Self, PlannedScheduler)> {
         let none = || PracticeError::None(home.dir().to_owned());
         let layout = Layout::new(home.dir().parent().ok_or_else(none)?);
         let name = home
@@ -144,7 +142,7 @@ impl Plan {
     }
 
     /// Shortens a wait of a real cluster by this cluster's speed.
-    pub fn wait(&self, real: std::time::Duration) -> std::time::Duration {
+    pub fn wait(&self, real: Duration) -> Duration {
         real.div_f64(self.speed)
     }
 
@@ -179,7 +177,7 @@ impl Plan {
 impl StartedProcess {
     /// Finds the process with this id. A zombie does not count.
     pub fn of(pid: i32) -> Option<Self> {
-        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         // The name in parentheses may hold anything, also spaces and parentheses.
         let (_, rest) = stat.rsplit_once(')')?;
         let mut fields = rest.split_whitespace();
@@ -194,10 +192,10 @@ impl StartedProcess {
     }
 
     /// Sends a signal, to this process only.
-    pub fn signal(self, signal: rustix::process::Signal) {
-        if let Some(pid) = rustix::process::Pid::from_raw(self.pid).filter(|_| self.alive()) {
+    pub fn signal(self, signal: Signal) {
+        if let Some(pid) = Pid::from_raw(self.pid).filter(|_| self.alive()) {
             // It may have ended in the meantime.
-            let _ = rustix::process::kill_process(pid, signal);
+            let _ = kill_process(pid, signal);
         }
     }
 }
@@ -208,31 +206,28 @@ impl Pids {
         read_json(&layout.pids()).unwrap_or_default()
     }
 
-    /// Records it.
-    pub fn write(&self, layout: &Layout) -> Result<(), PracticeError> {
-        write_json(&layout.pids(), self)
+    /// Returns whether the supervisor is alive.
+    pub fn is_supervised(&self) -> bool {
+        self.supervisor.is_some_and(StartedProcess::alive)
     }
 
-    /// Returns the processes that are still alive, the supervisor first.
-    pub fn alive(&self) -> Vec<(String, StartedProcess)> {
+    /// Returns the ids of the processes that are still alive, by name, the supervisor first.
+    pub fn alive(self) -> Vec<(String, i32)> {
         let supervisor = self
             .supervisor
             .map(|started| ("supervisor".to_owned(), started));
-        let children = self
-            .children
-            .iter()
-            .map(|(name, started)| (name.clone(), *started));
         supervisor
             .into_iter()
-            .chain(children)
+            .chain(self.children)
             .filter(|(_, started)| started.alive())
+            .map(|(name, started)| (name, started.pid))
             .collect()
     }
 }
 
 /// Reads a JSON file.
-pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, PracticeError> {
-    let bytes = std::fs::read(path).map_err(PracticeError::io("reading", path))?;
+pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
+    let bytes = fs::read(path).context("reading", path)?;
     serde_json::from_slice(&bytes).map_err(|error| PracticeError::Record {
         path: path.to_owned(),
         why: error.to_string(),
@@ -240,23 +235,28 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, PracticeError> {
 }
 
 /// Writes a JSON file atomically: a reader sees the old one or the new one.
-pub fn write_json<T: Serialize>(path: &Path, value: &T) -> Result<(), PracticeError> {
-    let mut bytes = serde_json::to_vec_pretty(value).map_err(|error| PracticeError::Encode {
+pub fn write_json(path: &Path, value: &impl Serialize) -> Result<()> {
+    let text = serde_json::to_string_pretty(value).map_err(|error| PracticeError::Encode {
         what: "a record",
         why: error.to_string(),
     })?;
-    bytes.push(b'\n');
-    write_whole(path, &bytes)
+    let new = path.with_added_extension("new");
+    let mut file = File::create(&new).context("creating", &new)?;
+    file.write_all((text + "\n").as_bytes())
+        .context("writing", &new)?;
+    fs::rename(&new, path).context("renaming to", path)
 }
 
-/// Writes a file under another name and renames it.
-pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), PracticeError> {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".new");
-    let new = PathBuf::from(name);
-    let mut file = std::fs::File::create(&new).map_err(PracticeError::io("creating", &new))?;
-    file.write_all(bytes)
-        .map_err(PracticeError::io("writing", &new))?;
-    drop(file);
-    std::fs::rename(&new, path).map_err(PracticeError::io("renaming to", path))
+pub fn write_file(path: &Path, text: &str) -> Result<()> {
+    fs::write(path, text).context("writing", path)
+}
+
+/// Creates a directory with its parents.
+pub fn create_dir(path: &Path) -> Result<()> {
+    fs::create_dir_all(path).context("creating", path)
+}
+
+/// Returns the milliseconds since the epoch.
+pub fn now_ms() -> i64 {
+    jiff::Timestamp::now().as_millisecond()
 }

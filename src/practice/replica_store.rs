@@ -4,19 +4,22 @@
 //! LevelDB's rules, including its silent losses, so that damage has the same effects as on a real replica. It rewrites
 //! the directory, so never use it on a real one. It accepts any bytes. It does not coordinate with other replicas.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
-use std::ops::RangeInclusive;
-use std::path::{Path, PathBuf};
+use std::{
+    fs::{self, File, OpenOptions},
+    io::{self, ErrorKind, Write as _},
+    ops::RangeInclusive,
+    path::{Path, PathBuf},
+};
 
-use rustix::fs::FlockOperation;
-
-use super::layout::has_space;
-pub use hosts::Disk as Directory;
 use logs::replog::{
     Action, ActionKind, Begin, Changes, METADATA_KEY, Record, Status, Values, Writer, begun_files,
     decode, encode_action, encode_metadata, initialized_files, inspect, key_of,
 };
+use rustix::fs::FlockOperation;
+
+use super::layout::has_space;
+
+pub use hosts::Disk as Directory;
 
 /// Why a practice log cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -32,12 +35,7 @@ pub enum StoreError {
     Occupied(PathBuf),
     /// A file could not be written.
     #[error("writing the log at {path}: {source}")]
-    Io {
-        /// Which file.
-        path: PathBuf,
-        /// The system's error.
-        source: io::Error,
-    },
+    Io { path: PathBuf, source: io::Error },
 }
 
 /// The state that a replica reads when it opens its log.
@@ -69,22 +67,13 @@ pub struct ReplicaStore {
 impl ReplicaStore {
     /// Opens or creates a log, as a starting replica does.
     pub fn open(dir: &Path) -> Result<(Self, Restored), StoreError> {
-        fs::create_dir(dir)
-            .or_else(|error| if dir.is_dir() { Ok(()) } else { Err(error) })
-            .map_err(|error| {
-                StoreError::Recover(format!(
-                    "IO error: {}/LOCK: {}",
-                    dir.display(),
-                    reason(&error)
-                ))
-            })?;
+        ensure_dir(dir).map_err(|error| lock_error(dir, &error))?;
         let lock = lock(dir)?;
         let source = Directory::new(dir);
-        let inspection = inspect(&source);
-        if let Some(error) = &inspection.mesos_view.error {
+        let view = &inspect(&source).mesos_view;
+        if let Some(error) = &view.error {
             return Err(StoreError::Recover(error.clone()));
         }
-        let view = &inspection.mesos_view;
         let restored = Restored {
             status: view.status.unwrap_or(Status::Empty),
             promised: view.promised.unwrap_or(0),
@@ -104,28 +93,21 @@ impl ReplicaStore {
         Ok((store, restored))
     }
 
-    fn io(&self, name: &str) -> impl Fn(io::Error) -> StoreError {
-        let path = self.dir.join(name);
-        move |source| StoreError::Io {
-            path: path.clone(),
-            source,
-        }
-    }
-
     fn apply(&self, changes: &Changes) -> Result<(), StoreError> {
+        let staged = self.dir.join("000000.dbtmp");
         for (name, bytes) in changes.write.iter().filter(|(name, _)| name != "LOCK") {
-            let staged = self.dir.join("000000.dbtmp");
             has_space(&self.dir)
                 .and_then(|()| fs::write(&staged, bytes))
-                .map_err(self.io("000000.dbtmp"))?;
-            fs::rename(&staged, self.dir.join(name)).map_err(self.io(name))?;
+                .map_err(io_error(&staged))?;
+            let path = self.dir.join(name);
+            fs::rename(&staged, &path).map_err(io_error(&path))?;
         }
         for name in &changes.delete {
-            match fs::remove_file(self.dir.join(name)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(self.io(name)(error));
-                }
-                _ => {}
+            let path = self.dir.join(name);
+            if let Err(source) = fs::remove_file(&path)
+                && source.kind() != ErrorKind::NotFound
+            {
+                return Err(StoreError::Io { path, source });
             }
         }
         Ok(())
@@ -136,7 +118,7 @@ impl ReplicaStore {
         let path = self.dir.join(&name);
         has_space(&self.dir)
             .and_then(|()| write_synced(OpenOptions::new().append(true), &path, &bytes))
-            .map_err(self.io(&name))?;
+            .map_err(io_error(&path))?;
         for (key, value) in ops {
             match value {
                 Some(value) => self.values.insert(key.to_vec(), value.to_vec()),
@@ -208,33 +190,51 @@ impl ReplicaStore {
     }
 }
 
-fn reason(error: &io::Error) -> &'static str {
-    match error.kind() {
-        io::ErrorKind::NotFound => "No such file or directory",
-        io::ErrorKind::PermissionDenied => "Permission denied",
-        io::ErrorKind::NotADirectory | io::ErrorKind::AlreadyExists => "Not a directory",
-        io::ErrorKind::StorageFull => "No space left on device",
-        io::ErrorKind::ReadOnlyFilesystem => "Read-only file system",
-        _ => "Input/output error",
+fn io_error(path: &Path) -> impl Fn(io::Error) -> StoreError {
+    |source| StoreError::Io {
+        path: path.to_owned(),
+        source,
     }
+}
+
+/// Creates a directory unless it exists. Its parent must exist.
+fn ensure_dir(dir: &Path) -> io::Result<()> {
+    fs::create_dir(dir).or_else(|error| if dir.is_dir() { Ok(()) } else { Err(error) })
+}
+
+/// Returns LevelDB's error for a `LOCK` that cannot be created.
+fn lock_error(dir: &Path, error: &io::Error) -> StoreError {
+    let reason = match error.kind() {
+        ErrorKind::NotFound => "No such file or directory",
+        ErrorKind::PermissionDenied => "Permission denied",
+        ErrorKind::NotADirectory | ErrorKind::AlreadyExists => "Not a directory",
+        ErrorKind::StorageFull => "No space left on device",
+        ErrorKind::ReadOnlyFilesystem => "Read-only file system",
+        _ => "Input/output error",
+    };
+    StoreError::Recover(format!(
+        "IO error: {}: {reason}",
+        dir.join("LOCK").display()
+    ))
 }
 
 /// Takes LevelDB's lock. It does not work within one process, so a process may open a directory only once.
 fn lock(dir: &Path) -> Result<File, StoreError> {
     let path = dir.join("LOCK");
-    let failed =
-        |reason: &str| StoreError::Recover(format!("IO error: lock {}: {reason}", path.display()));
+
     let file = OpenOptions::new()
         .read(true)
         .write(true)
         .create(true)
         .truncate(false)
         .open(&path)
-        .map_err(|error| {
-            StoreError::Recover(format!("IO error: {}: {}", path.display(), reason(&error)))
-        })?;
-    rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive)
-        .map_err(|_| failed("Resource temporarily unavailable"))?;
+        .map_err(|error| lock_error(dir, &error))?;
+    rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive).map_err(|_| {
+        StoreError::Recover(format!(
+            "IO error: lock {}: Resource temporarily unavailable",
+            path.display()
+        ))
+    })?;
     Ok(file)
 }
 
@@ -264,14 +264,8 @@ fn write_synced(how: &OpenOptions, path: &Path, bytes: &[u8]) -> io::Result<()> 
 }
 
 fn write_new(dir: &Path, files: Vec<(&'static str, Vec<u8>)>) -> Result<(), StoreError> {
-    let io = |path: &Path| {
-        let path = path.to_owned();
-        move |source| StoreError::Io { path, source }
-    };
-    fs::create_dir(dir)
-        .or_else(|error| if dir.is_dir() { Ok(()) } else { Err(error) })
-        .map_err(io(dir))?;
-    if fs::read_dir(dir).map_err(io(dir))?.next().is_some() {
+    ensure_dir(dir).map_err(io_error(dir))?;
+    if fs::read_dir(dir).map_err(io_error(dir))?.next().is_some() {
         return Err(StoreError::Occupied(dir.to_owned()));
     }
     for (name, bytes) in files {
@@ -281,9 +275,9 @@ fn write_new(dir: &Path, files: Vec<(&'static str, Vec<u8>)>) -> Result<(), Stor
             &path,
             &bytes,
         )
-        .map_err(io(&path))?;
+        .map_err(io_error(&path))?;
     }
     File::open(dir)
         .and_then(|dir| dir.sync_all())
-        .map_err(io(dir))
+        .map_err(io_error(dir))
 }

@@ -6,12 +6,17 @@
 
 use std::time::Duration;
 
-use aurora::value::{Map, Seq, Struct, TType, Value};
+use aurora::value::{Map, Struct, TType, Value};
 
 use super::{
     options::Scenario,
     scheduler::{
-        BuildInfo, State, job_key_struct, replaced, resources, set, status, uuid_from, with_status,
+        state::{
+            BuildInfo, State, is_active, mode, pending_task, place, resources, save_host,
+            save_quota, save_tasks, save_update_event, status, task_id, with_status,
+        },
+        thrift::{field, replaced, set, set_of},
+        uuid_from,
     },
 };
 
@@ -29,11 +34,6 @@ const DAY_MS: i64 = 86_400_000;
 const HOSTS: usize = 8;
 /// The last of them is under maintenance while the newest backup is made.
 const DRAINED_HOST: usize = HOSTS - 1;
-/// `MaintenanceMode`
-mod mode {
-    pub const NONE: i32 = 1;
-    pub const DRAINING: i32 = 3;
-}
 /// `JobUpdateStatus`
 mod update_status {
     pub const ROLLING_FORWARD: i32 = 0;
@@ -120,18 +120,17 @@ const CRONS: [(Job, &str); 2] = [
 ];
 
 /// A backup as it was saved.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, PartialEq)]
 pub struct SavedBackup {
     /// When, milliseconds since the epoch.
     pub at_ms: i64,
-    /// What.
     pub snapshot: Struct,
     /// The index of the scheduler that led, and so has the file.
     pub leader: usize,
 }
 
 /// Everything that happened.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, PartialEq)]
 pub struct History {
     pub framework_id: String,
     /// Backups, oldest first.
@@ -150,7 +149,7 @@ pub fn history(
     schedulers: usize,
     now_ms: i64,
 ) -> History {
-    let mut teller = Teller::new(seed, now_ms);
+    let mut generator = Generator::new(seed, now_ms);
     let stale = scenario == Scenario::StaleBackup;
     let (spacing, newest) = if stale {
         (HOUR, STALE)
@@ -160,18 +159,16 @@ pub fn history(
     };
     let age =
         |index: usize| (newest + spacing * u32::try_from(index).unwrap_or(0)).as_millis() as i64;
-    let mut state = teller.old_state();
+    let mut state = generator.old_state();
     let mut backups = Vec::new();
     for index in (0..BACKUPS).rev() {
         let at_ms = now_ms - age(index);
         if index == BACKUPS / 2 - 1 {
             let started = at_ms - spacing.as_millis() as i64 / 2;
-            for task in teller.tasks(&MIDDLE, started) {
-                apply(&mut state, save(vec![task]));
-            }
+            apply(&mut state, [save_tasks(generator.tasks(&MIDDLE, started))]);
         }
         if index == 0 {
-            teller.busy(&mut state, at_ms);
+            generator.busy(&mut state, at_ms);
         }
         let leader = if index >= BACKUPS / 2 {
             schedulers.saturating_sub(1).min(1)
@@ -184,28 +181,24 @@ pub fn history(
             leader,
         });
     }
-    let since = teller.since(&state, now_ms - age(0) / 2);
-    for op in since.iter().flatten() {
-        apply(&mut state, op.clone());
-    }
+    let since = generator.since(&state, now_ms - age(0) / 2);
+    apply(&mut state, since.concat());
     History {
-        framework_id: teller.framework_id,
+        framework_id: generator.framework_id,
         backups,
         since,
         state,
     }
 }
 
-fn apply(state: &mut State, op: Struct) {
-    // Operations are made here and known to the state.
-    let _ = state.apply(&op);
+fn apply(state: &mut State, ops: impl IntoIterator<Item = Struct>) {
+    for op in ops {
+        // Operations are made here and known to the state.
+        let _ = state.apply(&op);
+    }
 }
 
-fn save(tasks: Vec<Struct>) -> Struct {
-    Struct::new().with(6, Struct::new().with(1, set(tasks)))
-}
-
-struct Teller {
+struct Generator {
     random: fastrand::Rng,
     now_ms: i64,
     framework_id: String,
@@ -222,7 +215,7 @@ const TO_RUNNING: [(i32, i64); 4] = [
     (status::RUNNING, 2600),
 ];
 
-impl Teller {
+impl Generator {
     fn new(seed: u64, now_ms: i64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let master = uuid_from(&mut random);
@@ -239,39 +232,36 @@ impl Teller {
     }
 
     fn old_state(&mut self) -> State {
+        let mut ops = Vec::new();
+        for (host, agent) in &self.hosts {
+            ops.push(save_host(host_attributes(host, agent, mode::NONE)));
+        }
+        ops.extend(QUOTAS.map(quota));
+        ops.extend(CRONS.map(|(job, schedule)| save_cron(&job, schedule)));
+        for job in &OLD {
+            let started = self.now_ms - DAY_MS * self.random.i64(2..9) - self.random.i64(0..DAY_MS);
+            ops.push(save_tasks(self.tasks(job, started)));
+        }
+        let yesterday = self.now_ms - DAY_MS;
+        for task in self.tasks(&OLD[5], yesterday) {
+            ops.push(save_tasks(vec![with_status(
+                &task,
+                status::FINISHED,
+                self.now_ms - DAY_MS / 2,
+                None,
+            )]));
+        }
+        ops.extend(self.update(&OLD[0], yesterday));
+        ops.push(update_event(
+            &OLD[0],
+            update_status::ROLLED_FORWARD,
+            yesterday + 240_000,
+        ));
         let mut state = State {
             framework_id: Some(self.framework_id.clone()),
             ..State::default()
         };
-        for (host, agent) in &self.hosts {
-            state
-                .hosts
-                .insert(host.clone(), host_attributes(host, agent, mode::NONE));
-        }
-        for (role, cpus) in QUOTAS {
-            apply(&mut state, save_quota(role, cpus));
-        }
-        for (job, schedule) in &CRONS {
-            apply(&mut state, save_cron(job, schedule));
-        }
-        for job in &OLD {
-            let started = self.now_ms - DAY_MS * self.random.i64(2..9) - self.random.i64(0..DAY_MS);
-            let tasks = self.tasks(job, started);
-            apply(&mut state, save(tasks));
-        }
-        let ended = self.tasks(&OLD[5], self.now_ms - DAY_MS);
-        let ended = ended
-            .iter()
-            .map(|task| with_status(task, status::FINISHED, self.now_ms - DAY_MS / 2, None));
-        apply(&mut state, save(ended.collect()));
-        let at = self.now_ms - DAY_MS;
-        for op in self.update(&OLD[0], at).into_iter().chain([update_event(
-            &OLD[0],
-            update_status::ROLLED_FORWARD,
-            at + 240_000,
-        )]) {
-            apply(&mut state, op);
-        }
+        apply(&mut state, ops);
         state
     }
 
@@ -279,24 +269,15 @@ impl Teller {
     fn busy(&mut self, state: &mut State, at_ms: i64) {
         let begun = at_ms - 20_000;
         for job in [UPDATED.0, UPDATING] {
-            for op in self.update(job, begun) {
-                apply(state, op);
-            }
+            apply(state, self.update(job, begun));
         }
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
-        apply(
-            state,
-            save_host(host_attributes(&host, &agent, mode::DRAINING)),
-        );
-        let request = Struct::new()
-            .with(1, host)
+        let draining = save_host(host_attributes(&host, &agent, mode::DRAINING));
+        let request = field(1, host)
             .with(2, no_sla())
             .with(3, 1800_i64)
             .with(4, begun);
-        apply(
-            state,
-            Struct::new().with(19, Struct::new().with(1, request)),
-        );
+        apply(state, [draining, field(19, field(1, request))]);
         let [pending, assigned, ..] = TO_RUNNING;
         let waiting = self.task_at(&WAITING, 0, begun, None, &[pending]);
         let at = self.random.usize(..self.open_hosts);
@@ -315,16 +296,13 @@ impl Teller {
             at_ms - 1000,
             Some("Draining machine for maintenance."),
         );
-        apply(state, save(vec![waiting, starting, ending, moved]));
+        apply(state, [save_tasks(vec![waiting, starting, ending, moved])]);
     }
 
     /// Creates an update that is in progress.
     fn update(&mut self, job: &Job, at_ms: i64) -> Vec<Struct> {
-        let instances = set(vec![
-            Struct::new().with(1, 0_i32).with(2, job.instances - 1),
-        ]);
-        let settings = Struct::new()
-            .with(1, 1_i32)
+        let instances = set(vec![field(1, 0_i32).with(2, job.instances - 1)]);
+        let settings = field(1, 1_i32)
             .with(2, 0_i32)
             .with(3, 0_i32)
             .with(5, 45_000_i32)
@@ -333,29 +311,24 @@ impl Teller {
             .with(8, Value::Bool(false))
             .with(9, 0_i32)
             .with(10, Value::Bool(false))
-            .with(11, Struct::new().with(1, Struct::new().with(1, 1_i32)));
+            .with(11, field(1, field(1, 1_i32)));
         let config = task_config(job, true);
-        let before = replaced(&config, 11, Value::I32(1));
+        let before = replaced(&config, 11, 1);
         let [before, config] =
-            [before, config].map(|config| Struct::new().with(1, config).with(2, instances.clone()));
-        let instructions = Struct::new()
-            .with(1, set(vec![before]))
+            [before, config].map(|config| field(1, config).with(2, instances.clone()));
+        let instructions = field(1, set(vec![before]))
             .with(2, config)
             .with(3, settings);
-        let summary = Struct::new()
-            .with(3, format!("{}-team", job.role))
+        let summary = field(3, format!("{}-team", job.role))
             .with(5, update_key(job))
             .with(6, set(Vec::new()));
-        let update = Struct::new().with(1, summary).with(2, instructions);
-        let instance = Struct::new()
-            .with(1, 0_i32)
-            .with(2, at_ms + 60)
-            .with(3, 3_i32);
-        let instance = Struct::new().with(1, instance).with(3, update_key(job));
+        let update = field(1, summary).with(2, instructions);
+        let instance = field(1, 0_i32).with(2, at_ms + 60).with(3, 3_i32);
+        let instance = field(1, instance).with(3, update_key(job));
         vec![
-            Struct::new().with(14, Struct::new().with(1, update)),
+            field(14, field(1, update)),
             update_event(job, update_status::ROLLING_FORWARD, at_ms),
-            Struct::new().with(16, instance),
+            field(16, instance),
         ]
     }
 
@@ -380,12 +353,8 @@ impl Teller {
         host: Option<usize>,
         steps: &[(i32, i64)],
     ) -> Struct {
-        let uuid = uuid_from(&mut self.random);
-        let id = format!(
-            "{}-{}-{}-{instance}-{uuid}",
-            job.role, job.environment, job.name
-        );
-        let mut assigned = Struct::new().with(1, id);
+        let id = task_prefix(job, instance) + &uuid_from(&mut self.random);
+        let mut assigned = field(1, id);
         let port = Value::I32(self.random.i32(31_000..32_000));
         if let Some((host, agent)) = host.and_then(|host| self.hosts.get(host)) {
             assigned = assigned.with(2, agent.as_str()).with(3, host.as_str());
@@ -399,18 +368,10 @@ impl Teller {
             };
             assigned = assigned.with(5, Value::Map(ports));
         }
-        let events = Value::List(Seq {
-            elem: TType::Struct,
-            items: Vec::new(),
-        });
-        let task = Struct::new()
-            .with(1, assigned.with(6, instance))
-            .with(2, status::PENDING)
-            .with(3, 0_i32)
-            .with(4, events);
-        steps.iter().fold(task, |task, (status, after)| {
-            with_status(&task, *status, started_ms + after, None)
-        })
+        steps.iter().fold(
+            pending_task(assigned.with(6, instance)),
+            |task, (status, after)| with_status(&task, *status, started_ms + after, None),
+        )
     }
 
     /// Returns the changes after the newest backup: a new job, replaced instances, ended tasks, the outcome of
@@ -437,15 +398,15 @@ impl Teller {
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
         let administered = vec![
             save_host(host_attributes(&host, &agent, mode::NONE)),
-            Struct::new().with(20, Struct::new().with(1, host)),
+            field(20, field(1, host)),
             save_cron(&CRONS[0].0, NEW_SCHEDULE),
-            save_quota(NEW_QUOTA.0, NEW_QUOTA.1),
+            quota(NEW_QUOTA),
             update_event(UPDATED.0, update_status::ROLLED_FORWARD, at_ms + 5000),
         ];
         vec![
-            vec![save(young)],
-            vec![save(changed)],
-            vec![save(ended)],
+            vec![save_tasks(young)],
+            vec![save_tasks(changed)],
+            vec![save_tasks(ended)],
             administered,
         ]
     }
@@ -480,7 +441,7 @@ impl Teller {
                 .unwrap_or_default();
             let mut successor = self.task(job, instance, at_ms + 4000);
             if rescheduled {
-                successor = replaced(&successor, 5, Value::from(ancestor));
+                successor = replaced(&successor, 5, ancestor);
             }
             changed.extend([with_status(task, over, at_ms + 3000, Some(why)), successor]);
         }
@@ -492,18 +453,7 @@ impl Teller {
         let (host, agent) = self.hosts.first().cloned().unwrap_or_default();
         let mut changed = Vec::new();
         if let Some(task) = find(state, &WAITING, 0) {
-            let assigned = task.rec(1).cloned().unwrap_or_default();
-            let assigned = replaced(
-                &replaced(&assigned, 2, Value::from(agent)),
-                3,
-                Value::from(host),
-            );
-            let task = with_status(
-                &replaced(task, 1, assigned.into()),
-                status::ASSIGNED,
-                at_ms,
-                None,
-            );
+            let task = with_status(&place(task, &host, &agent), status::ASSIGNED, at_ms, None);
             changed.push(with_status(&task, status::RUNNING, at_ms + 2500, None));
         }
         if let Some(task) = find(state, &ASSIGNED, 0) {
@@ -515,73 +465,62 @@ impl Teller {
 
 /// The active task of this instance.
 fn find<'a>(state: &'a State, job: &Job, instance: i32) -> Option<&'a Struct> {
-    let prefix = format!("{}-{}-{}-{instance}-", job.role, job.environment, job.name);
+    let prefix = task_prefix(job, instance);
     state
         .tasks
-        .iter()
-        .find(|(id, task)| {
-            id.starts_with(&prefix)
-                && task
-                    .get(2)
-                    .and_then(Value::as_i32)
-                    .is_some_and(|own| status::ACTIVE.contains(&own))
-        })
-        .map(|(_, task)| task)
+        .values()
+        .find(|task| task_id(task).starts_with(&prefix) && is_active(task))
 }
 
-fn save_quota(role: &str, cpus: f64) -> Struct {
-    let quota = Struct::new().with(
-        4,
-        set(resources(cpus, cpus as i64 * 4096, cpus as i64 * 16_384)),
-    );
-    Struct::new().with(8, Struct::new().with(1, role).with(2, quota))
+/// Returns the start of the ids of an instance's tasks.
+fn task_prefix(job: &Job, instance: i32) -> String {
+    format!("{}-{}-{}-{instance}-", job.role, job.environment, job.name)
+}
+
+fn key(job: &Job) -> Struct {
+    field(1, job.role)
+        .with(2, job.environment)
+        .with(3, job.name)
+}
+
+fn quota((role, cpus): (&str, f64)) -> Struct {
+    save_quota(
+        role,
+        field(4, resources(cpus, cpus as i64 * 4096, cpus as i64 * 16_384)),
+    )
 }
 
 fn save_cron(job: &Job, schedule: &str) -> Struct {
-    let config = Struct::new()
-        .with(4, schedule)
+    let config = field(4, schedule)
         .with(5, 1_i32)
         .with(6, task_config(job, false))
         .with(7, owner(job))
         .with(8, job.instances)
         .with(9, key(job));
-    Struct::new().with(2, Struct::new().with(2, config))
-}
-
-fn save_host(attributes: Struct) -> Struct {
-    Struct::new().with(10, Struct::new().with(1, attributes))
+    field(2, field(2, config))
 }
 
 fn update_key(job: &Job) -> Struct {
     // The same in every cluster, so that tests can find it.
     let id = format!("update-of-{}-{}-{}", job.role, job.environment, job.name);
-    Struct::new().with(1, key(job)).with(2, id)
+    field(1, key(job)).with(2, id)
 }
 
 fn update_event(job: &Job, status: i32, at_ms: i64) -> Struct {
-    let event = Struct::new()
-        .with(1, status)
+    let event = field(1, status)
         .with(2, at_ms)
         .with(3, format!("{}-team", job.role));
-    Struct::new().with(15, Struct::new().with(1, event).with(3, update_key(job)))
+    save_update_event(update_key(job), event)
 }
 
 /// `SlaPolicy` of hosts that are drained: 95 of 100 over half an hour, as the administrator's tool has it.
 fn no_sla() -> Struct {
-    let percentage = Struct::new().with(1, Value::Double(95.0)).with(2, 1800_i64);
-    Struct::new().with(1, percentage)
-}
-
-fn key(job: &Job) -> Struct {
-    job_key_struct(&(
-        job.role.to_owned(),
-        job.environment.to_owned(),
-        job.name.to_owned(),
-    ))
+    let percentage = field(1, Value::Double(95.0)).with(2, 1800_i64);
+    field(1, percentage)
 }
 
 fn owner(job: &Job) -> Struct {
-    Struct::new().with(2, format!("{}-team", job.role))
+    field(2, format!("{}-team", job.role))
 }
 
 fn host_attributes(host: &str, agent: &str, mode: i32) -> Struct {
@@ -590,15 +529,9 @@ fn host_attributes(host: &str, agent: &str, mode: i32) -> Struct {
     } else {
         "rack-b"
     };
-    let attributes = [("host", host), ("rack", rack)].map(|(name, value)| {
-        let values = Value::Set(Seq {
-            elem: TType::String,
-            items: vec![Value::from(value)],
-        });
-        Struct::new().with(1, name).with(2, values)
-    });
-    Struct::new()
-        .with(1, host)
+    let attributes = [("host", host), ("rack", rack)]
+        .map(|(name, value)| field(1, name).with(2, set_of(TType::String, vec![value.into()])));
+    field(1, host)
         .with(2, set(attributes.to_vec()))
         .with(3, mode)
         .with(4, agent)
@@ -617,21 +550,15 @@ fn task_config(job: &Job, service: bool) -> Struct {
             "resources": { "cpu": job.cpus, "ram": job.ram_mb << 20, "disk": 1_i64 << 30 },
         },
     });
-    let container = Struct::new().with(1, Struct::new());
-    Struct::new()
-        .with(7, Value::Bool(service))
+    let container = field(1, Struct::new());
+    field(7, Value::Bool(service))
         .with(11, 0_i32)
         .with(13, 1_i32)
         .with(17, owner(job))
         .with(18, Value::Bool(production))
         .with(20, set(Vec::new()))
         .with(23, email)
-        .with(
-            25,
-            Struct::new()
-                .with(1, "AuroraExecutor")
-                .with(2, executor.to_string()),
-        )
+        .with(25, field(1, "AuroraExecutor").with(2, executor.to_string()))
         .with(27, set(Vec::new()))
         .with(28, key(job))
         .with(29, container)
@@ -643,14 +570,14 @@ fn task_config(job: &Job, service: bool) -> Struct {
                 "preemptible"
             },
         )
-        .with(32, set(resources(job.cpus, job.ram_mb, 1024)))
+        .with(32, resources(job.cpus, job.ram_mb, 1024))
         .with(33, set(Vec::new()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scheduler::task_status;
+    use crate::scheduler::state::task_status;
 
     const NOW: i64 = 1_795_363_857_000;
 

@@ -6,13 +6,16 @@
 //! without a record.
 
 use std::{
-    fs::{File, OpenOptions},
+    collections::BTreeMap,
+    ffi::OsString,
+    fs::{self, File},
     path::Path,
     process::Stdio,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
+use hosts::lock;
 use rustix::process::Signal;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
@@ -25,10 +28,10 @@ use tokio::{
 
 use super::{
     control::{Ask, Reply, Service, Verb, short_path},
-    error::PracticeError,
+    error::{Context as _, PracticeError, Result},
     layout::{Home, Layout},
-    plan::{OUTSIDE, Pids, Plan, StartedProcess},
-    zookeeper,
+    plan::{OUTSIDE, Pids, Plan, StartedProcess, write_file, write_json},
+    web, zookeeper,
 };
 
 /// `RestartSec` of the packages' unit, before compression.
@@ -46,59 +49,38 @@ const ASK_BYTES_MAX: u64 = 4096;
 /// Requests that may wait for a unit.
 const INBOX: usize = 16;
 
-type Inbox = mpsc::Receiver<(Service, Verb, oneshot::Sender<Reply>)>;
+/// A request to a unit, with the channel for its reply.
+type Order = (Service, Verb, oneshot::Sender<Reply>);
 
 /// Runs until SIGTERM or SIGINT.
-pub fn run(dir: &Path) -> Result<(), PracticeError> {
+pub fn run(dir: &Path) -> Result<()> {
     let layout = Layout::new(dir);
-    let plan = Arc::new(Plan::read(&layout)?);
-    if Pids::read(&layout)
-        .supervisor
-        .is_some_and(StartedProcess::alive)
-    {
+    let plan = Plan::read(&layout)?;
+    if Pids::read(&layout).is_supervised() {
         return Err(PracticeError::Running(dir.to_owned()));
     }
     // It is a session leader already if it was started from its own shell's job control.
     let _ = rustix::process::setsid();
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(PracticeError::io("starting a runtime for", dir))?;
-    runtime.block_on(Supervisor::new(layout, plan).run())
+    let pids = Mutex::new(Pids {
+        supervisor: StartedProcess::of(own_pid()),
+        starter: parent_pid().and_then(StartedProcess::of),
+        ..Pids::default()
+    });
+    web::runtime(dir)?.block_on(Arc::new(Supervisor { layout, plan, pids }).run())
 }
 
 struct Supervisor {
     layout: Layout,
-    plan: Arc<Plan>,
-    record: Record,
+    plan: Plan,
+    /// The record of running processes.
+    pids: Mutex<Pids>,
 }
 
 impl Supervisor {
-    fn new(layout: Layout, plan: Arc<Plan>) -> Self {
-        let starter = rustix::process::getppid()
-            .and_then(|pid| StartedProcess::of(pid.as_raw_nonzero().get()));
-        let pids = Pids {
-            supervisor: StartedProcess::of(own_pid()),
-            starter,
-            ..Pids::default()
-        };
-        let record = Record {
-            layout: layout.clone(),
-            pids: Arc::new(Mutex::new(pids)),
-        };
-        Self {
-            layout,
-            plan,
-            record,
-        }
-    }
-
-    async fn run(self) -> Result<(), PracticeError> {
-        self.record.write()?;
-        let mut term = signal(SignalKind::terminate())
-            .map_err(PracticeError::io("watching signals in", "/"))?;
-        let mut interrupt = signal(SignalKind::interrupt())
-            .map_err(PracticeError::io("watching signals in", "/"))?;
+    async fn run(self: Arc<Self>) -> Result<()> {
+        write_json(&self.layout.pids(), &*lock(&self.pids))?;
+        let mut term = signal(SignalKind::terminate()).context("watching signals in", "/")?;
+        let mut interrupt = signal(SignalKind::interrupt()).context("watching signals in", "/")?;
         let listener = self.listen()?;
         let mut infrastructure = Vec::new();
         let served = async {
@@ -116,8 +98,8 @@ impl Supervisor {
             let _ = timeout(STOP_WAIT, child.wait()).await;
         }
         if self.is_here() {
-            let _ = std::fs::remove_file(self.layout.socket());
-            let _ = std::fs::remove_file(self.layout.pids());
+            let _ = fs::remove_file(self.layout.socket());
+            let _ = fs::remove_file(self.layout.pids());
         }
         result
     }
@@ -134,41 +116,72 @@ impl Supervisor {
         }
     }
 
-    fn listen(&self) -> Result<UnixListener, PracticeError> {
-        let dir = File::open(self.layout.dir())
-            .map_err(PracticeError::io("opening", self.layout.dir()))?;
+    fn listen(&self) -> Result<UnixListener> {
+        let dir = File::open(self.layout.dir()).context("opening", self.layout.dir())?;
         // Left over from a supervisor that was killed.
-        let _ = std::fs::remove_file(self.layout.socket());
-        UnixListener::bind(short_path(&dir))
-            .map_err(PracticeError::io("listening on", self.layout.socket()))
+        let _ = fs::remove_file(self.layout.socket());
+        UnixListener::bind(short_path(&dir)).context("listening on", self.layout.socket())
     }
 
-    async fn start_infrastructure(&self, children: &mut Vec<Child>) -> Result<(), PracticeError> {
+    async fn start_infrastructure(&self, children: &mut Vec<Child>) -> Result<()> {
         if let Some(port) = self.plan.zookeeper_port {
             let log = self.layout.zookeeper().join("zookeeper.log");
             children.push(self.spawn("zookeeper", &zookeeper::argv(&self.layout), &log)?);
             self.await_port("ZooKeeper", port, &log).await?;
         }
         let argv = [
-            self.plan.program.to_string_lossy().into_owned(),
-            "practice".to_owned(),
-            "__master".to_owned(),
-            "--dir".to_owned(),
-            self.layout.dir().to_string_lossy().into_owned(),
+            self.plan.program.clone().into(),
+            "practice".into(),
+            "__master".into(),
+            "--dir".into(),
+            self.layout.dir().into(),
         ];
-        let log = self.layout.master_log();
+        let log = self.layout.master().join("mesos-master.log");
         children.push(self.spawn("mesos-master", &argv, &log)?);
         self.await_port("the Mesos master", self.plan.master_port, &log)
             .await
     }
 
-    fn spawn(&self, name: &str, argv: &[String], log: &Path) -> Result<Child, PracticeError> {
-        let child = spawn_bound(&self.plan.program, argv, log)?;
-        self.record.child(name, &child)?;
+    /// Starts a process that ends together with this one, and records it.
+    fn spawn(&self, name: &str, argv: &[OsString], log: &Path) -> Result<Child> {
+        let file = File::options()
+            .create(true)
+            .append(true)
+            .open(log)
+            .context("opening", log)?;
+        let child = Command::new(&self.plan.program)
+            .args([
+                "practice",
+                "__exec",
+                "--parent",
+                &own_pid().to_string(),
+                "--",
+            ])
+            .args(argv)
+            .stdin(Stdio::null())
+            .stdout(file.try_clone().context("opening", log)?)
+            .stderr(file)
+            .spawn()
+            .context("starting", &self.plan.program)?;
+        let mut pids = lock(&self.pids);
+        match pid_of(&child).and_then(StartedProcess::of) {
+            Some(started) => pids.children.insert(name.to_owned(), started),
+            None => pids.children.remove(name),
+        };
+        write_json(&self.layout.pids(), &*pids)?;
         Ok(child)
     }
 
-    async fn await_port(&self, what: &str, port: u16, log: &Path) -> Result<(), PracticeError> {
+    /// Sends a signal to the child with this name. Returns false if it is not in the record.
+    fn signal(&self, name: &str, signal: Signal) -> bool {
+        lock(&self.pids)
+            .children
+            .get(name)
+            .inspect(|started| started.signal(signal))
+            .is_some()
+    }
+
+    async fn await_port(&self, what: &str, port: u16, log: &Path) -> Result<()> {
         let up = async {
             while !answers(what, self.plan.address(), port).await {
                 sleep(LOOK_EVERY).await;
@@ -184,50 +197,100 @@ impl Supervisor {
     }
 
     /// Starts the schedulers and answers until it is dropped.
-    async fn serve(&self, listener: UnixListener) -> Result<(), PracticeError> {
-        let mut units = Vec::new();
-        let own = if self.plan.machines.is_none() {
-            self.plan.schedulers.as_slice()
-        } else {
-            &[]
-        };
-        for scheduler in own {
-            let (sender, inbox) = mpsc::channel(INBOX);
-            let unit = Unit {
-                name: scheduler.name.clone(),
-                http_port: scheduler.http_port,
-                home: self.layout.home(&scheduler.name),
-                plan: Arc::clone(&self.plan),
-                record: self.record.clone(),
-                child: None,
-                wanted: !self.layout.home(&scheduler.name).stopped_file().exists(),
-                restart_at: Instant::now(),
-            };
-            tokio::spawn(unit.run(inbox));
-            units.push((scheduler.name.clone(), sender));
+    async fn serve(self: &Arc<Self>, listener: UnixListener) -> Result<()> {
+        let mut units = BTreeMap::new();
+        if self.plan.machines.is_none() {
+            for scheduler in &self.plan.schedulers {
+                let (sender, inbox) = mpsc::channel(INBOX);
+                let home = self.layout.home(&scheduler.name);
+                let unit = Unit {
+                    name: scheduler.name.clone(),
+                    http_port: scheduler.http_port,
+                    wanted: !home.stopped_file().exists(),
+                    home,
+                    supervisor: Arc::clone(self),
+                    child: None,
+                    restart_at: Instant::now(),
+                };
+                tokio::spawn(unit.run(inbox));
+                units.insert(scheduler.name.clone(), sender);
+            }
         }
         loop {
             let (stream, _) = listener
                 .accept()
                 .await
-                .map_err(PracticeError::io("accepting on", self.layout.socket()))?;
-            tokio::spawn(converse(stream, units.clone(), self.outside()));
+                .context("accepting on", self.layout.socket())?;
+            tokio::spawn(Arc::clone(self).converse(stream, units.clone()));
         }
     }
 
-    fn outside(&self) -> Outside {
-        Outside {
-            layout: self.layout.clone(),
-            plan: Arc::clone(&self.plan),
-            record: self.record.clone(),
+    /// Answers one request.
+    async fn converse(
+        self: Arc<Self>,
+        mut stream: UnixStream,
+        units: BTreeMap<String, mpsc::Sender<Order>>,
+    ) {
+        let mut line = String::new();
+        let mut reader = BufReader::new((&mut stream).take(ASK_BYTES_MAX));
+        if reader.read_line(&mut line).await.is_err() {
+            return;
         }
+        let reply = match serde_json::from_str(&line) {
+            Err(error) => Reply::refused(error),
+            Ok(Ask::Ready) => Reply::Running {
+                pid: Some(own_pid()),
+            },
+            Ok(Ask::Service {
+                host,
+                service,
+                verb,
+            }) => {
+                let reply = if service == Service::OutsideTraffic {
+                    self.outside_traffic(&host, verb).await
+                } else {
+                    order(units.get(&host), service, verb).await
+                };
+                reply.unwrap_or_else(|| Reply::refused(format!("there is no scheduler {host:?}")))
+            }
+        };
+        if let Ok(text) = serde_json::to_string(&reply) {
+            // The client may have gone.
+            let _ = stream.write_all((text + "\n").as_bytes()).await;
+        }
+    }
+
+    /// Blocks or unblocks the traffic from outside to a scheduler's port; `None` if there is no such scheduler.
+    async fn outside_traffic(&self, host: &str, verb: Verb) -> Option<Reply> {
+        let port = self.plan.scheduler(host)?.http_port;
+        let block = self.layout.home(host).block_file();
+        if let Err(refusal) = mark_stopped(&block, verb) {
+            return Some(refusal);
+        }
+        if verb != Verb::Status {
+            // A process that does not expect this signal ignores it, unlike SIGUSR1.
+            self.signal(host, Signal::WINCH);
+        }
+        let closed = async {
+            while TcpStream::connect((OUTSIDE, port)).await.is_ok() {
+                sleep(LOOK_EVERY).await;
+            }
+        };
+        Some(
+            if verb == Verb::Stop && timeout(STOP_WAIT, closed).await.is_err() {
+                Reply::refused(format!("{OUTSIDE}:{port} still answers"))
+            } else if block.exists() {
+                Reply::stopped("traffic from outside is blocked")
+            } else {
+                Reply::Running { pid: None }
+            },
+        )
     }
 
     async fn end_children(&self) {
         // The schedulers end first, because they sign off at ZooKeeper and the master.
-        let (first, last): (Vec<_>, Vec<_>) = self
-            .record
-            .children()
+        let children = lock(&self.pids).children.clone();
+        let (first, last): (Vec<_>, _) = children
             .into_iter()
             .partition(|(name, _)| self.plan.scheduler(name).is_some());
         for group in [first, last] {
@@ -248,66 +311,19 @@ impl Supervisor {
     }
 }
 
-/// The record of running processes, shared by everything that starts one.
-#[derive(Clone)]
-struct Record {
-    layout: Layout,
-    pids: Arc<Mutex<Pids>>,
-}
-
-impl Record {
-    fn write(&self) -> Result<(), PracticeError> {
-        self.pids
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .write(&self.layout)
-    }
-
-    fn child(&self, name: &str, child: &Child) -> Result<(), PracticeError> {
-        let started = child
-            .id()
-            .and_then(|pid| i32::try_from(pid).ok())
-            .and_then(StartedProcess::of);
-        let mut pids = self.pids.lock().unwrap_or_else(PoisonError::into_inner);
-        match started {
-            Some(started) => pids.children.insert(name.to_owned(), started),
-            None => pids.children.remove(name),
-        };
-        pids.write(&self.layout)
-    }
-
-    fn children(&self) -> Vec<(String, StartedProcess)> {
-        let pids = self.pids.lock().unwrap_or_else(PoisonError::into_inner);
-        pids.children
-            .iter()
-            .map(|(name, started)| (name.clone(), *started))
-            .collect()
-    }
-
-    fn get(&self, name: &str) -> Option<StartedProcess> {
-        self.pids
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .children
-            .get(name)
-            .copied()
-    }
-}
-
 /// One scheduler under `Restart=always`.
 struct Unit {
     name: String,
     http_port: u16,
     home: Home,
-    plan: Arc<Plan>,
-    record: Record,
+    supervisor: Arc<Supervisor>,
     child: Option<Child>,
     wanted: bool,
     restart_at: Instant,
 }
 
 impl Unit {
-    async fn run(mut self, mut inbox: Inbox) {
+    async fn run(mut self, mut inbox: mpsc::Receiver<Order>) {
         loop {
             let waits_to_restart = self.wanted && self.child.is_none() && !self.is_off();
             if waits_to_restart && Instant::now() >= self.restart_at {
@@ -334,22 +350,13 @@ impl Unit {
 
     fn restart_later(&mut self) {
         self.child = None;
-        let _ = std::fs::remove_file(self.home.pid_file());
-        self.restart_at = Instant::now() + self.plan.wait(RESTART_SEC);
+        let _ = fs::remove_file(self.home.pid_file());
+        self.restart_at = Instant::now() + self.supervisor.plan.wait(RESTART_SEC);
     }
 
     fn start(&mut self) {
-        let _ = std::fs::remove_file(self.home.deadlock_file());
-        let argv = [self.home.startup().to_string_lossy().into_owned()];
-        let started =
-            spawn_bound(&self.plan.program, &argv, &self.home.log_file()).and_then(|child| {
-                self.record.child(&self.name, &child)?;
-                let pid = child.id().unwrap_or_default();
-                std::fs::write(self.home.pid_file(), format!("{pid}\n"))
-                    .map_err(PracticeError::io("writing", self.home.pid_file()))?;
-                Ok(child)
-            });
-        match started {
+        let _ = fs::remove_file(self.home.deadlock_file());
+        match self.spawn() {
             Ok(child) => self.child = Some(child),
             Err(error) => {
                 note(&format!("{}: {error}", self.name));
@@ -358,36 +365,35 @@ impl Unit {
         }
     }
 
+    fn spawn(&self) -> Result<Child> {
+        let child = self.supervisor.spawn(
+            &self.name,
+            &[self.home.startup().into()],
+            &self.home.log_file(),
+        )?;
+        write_file(
+            &self.home.pid_file(),
+            &format!("{}\n", child.id().unwrap_or_default()),
+        )?;
+        Ok(child)
+    }
+
     fn is_off(&self) -> bool {
         self.home.off_file().exists()
     }
 
     /// Switches the machine off, with its scheduler, or on again. Its scheduler then always starts.
     async fn switch(&mut self, verb: Verb) -> Reply {
-        let off = self.home.off_file();
-        let switched = match verb {
-            Verb::Status => Ok(()),
-            Verb::Stop => std::fs::write(&off, ""),
-            Verb::Start if off.exists() => std::fs::remove_file(&off),
-            Verb::Start => Ok(()),
-        };
-        if let Err(error) = switched {
-            return Reply::Refused {
-                why: format!("{}: {error}", off.display()),
-            };
+        if let Err(refusal) = mark_stopped(&self.home.off_file(), verb) {
+            return refusal;
         }
-        match (verb, self.record.get(&self.name)) {
-            (Verb::Start, _) => drop(self.obey(Verb::Start).await),
-            (Verb::Stop, Some(started)) => {
-                started.signal(Signal::KILL);
-                self.stop().await;
-            }
-            (Verb::Stop | Verb::Status, _) => {}
+        if verb == Verb::Start {
+            self.obey(verb).await;
+        } else if verb == Verb::Stop && self.supervisor.signal(&self.name, Signal::KILL) {
+            self.stop().await;
         }
         if self.is_off() {
-            Reply::Stopped {
-                detail: "switched off".to_owned(),
-            }
+            Reply::stopped("switched off")
         } else {
             Reply::Running { pid: None }
         }
@@ -395,14 +401,12 @@ impl Unit {
 
     async fn obey(&mut self, verb: Verb) -> Reply {
         if self.is_off() {
-            return Reply::Refused {
-                why: format!("{} does not answer: it is switched off", self.name),
-            };
+            return Reply::refused(format!("{} does not answer: it is switched off", self.name));
         }
         match verb {
             Verb::Start => {
                 self.wanted = true;
-                let _ = std::fs::remove_file(self.home.stopped_file());
+                let _ = fs::remove_file(self.home.stopped_file());
                 if self.child.is_none() {
                     self.start();
                 }
@@ -410,12 +414,12 @@ impl Unit {
             }
             Verb::Stop => {
                 self.wanted = false;
-                let _ = std::fs::write(self.home.stopped_file(), "");
+                let _ = fs::write(self.home.stopped_file(), "");
                 self.stop().await;
                 match self.status() {
-                    Reply::Running { pid } => Reply::Refused {
-                        why: format!("process {pid:?} does not stop"),
-                    },
+                    Reply::Running { pid } => {
+                        Reply::refused(format!("process {pid:?} does not stop"))
+                    }
                     other => other,
                 }
             }
@@ -427,149 +431,51 @@ impl Unit {
         let Some(child) = &mut self.child else {
             return;
         };
-        let started = self.record.get(&self.name);
         if self.home.deadlock_file().exists() {
             // Otherwise it would still notice that it lost its quorum, and end.
-            if let Some(started) = started {
-                started.signal(Signal::STOP);
-            }
+            self.supervisor.signal(&self.name, Signal::STOP);
             let _ = timeout(STOP_WAIT, child.wait()).await;
-        } else if let Some(started) = started {
-            started.signal(Signal::TERM);
-            if timeout(STOP_WAIT, child.wait()).await.is_err() {
-                note(&format!("{}: does not end, killed", self.name));
-                started.signal(Signal::KILL);
-                let _ = timeout(STOP_WAIT, child.wait()).await;
-            }
+        } else if self.supervisor.signal(&self.name, Signal::TERM)
+            && timeout(STOP_WAIT, child.wait()).await.is_err()
+        {
+            note(&format!("{}: does not end, killed", self.name));
+            self.supervisor.signal(&self.name, Signal::KILL);
+            let _ = timeout(STOP_WAIT, child.wait()).await;
         }
         if matches!(child.try_wait(), Ok(Some(_))) {
             self.child = None;
-            let _ = std::fs::remove_file(self.home.pid_file());
+            let _ = fs::remove_file(self.home.pid_file());
         }
     }
 
     fn status(&self) -> Reply {
         match &self.child {
-            Some(child) => Reply::Running {
-                pid: child.id().and_then(|pid| i32::try_from(pid).ok()),
-            },
-            None if self.wanted => Reply::Stopped {
-                detail: "it ended, and will be restarted".to_owned(),
-            },
-            None => Reply::Stopped {
-                detail: format!("stopped; port {} is closed", self.http_port),
-            },
+            Some(child) => Reply::Running { pid: pid_of(child) },
+            None if self.wanted => Reply::stopped("it ended, and will be restarted"),
+            None => Reply::stopped(&format!("stopped; port {} is closed", self.http_port)),
         }
     }
 }
 
-/// The traffic from outside to a scheduler's port.
-struct Outside {
-    layout: Layout,
-    plan: Arc<Plan>,
-    record: Record,
-}
-
-impl Outside {
-    async fn obey(&self, host: &str, verb: Verb) -> Reply {
-        let Some(scheduler) = self.plan.scheduler(host) else {
-            return Reply::Refused {
-                why: format!("there is no scheduler {host:?}"),
-            };
-        };
-        let block = self.layout.home(host).block_file();
-        let changed = match verb {
-            Verb::Status => Ok(()),
-            Verb::Stop => std::fs::write(&block, ""),
-            Verb::Start if block.exists() => std::fs::remove_file(&block),
-            Verb::Start => Ok(()),
-        };
-        if let Err(error) = changed {
-            return Reply::Refused {
-                why: format!("{}: {error}", block.display()),
-            };
-        }
-        if verb != Verb::Status {
-            if let Some(started) = self.record.get(host) {
-                // A process that does not expect this signal ignores it, unlike SIGUSR1.
-                started.signal(Signal::WINCH);
-            }
-            let closed = async {
-                while verb == Verb::Stop
-                    && TcpStream::connect((OUTSIDE, scheduler.http_port))
-                        .await
-                        .is_ok()
-                {
-                    sleep(LOOK_EVERY).await;
-                }
-            };
-            if timeout(STOP_WAIT, closed).await.is_err() {
-                return Reply::Refused {
-                    why: format!("{OUTSIDE}:{} still answers", scheduler.http_port),
-                };
-            }
-        }
-        if block.exists() {
-            Reply::Stopped {
-                detail: "traffic from outside is blocked".to_owned(),
-            }
-        } else {
-            Reply::Running { pid: None }
-        }
-    }
-}
-
-/// A unit's name, and the channel for its requests.
-type Orders = (
-    String,
-    mpsc::Sender<(Service, Verb, oneshot::Sender<Reply>)>,
-);
-
-async fn converse(stream: UnixStream, units: Vec<Orders>, outside: Outside) {
-    let (read, mut write) = stream.into_split();
-    let mut line = String::new();
-    if BufReader::new(read.take(ASK_BYTES_MAX))
-        .read_line(&mut line)
-        .await
-        .is_err()
-    {
-        return;
-    }
-    let reply = match serde_json::from_str(&line) {
-        Err(error) => Reply::Refused {
-            why: error.to_string(),
-        },
-        Ok(Ask::Ready) => Reply::Running {
-            pid: Some(own_pid()),
-        },
-        Ok(Ask::Service {
-            host,
-            service: Service::OutsideTraffic,
-            verb,
-        }) => outside.obey(&host, verb).await,
-        Ok(Ask::Service {
-            host,
-            service: service @ (Service::Scheduler | Service::Machine),
-            verb,
-        }) => {
-            let (sender, receiver) = oneshot::channel();
-            match units.iter().find(|(name, _)| *name == host) {
-                Some((_, unit)) if unit.send((service, verb, sender)).await.is_ok() => {
-                    receiver.await.unwrap_or_else(|_| Reply::Refused {
-                        why: "the supervisor is ending".to_owned(),
-                    })
-                }
-                _ => Reply::Refused {
-                    why: format!("there is no scheduler {host:?}"),
-                },
-            }
-        }
+/// Creates or removes the file that marks something as stopped.
+fn mark_stopped(file: &Path, verb: Verb) -> Result<(), Reply> {
+    let changed = match verb {
+        Verb::Stop => fs::write(file, ""),
+        Verb::Start if file.exists() => fs::remove_file(file),
+        _ => Ok(()),
     };
-    if let Ok(mut bytes) = serde_json::to_vec(&reply) {
-        bytes.push(b'\n');
-        // The client may have gone.
-        let _ = write.write_all(&bytes).await;
-    }
+    changed.map_err(|error| Reply::refused(format!("{}: {error}", file.display())))
+}
+
+/// Passes a request to a unit and waits for its reply; `None` if there is no such unit.
+async fn order(unit: Option<&mpsc::Sender<Order>>, service: Service, verb: Verb) -> Option<Reply> {
+    let (sender, reply) = oneshot::channel();
+    unit?.send((service, verb, sender)).await.ok()?;
+    Some(
+        reply
+            .await
+            .unwrap_or_else(|_| Reply::refused("the supervisor is ending")),
+    )
 }
 
 async fn ended(child: &mut Option<Child>) {
@@ -595,50 +501,33 @@ async fn answers(what: &str, address: &str, port: u16) -> bool {
         && reply == *b"imok"
 }
 
-/// Starts a process that ends together with this one.
-fn spawn_bound(program: &Path, argv: &[String], log: &Path) -> Result<Child, PracticeError> {
-    let file = OpenOptions::new()
-        .create(true)
-        .append(true)
-        .open(log)
-        .map_err(PracticeError::io("opening", log))?;
-    let second = file
-        .try_clone()
-        .map_err(PracticeError::io("opening", log))?;
-    Command::new(program)
-        .args([
-            "practice",
-            "__exec",
-            "--parent",
-            &own_pid().to_string(),
-            "--",
-        ])
-        .args(argv)
-        .stdin(Stdio::null())
-        .stdout(file)
-        .stderr(second)
-        .spawn()
-        .map_err(PracticeError::io("starting", program))
-}
-
 /// Executes another program, which the kernel ends when `parent` ends.
-pub fn exec_bound(parent: i32, argv: &[String]) -> Result<std::convert::Infallible, PracticeError> {
+pub fn exec_bound(parent: i32, argv: &[String]) -> Result<std::convert::Infallible> {
     use std::os::unix::process::CommandExt as _;
     let (program, rest) = argv
         .split_first()
         .ok_or_else(|| PracticeError::Control("nothing to run".to_owned()))?;
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))
-        .map_err(|error| PracticeError::io("binding", program)(error.into()))?;
+        .map_err(std::io::Error::from)
+        .context("binding", program)?;
     // The parent may have ended before that.
-    if rustix::process::getppid().map(|pid| pid.as_raw_nonzero().get()) != Some(parent) {
+    if parent_pid() != Some(parent) {
         return Err(PracticeError::Control("the supervisor has gone".to_owned()));
     }
     let error = std::process::Command::new(program).args(rest).exec();
-    Err(PracticeError::io("starting", program)(error))
+    Err(error).context("starting", program)
 }
 
 fn own_pid() -> i32 {
-    rustix::process::getpid().as_raw_nonzero().get()
+    std::process::id().cast_signed()
+}
+
+fn parent_pid() -> Option<i32> {
+    Some(rustix::process::getppid()?.as_raw_nonzero().get())
+}
+
+fn pid_of(child: &Child) -> Option<i32> {
+    child.id().map(u32::cast_signed)
 }
 
 fn note(text: &str) {

@@ -2,7 +2,7 @@
 //!
 //! It runs on a current-thread runtime inside a `LocalSet`. Bad clients do no harm. There is no TLS.
 
-use std::{future::Future, net::SocketAddr, pin::Pin, rc::Rc, time::Duration};
+use std::{net::SocketAddr, path::Path, pin::Pin, rc::Rc, time::Duration};
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full, Limited};
@@ -11,10 +11,15 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
+use reqwest::{Client, ClientBuilder, redirect::Policy};
+use serde::de::DeserializeOwned;
 use tokio::{
     net::TcpListener,
-    task::{JoinSet, spawn_local},
+    runtime::{Builder, Runtime},
+    task::{JoinHandle, JoinSet, spawn_local},
 };
+
+use super::error::{Context as _, PracticeError, Result};
 
 /// The largest request: a log entry of the protocol is at most half a MiB, written as hexadecimal digits.
 const BODY_BYTES_MAX: usize = 8 << 20;
@@ -25,15 +30,25 @@ const HEADER_WAIT: Duration = Duration::from_secs(10);
 const NO_ANSWER: &str = "closed without an answer";
 
 /// A request with its whole body.
-#[derive(Debug)]
 pub struct HttpRequest {
     pub method: Method,
     /// Its path, without the query.
     pub path: String,
     pub headers: HeaderMap,
     pub body: Bytes,
-    /// Who asks.
+    /// The client's address.
     pub from: SocketAddr,
+}
+
+impl HttpRequest {
+    /// Returns the value of a header, if it is text.
+    pub fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
+    }
+
+    pub fn json<T: DeserializeOwned>(&self) -> Result<T, String> {
+        serde_json::from_slice(&self.body).map_err(|error| error.to_string())
+    }
 }
 
 /// A response.
@@ -41,20 +56,41 @@ pub type HttpResponse = Response<Full<Bytes>>;
 /// Answers a request.
 pub type Handler = Rc<dyn Fn(HttpRequest) -> Pin<Box<dyn Future<Output = Option<HttpResponse>>>>>;
 
-/// A running server; dropping it closes the listener and every connection.
-#[derive(Debug)]
-pub struct Server {
-    task: tokio::task::JoinHandle<()>,
-}
+/// A task that ends when it is dropped. A server then closes its listener and every connection.
+pub struct Task(pub JoinHandle<()>);
 
-impl Drop for Server {
+impl Drop for Task {
     fn drop(&mut self) {
-        self.task.abort();
+        self.0.abort();
     }
 }
 
+/// Creates the runtime of the process that works in `dir`.
+pub fn runtime(dir: &Path) -> Result<Runtime> {
+    Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .context("starting a runtime for", dir)
+}
+
+/// Creates a client for calls between the cluster's processes; `limit` sets its time limit.
+pub fn client(limit: fn(ClientBuilder) -> ClientBuilder) -> Result<Client> {
+    let builder = hosts::tls::http_builder().map_err(PracticeError::Control)?;
+    limit(builder)
+        .no_proxy()
+        .redirect(Policy::none())
+        .build()
+        .map_err(|error| PracticeError::Control(error.to_string()))
+}
+
+/// Reads a JSON answer. An empty one counts as `null`.
+pub async fn decode<T: DeserializeOwned>(response: reqwest::Response) -> Option<T> {
+    let bytes = response.bytes().await.ok()?;
+    serde_json::from_slice(if bytes.is_empty() { b"null" } else { &bytes }).ok()
+}
+
 /// Serves until the returned value is dropped. A handler that gives no answer closes the connection.
-pub fn serve(listener: TcpListener, handler: Handler) -> Server {
+pub fn serve(listener: TcpListener, handler: Handler) -> Task {
     let task = spawn_local(async move {
         let mut connections = JoinSet::new();
         loop {
@@ -70,18 +106,16 @@ pub fn serve(listener: TcpListener, handler: Handler) -> Server {
             let handler = Rc::clone(&handler);
             connections.spawn_local(async move {
                 let service = service_fn(move |request| answer(request, from, Rc::clone(&handler)));
-                let mut builder = http1::Builder::new();
-                builder
-                    .timer(TokioTimer::new())
-                    .header_read_timeout(HEADER_WAIT);
                 // The error is the client's.
-                let _ = builder
+                let _ = http1::Builder::new()
+                    .timer(TokioTimer::new())
+                    .header_read_timeout(HEADER_WAIT)
                     .serve_connection(TokioIo::new(stream), service)
                     .await;
             });
         }
     });
-    Server { task }
+    Task(task)
 }
 
 async fn answer(
@@ -117,21 +151,31 @@ async fn answer(
 
 /// An answer with a body of this type.
 pub fn plain(status: StatusCode, content_type: &str, body: impl Into<Bytes>) -> HttpResponse {
+    with_header(untyped(status, body), "content-type", content_type)
+}
+
+/// An answer with a body, but without a content type.
+pub fn untyped(status: StatusCode, body: impl Into<Bytes>) -> HttpResponse {
     let mut answer = Response::new(Full::new(body.into()));
     *answer.status_mut() = status;
-    if let Ok(value) = content_type.parse() {
-        answer
-            .headers_mut()
-            .insert(hyper::header::CONTENT_TYPE, value);
+    answer
+}
+
+/// Adds a header, unless its value is not valid. `name` is in lower case.
+pub fn with_header(mut answer: HttpResponse, name: &'static str, value: &str) -> HttpResponse {
+    if let Ok(value) = value.parse() {
+        answer.headers_mut().insert(name, value);
     }
     answer
 }
 
+pub fn redirect(location: &str) -> HttpResponse {
+    with_header(empty(StatusCode::TEMPORARY_REDIRECT), "location", location)
+}
+
 /// An answer without a body.
 pub fn empty(status: StatusCode) -> HttpResponse {
-    let mut answer = Response::new(Full::new(Bytes::new()));
-    *answer.status_mut() = status;
-    answer
+    untyped(status, "")
 }
 
 /// A JSON answer.

@@ -1,23 +1,29 @@
 //! Writes a new cluster's history to disk: backups, replicas and the master's state. Then it does the damage.
 
-use std::path::Path;
+use std::{
+    error::Error,
+    fs::{self, File},
+    path::Path,
+};
 
 use aurora::tbinary::encode_struct;
 use logs::replog::{Action, ActionKind, Status};
 
 use super::{
     damage,
-    error::PracticeError,
+    error::{Context as _, PracticeError, Result},
     layout::Layout,
     master::{Framework, MasterState},
     options::Scenario,
-    plan::{Plan, write_json},
-    replica_store::ReplicaStore,
+    plan::{Plan, create_dir, write_file, write_json},
+    replica_store::{ReplicaStore, StoreError},
     scheduler::{
-        BuildInfo, State, file_name, master_task, noop, snapshot, status, task_status, text,
+        file_name, master_task, noop, snapshot,
+        state::{BuildInfo, State, status, task_status},
+        thrift::text,
         transaction,
     },
-    seed::History,
+    seed::{self, History},
 };
 
 /// Frames of the cluster's log: small, so that a small cluster's snapshot is framed as a large one's is.
@@ -30,47 +36,33 @@ const FRAMEWORK: &str = "Aurora";
 const FAILOVER_SECONDS: f64 = 1_814_400.0;
 
 /// Writes everything that lies on disk before the first process starts.
-pub fn write(
-    layout: &Layout,
-    plan: &Plan,
-    scenario: Scenario,
-    history: &History,
-) -> Result<(), PracticeError> {
-    write_backups(layout, plan, history)?;
-    write_master(layout, plan, history)?;
-    let actions = actions(history);
-    for scheduler in &plan.schedulers {
-        let dir = layout.home(&scheduler.name).log_dir();
-        write_replica(&dir, &actions)?;
+pub fn write(layout: &Layout, plan: &Plan, scenario: Scenario) -> Result<()> {
+    let count = plan.schedulers.len();
+    let history = seed::history(scenario, plan.seed, plan.speed, count, plan.created_ms);
+    write_backups(layout, plan, &history)?;
+    write_master(layout, plan, &history)?;
+    let actions = actions(&history);
+    for (index, scheduler) in plan.schedulers.iter().enumerate() {
+        let home = layout.home(&scheduler.name);
+        let dir = home.log_dir();
+        write_replica(open(&dir)?, &actions)
+            .map_err(|error| PracticeError::log("writing", &dir, error))?;
         // Open it again: LevelDB then writes tables, as after the restart of a real replica.
         open(&dir)?;
-    }
-    write_logs(layout, plan, actions.len() as u64 - 1)?;
-    let dirs: Vec<_> = plan
-        .schedulers
-        .iter()
-        .map(|scheduler| layout.home(&scheduler.name).log_dir())
-        .collect();
-    for (index, dir) in dirs.iter().enumerate() {
-        hurt(scenario, plan.seed, index, dirs.len(), dir)?;
+        write_file(&home.log_file(), &last_line(actions.len() - 1))?;
+        hurt(scenario, plan.seed, index, count, &dir)
+            .map_err(|error| PracticeError::log("damaging", &dir, error))?;
     }
     Ok(())
 }
 
-/// Writes the last line of each scheduler's log before the damage: the last write to its replica.
-fn write_logs(layout: &Layout, plan: &Plan, position: u64) -> Result<(), PracticeError> {
-    let at = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f").to_string();
-    for scheduler in &plan.schedulers {
-        let path = layout.home(&scheduler.name).log_file();
-        let line = format!(
-            "I{at}     1 replica.cpp:537] Replica received write request for position {position}\n"
-        );
-        std::fs::write(&path, line).map_err(PracticeError::io("writing", &path))?;
-    }
-    Ok(())
+/// Returns the last line of a scheduler's log before the damage: the last write to its replica.
+fn last_line(position: usize) -> String {
+    let at = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f");
+    format!("I{at}     1 replica.cpp:537] Replica received write request for position {position}\n")
 }
 
-fn write_backups(layout: &Layout, plan: &Plan, history: &History) -> Result<(), PracticeError> {
+fn write_backups(layout: &Layout, plan: &Plan, history: &History) -> Result<()> {
     for backup in &history.backups {
         let Some(scheduler) = plan.schedulers.get(backup.leader) else {
             continue;
@@ -78,17 +70,19 @@ fn write_backups(layout: &Layout, plan: &Plan, history: &History) -> Result<(), 
         let at = jiff::Timestamp::from_millisecond(backup.at_ms).unwrap_or_default();
         let name = file_name(&at.to_zoned(jiff::tz::TimeZone::system()));
         let path = layout.home(&scheduler.name).backup_dir().join(name);
-        let saving = PracticeError::io("writing", &path);
-        let written = std::fs::write(&path, encode_struct(&backup.snapshot)).and_then(|()| {
-            let file = std::fs::File::options().write(true).open(&path)?;
-            file.set_modified(std::time::SystemTime::from(at))
-        });
-        written.map_err(saving)?;
+        fs::write(&path, encode_struct(&backup.snapshot))
+            .and_then(|()| {
+                File::options()
+                    .write(true)
+                    .open(&path)?
+                    .set_modified(at.into())
+            })
+            .context("writing", &path)?;
     }
     Ok(())
 }
 
-fn write_master(layout: &Layout, plan: &Plan, history: &History) -> Result<(), PracticeError> {
+fn write_master(layout: &Layout, plan: &Plan, history: &History) -> Result<()> {
     let id = history.framework_id.trim_end_matches("-0000").to_owned();
     let registered = plan.created_ms as f64 / 1000.0 - 9.0 * 86_400.0;
     let framework = Framework {
@@ -114,24 +108,20 @@ fn write_master(layout: &Layout, plan: &Plan, history: &History) -> Result<(), P
         .insert(history.framework_id.clone(), framework);
     for task in history.state.tasks.values() {
         let mut own = master_task(task, &history.framework_id, plan.created_ms);
-        match task_status(task) {
+        let ended = match task_status(task) {
             status::RUNNING => {
                 state.tasks.insert(own.id.clone(), own);
+                continue;
             }
-            other => {
-                own.state = match other {
-                    status::FAILED => "TASK_FAILED",
-                    status::KILLED => "TASK_KILLED",
-                    _ => "TASK_FINISHED",
-                }
-                .to_owned();
-                own.until = Some(plan.created_ms as f64 / 1000.0);
-                state.ended.push(own);
-            }
-        }
+            status::FAILED => "TASK_FAILED",
+            status::KILLED => "TASK_KILLED",
+            _ => "TASK_FINISHED",
+        };
+        own.state = ended.to_owned();
+        own.until = Some(own.since);
+        state.ended.push(own);
     }
-    let dir = layout.master();
-    std::fs::create_dir_all(&dir).map_err(PracticeError::io("creating", &dir))?;
+    create_dir(&layout.master())?;
     write_json(&layout.master_state(), &state)
 }
 
@@ -169,27 +159,17 @@ fn actions(history: &History) -> Vec<(ActionKind, Vec<u8>)> {
     actions
 }
 
-fn failed(doing: &'static str, dir: &Path) -> impl Fn(&dyn std::fmt::Display) -> PracticeError {
-    let path = dir.to_owned();
-    move |error| PracticeError::Log {
-        doing,
-        path: path.clone(),
-        why: error.to_string(),
-    }
+fn open(dir: &Path) -> Result<ReplicaStore> {
+    let (store, _) =
+        ReplicaStore::open(dir).map_err(|error| PracticeError::log("opening", dir, error))?;
+    Ok(store)
 }
 
-fn open(dir: &Path) -> Result<ReplicaStore, PracticeError> {
-    ReplicaStore::open(dir)
-        .map(|(store, _)| store)
-        .map_err(|error| failed("opening", dir)(&error))
-}
-
-fn write_replica(dir: &Path, actions: &[(ActionKind, Vec<u8>)]) -> Result<(), PracticeError> {
-    let mut store = open(dir)?;
-    let failed = failed("writing", dir);
-    store
-        .set_metadata(Status::Voting, PROPOSAL)
-        .map_err(|error| failed(&error))?;
+fn write_replica(
+    mut store: ReplicaStore,
+    actions: &[(ActionKind, Vec<u8>)],
+) -> Result<(), StoreError> {
+    store.set_metadata(Status::Voting, PROPOSAL)?;
     for (position, (kind, bytes)) in (0..).zip(actions) {
         let action = Action {
             position,
@@ -198,9 +178,7 @@ fn write_replica(dir: &Path, actions: &[(ActionKind, Vec<u8>)]) -> Result<(), Pr
             learned: Some(true),
             kind: Some(*kind),
         };
-        store
-            .write_action(&action, bytes)
-            .map_err(|error| failed(&error))?;
+        store.write_action(&action, bytes)?;
     }
     Ok(())
 }
@@ -212,36 +190,30 @@ fn hurt(
     index: usize,
     count: usize,
     dir: &Path,
-) -> Result<(), PracticeError> {
-    let failed = failed("damaging", dir);
+) -> Result<(), Box<dyn Error>> {
     match scenario {
-        Scenario::Healthy => Ok(()),
+        Scenario::Healthy => {}
         Scenario::CorruptLog | Scenario::StaleBackup => {
-            // The same entry is damaged everywhere, so that no log can be recovered from the replicas.
-            damage::break_frame(dir, seed).map_err(|error| failed(&error))?;
-            match index % 3 {
-                // Only this one still votes, and that entry crashes every leader that it elects.
-                0 if index == 0 => Ok(()),
-                1 => {
-                    // Opening it again moves everything into one table.
-                    open(dir)?;
-                    damage::corrupt_table_footer(dir, seed)
-                        .map(|_| ())
-                        .map_err(|error| failed(&error))
-                }
-                _ => damage::set_status(dir, Status::Recovering)
-                    .map(|_| ())
-                    .map_err(|error| failed(&error)),
+            // The same entry is damaged everywhere, so that no log can be recovered from the replicas. Only the first
+            // one still votes, and that entry crashes every leader that it elects.
+            damage::break_frame(dir, seed)?;
+            if index % 3 == 1 {
+                // Opening it again moves everything into one table.
+                ReplicaStore::open(dir)?;
+                damage::corrupt_table_footer(dir, seed)?;
+            } else if index > 0 {
+                damage::set_status(dir, Status::Recovering)?;
             }
         }
         // The dead host has what the others lost.
-        Scenario::DeadHost if index + 1 == count => Ok(()),
-        Scenario::LostQuorum if index == 0 && count > 1 => Ok(()),
-        Scenario::LostQuorum | Scenario::WipedLog | Scenario::DeadHost => damage::wipe(dir)
-            .map(|_| ())
-            .map_err(|error| failed(&error)),
-        Scenario::Flapping => damage::break_frame(dir, seed)
-            .map(|_| ())
-            .map_err(|error| failed(&error)),
+        Scenario::DeadHost if index + 1 == count => {}
+        Scenario::LostQuorum if index == 0 && count > 1 => {}
+        Scenario::LostQuorum | Scenario::WipedLog | Scenario::DeadHost => {
+            damage::wipe(dir)?;
+        }
+        Scenario::Flapping => {
+            damage::break_frame(dir, seed)?;
+        }
     }
+    Ok(())
 }

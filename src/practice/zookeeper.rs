@@ -1,11 +1,15 @@
 //! Runs a real `ZooKeeper` of Debian's package for the practice cluster, on loopback, with its own data. Also the few
 //! calls that the cluster's processes make to it.
 
-use std::{path::Path, time::Duration};
+use std::{ffi::OsString, path::Path, time::Duration};
 
 use zookeeper_client as zk;
 
-use super::{error::PracticeError, layout::Layout, plan::Plan};
+use super::{
+    error::{PracticeError, Result},
+    layout::Layout,
+    plan::{Plan, create_dir, write_file},
+};
 
 /// Its path in Debian's package.
 const JAR: &str = "/usr/share/java/zookeeper.jar";
@@ -32,51 +36,37 @@ fn java() -> Option<std::path::PathBuf> {
 }
 
 /// Writes its configuration and makes its directory.
-pub fn prepare(layout: &Layout, address: &str, port: u16) -> Result<(), PracticeError> {
+pub fn prepare(layout: &Layout, address: &str, port: u16) -> Result<()> {
     let dir = layout.zookeeper();
     let data = dir.join("data");
-    std::fs::create_dir_all(&data).map_err(PracticeError::io("creating", &data))?;
+    create_dir(&data)?;
     let text = format!(
         "dataDir={}\nclientPort={port}\nclientPortAddress={address}\ntickTime={TICK_MS}\n\
          admin.enableServer=false\n4lw.commands.whitelist=*\nmaxClientCnxns=0\n\
          preAllocSize=64\nautopurge.purgeInterval=0\n",
         data.display()
     );
-    let file = dir.join("zoo.cfg");
-    std::fs::write(&file, text).map_err(PracticeError::io("writing", &file))
+    write_file(&dir.join("zoo.cfg"), &text)
 }
 
 /// The command line that runs it.
-pub fn argv(layout: &Layout) -> Vec<String> {
-    let java = java().map_or_else(
-        || "java".to_owned(),
-        |path| path.to_string_lossy().into_owned(),
-    );
-    let file = layout
-        .zookeeper()
-        .join("zoo.cfg")
-        .to_string_lossy()
-        .into_owned();
-    let class = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-    let class_path = format!("{CONF}:{JAR}:/usr/share/java/*");
-    // One compiler tier and the serial collector: a small server that should stay small.
-    let options = [
-        HEAP,
-        "-Xms16m",
-        "-XX:+UseSerialGC",
-        "-XX:TieredStopAtLevel=1",
-        "-cp",
-        &class_path,
-        class,
-        &file,
-    ];
-    std::iter::once(java)
-        .chain(options.map(str::to_owned))
-        .collect()
+pub fn argv(layout: &Layout) -> Vec<OsString> {
+    vec![
+        java().unwrap_or_else(|| "java".into()).into(),
+        HEAP.into(),
+        "-Xms16m".into(),
+        // One compiler tier and the serial collector: a small server that should stay small.
+        "-XX:+UseSerialGC".into(),
+        "-XX:TieredStopAtLevel=1".into(),
+        "-cp".into(),
+        format!("{CONF}:{JAR}:/usr/share/java/*").into(),
+        "org.apache.zookeeper.server.quorum.QuorumPeerMain".into(),
+        layout.zookeeper().join("zoo.cfg").into(),
+    ]
 }
 
 /// A session with the cluster's `ZooKeeper`.
-pub async fn connect(plan: &Plan) -> Result<Option<zk::Client>, PracticeError> {
+pub async fn connect(plan: &Plan) -> Result<Option<zk::Client>> {
     let Some(servers) = plan.zookeeper() else {
         return Ok(None);
     };
@@ -89,7 +79,7 @@ pub async fn connect(plan: &Plan) -> Result<Option<zk::Client>, PracticeError> {
 }
 
 /// Makes a path and everything above it.
-pub async fn make_path(client: &zk::Client, path: &str) -> Result<(), PracticeError> {
+pub async fn make_path(client: &zk::Client, path: &str) -> Result<()> {
     let options = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
     client
         .mkdir(path, &options)
@@ -98,11 +88,7 @@ pub async fn make_path(client: &zk::Client, path: &str) -> Result<(), PracticeEr
 }
 
 /// Makes an ephemeral node whose name ends with a sequence number; gives its whole path.
-pub async fn announce(
-    client: &zk::Client,
-    prefix: &str,
-    data: &[u8],
-) -> Result<String, PracticeError> {
+pub async fn announce(client: &zk::Client, prefix: &str, data: &[u8]) -> Result<String> {
     let options = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
     let (_, sequence) = client
         .create(prefix, data, &options)
@@ -117,4 +103,28 @@ pub fn failed(doing: &'static str) -> impl FnOnce(zk::Error) -> PracticeError {
         doing,
         why: error.to_string(),
     }
+}
+
+/// Returns the data of the nodes in `dir` whose names start with `prefix`, as far as they can be read.
+pub async fn read_children(client: &zk::Client, dir: &str, prefix: &str) -> Vec<Vec<u8>> {
+    let mut found = Vec::new();
+    for name in client.list_children(dir).await.unwrap_or_default() {
+        if name.starts_with(prefix)
+            && let Ok((data, _)) = client.get_data(&format!("{dir}/{name}")).await
+        {
+            found.push(data);
+        }
+    }
+    found
+}
+
+/// Returns `HOST:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the host.
+pub fn address_in(data: &[u8], pointer: &str, host: &str) -> Option<String> {
+    let data: serde_json::Value = serde_json::from_slice(data).ok()?;
+    let address = data.pointer(pointer)?;
+    Some(format!(
+        "{}:{}",
+        address.get(host)?.as_str()?,
+        address.get("port")?.as_u64()?
+    ))
 }

@@ -4,182 +4,219 @@
 //! Here a restored backup meets reality: running tasks that it does not know are killed, and its lost tasks are
 //! restarted. The rules are those of the real task state machine for the statuses that the practice master can report.
 
-use crate::master::{Kill, Launch, Reconcile, TaskStatus};
-use aurora::value::{Struct, Value};
+use std::time::Duration;
+
+use aurora::value::Struct;
+use serde::{Serialize, de::DeserializeOwned};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, Interval, MissedTickBehavior, interval_at, sleep_until},
+};
 
 use super::{
-    core::StorageError,
+    core::{Core, Wish},
     driver::{Driver, master_task},
-    election::uuid,
-    entry::replaced,
-    log_output::{Level, say},
-    state::{job_key, list, set, status, task_id, task_job, task_status, text, with_status},
+    log_output::{log_error, log_info, transition},
+    state::{
+        host_mode, job_key, mode, new_task, on_agent, place, save_host, save_tasks,
+        save_update_event, status, task_config, task_id, task_instance, task_job, task_status,
+        with_status,
+    },
+    thrift::{field, replaced, text},
+};
+use crate::{
+    master::{Kill, Launch, Reconcile, TaskStatus},
+    plan::now_ms,
+    web,
 };
 
 /// `JobUpdateStatus` of updates that continue, each with the status that it gets.
 const ROLLING: [(i32, i32); 2] = [(0, 4), (1, 5)];
-/// `MaintenanceMode.DRAINING`
-const DRAINING_HOST: i32 = 3;
-/// `MaintenanceMode.DRAINED`
-const DRAINED_HOST: i32 = 4;
-/// The first state of a task that no store has.
-const DELETED: &str = "DELETED";
+/// The longest time of a task between two states: `-transient_task_state_timeout`.
+const TRANSIENT_TIMEOUT: Duration = Duration::from_mins(5);
+/// The time that the rest of a resumed update needs.
+const UPDATE_TAKES: Duration = Duration::from_mins(2);
 
 const STATUS_THREAD: &str = "TaskStatusHandlerImpl";
 
-impl Driver {
-    /// Tasks on their way from one state to another, each with its state.
-    pub(super) fn transient(&self) -> Vec<(String, i32)> {
-        let state = self.core.state.borrow();
-        let known = state
-            .tasks
-            .iter()
-            .map(|(id, task)| (id.clone(), task_status(task)));
-        known
-            .filter(|(_, own)| status::TRANSIENT.contains(own))
-            .collect()
-    }
+/// A leader that is registered with a master. Its methods return `None` if the master or the storage fails.
+pub struct Leader<'a> {
+    pub core: &'a Core,
+    pub driver: &'a Driver,
+    /// The master's `host:port`.
+    pub master: &'a str,
+    pub framework_id: &'a str,
+}
 
-    /// Returns the keys of updates that continue, each with its next status.
-    pub(super) fn updates_on_their_way(&self) -> Vec<(Struct, i32)> {
-        let active = self.core.state.borrow().active_updates().into_iter();
-        let rolling = active.filter_map(|(key, own)| {
-            let (_, end) = ROLLING.iter().find(|(begun, _)| *begun == own)?;
-            Some((key, *end))
-        });
-        rolling.collect()
-    }
-
-    /// Continues everything that was interrupted.
-    pub(super) async fn resume(
-        &self,
-        master: &str,
-        id: &str,
-        updates: &[(Struct, i32)],
-    ) -> Option<()> {
-        for (key, _) in updates {
+impl Leader<'_> {
+    /// Does everything that happens while the scheduler is registered. Returns only after a failure.
+    pub async fn serve(&self, asked: &mut mpsc::Receiver<Wish>) -> Option<()> {
+        let Core { flags, plan, .. } = self.core;
+        self.core.registered.set(true);
+        // The real scheduler rounds these times down to whole minutes.
+        let [initial, spread, explicit, implicit] = [
+            "reconciliation_initial_delay",
+            "reconciliation_schedule_spread",
+            "reconciliation_explicit_interval",
+            "reconciliation_implicit_interval",
+        ]
+        .map(|name| plan.wait(Duration::from_mins(flags.time(name).as_secs() / 60)));
+        let now = Instant::now();
+        let mut explicit = every(now, initial, explicit);
+        let mut implicit = every(now, initial + spread, implicit);
+        let (transient, updates) = (self.transient(), self.rolling_updates());
+        let (mut timed, mut updated) = (transient.is_empty(), updates.is_empty());
+        for (key, _) in &updates {
             let (role, environment, name) = job_key(key.rec(1));
             let text = format!(
                 "Automatically resuming update IJobUpdateKey{{job=IJobKey{{role={role}, environment={environment}, \
                  name={name}}}, id={}}}",
                 text(key, 2)
             );
-            say(
-                Level::Info,
+            log_info(
                 "JobUpdateEventSubscriber STARTING",
                 "JobUpdateControllerImpl",
                 &text,
             );
         }
-        self.drain(master, id).await?;
-        self.launch_pending(master, id).await
-    }
-
-    /// An update's tasks are the wanted ones already: it is over.
-    pub(super) async fn finish_updates(&self, updates: &[(Struct, i32)]) -> Option<()> {
-        let now = self.core.now();
-        let still: Vec<Struct> = self
-            .core
-            .state
-            .borrow()
-            .active_updates()
-            .into_iter()
-            .map(|(key, _)| key)
-            .collect();
-        let over = updates
-            .iter()
-            .filter(|(key, _)| still.contains(key))
-            .map(|(key, end)| {
-                let event = Struct::new().with(1, *end).with(2, now);
-                Struct::new().with(15, Struct::new().with(1, event).with(3, key.clone()))
-            });
-        let over: Vec<Struct> = over.collect();
-        if over.is_empty() {
-            Some(())
-        } else {
-            self.core.transact(over).await.ok()
+        self.reschedule().await?;
+        loop {
+            tokio::select! {
+                _ = explicit.tick() => self.explicit().await,
+                _ = implicit.tick() => self.implicit().await,
+                Some(wish) = asked.recv() => match wish {
+                    Wish::Explicit => self.explicit().await,
+                    Wish::Implicit => self.implicit().await,
+                    Wish::Launch => self.launch_pending().await,
+                },
+                () = sleep_until(now + plan.wait(TRANSIENT_TIMEOUT)), if !timed => {
+                    timed = true;
+                    self.time_out(&transient).await
+                }
+                () = sleep_until(now + plan.wait(UPDATE_TAKES)), if !updated => {
+                    updated = true;
+                    self.finish_updates(&updates).await
+                }
+            }?;
         }
     }
 
-    /// Moves tasks off hosts that are drained, and notes which hosts are empty.
-    async fn drain(&self, master: &str, id: &str) -> Option<()> {
-        let draining: Vec<Struct> = {
-            let state = self.core.state.borrow();
-            state
-                .hosts
-                .values()
-                .filter(|host| mode_of(host) == DRAINING_HOST)
-                .cloned()
-                .collect()
-        };
+    async fn call<A: DeserializeOwned>(&self, what: &str, ask: &impl Serialize) -> Option<A> {
+        let response = self.driver.post(self.master, what, ask).await?;
+        web::decode(response.error_for_status().ok()?).await
+    }
+
+    async fn kill(&self, id: &str, reason: &str) -> Option<()> {
+        self.call("kill", &Kill::new(self.framework_id, id, reason))
+            .await
+    }
+
+    async fn transact(&self, ops: Vec<Struct>) -> Option<()> {
+        if ops.is_empty() {
+            return Some(());
+        }
+        self.core.transact(ops).await.ok()
+    }
+
+    async fn save(&self, tasks: Vec<Struct>) -> Option<()> {
+        if tasks.is_empty() {
+            return Some(());
+        }
+        self.transact(vec![save_tasks(tasks)]).await
+    }
+
+    fn task(&self, id: &str) -> Option<Struct> {
+        self.core.state.borrow().tasks.get(id).cloned()
+    }
+
+    fn status(&self, id: &str) -> Option<i32> {
+        self.core.state.borrow().tasks.get(id).map(task_status)
+    }
+
+    /// Returns the tasks that are between two states, each with its status.
+    fn transient(&self) -> Vec<(String, i32)> {
+        let state = self.core.state.borrow();
+        state
+            .tasks
+            .values()
+            .map(|task| (task_id(task), task_status(task)))
+            .filter(|(_, own)| status::TRANSIENT.contains(own))
+            .collect()
+    }
+
+    /// Returns the keys of updates that continue, each with its next status.
+    fn rolling_updates(&self) -> Vec<(Struct, i32)> {
+        let active = self.core.state.borrow().active_updates().into_iter();
+        active
+            .filter_map(|(key, own)| {
+                let (_, end) = ROLLING.iter().find(|(begun, _)| *begun == own)?;
+                Some((key, *end))
+            })
+            .collect()
+    }
+
+    /// Ends updates that are still active. Their tasks are the wanted ones already.
+    async fn finish_updates(&self, updates: &[(Struct, i32)]) -> Option<()> {
+        let now = now_ms();
+        let active = self.core.state.borrow().active_updates();
+        let events = updates
+            .iter()
+            .filter(|(key, _)| active.iter().any(|(other, _)| other == key))
+            .map(|(key, end)| save_update_event(key.clone(), field(1, *end).with(2, now)));
+        self.transact(events.collect()).await
+    }
+
+    /// Moves tasks off hosts that are drained, and starts pending tasks.
+    async fn reschedule(&self) -> Option<()> {
+        let draining: Vec<_> = self
+            .core
+            .state
+            .borrow()
+            .hosts_in(mode::DRAINING)
+            .cloned()
+            .collect();
         for host in draining {
-            let name = text(&host, 1);
-            let there: Vec<Struct> = {
-                let state = self.core.state.borrow();
-                state
-                    .tasks
-                    .values()
-                    .filter(|task| on_agent(task))
-                    .filter(|task| {
-                        task.rec(1)
-                            .is_some_and(|assigned| text(assigned, 3) == name)
-                    })
-                    .cloned()
-                    .collect()
-            };
-            let mut left = 0;
-            for task in &there {
-                if status::TRANSIENT.contains(&task_status(task)) {
-                    // Reconciliation or the clock ends it.
-                    left += 1;
-                    continue;
-                }
-                self.drain_task(master, id, task).await?;
-            }
-            if left == 0 {
-                let drained = replaced(&host, 3, Value::I32(DRAINED_HOST));
-                let op = Struct::new().with(10, Struct::new().with(1, drained));
-                self.core.transact(vec![op]).await.ok()?;
-                let text = format!("Host {name} is DRAINED");
-                say(
-                    Level::Info,
-                    "MaintenanceController",
-                    "MaintenanceController$MaintenanceControllerImpl",
-                    &text,
-                );
-            }
+            self.drain(&host).await?;
+        }
+        self.launch_pending().await
+    }
+
+    async fn drain(&self, host: &Struct) -> Option<()> {
+        let name = text(host, 1);
+        // Reconciliation or the clock ends the transient ones.
+        let (transient, running): (Vec<_>, _) = self
+            .core
+            .state
+            .borrow()
+            .tasks_on(&name)
+            .cloned()
+            .partition(|task| status::TRANSIENT.contains(&task_status(task)));
+        for task in &running {
+            let now = now_ms();
+            let id = task_id(task);
+            step(&id, status::name(task_status(task)), "DRAINING");
+            self.kill(&id, "its host is drained").await?;
+            step(&id, "DRAINING", "KILLED");
+            let why = "Draining machine for maintenance.";
+            let draining = with_status(task, status::DRAINING, now, Some(why));
+            let killed = with_status(&draining, status::KILLED, now, None);
+            self.save(vec![successor(task, now), killed]).await?;
+        }
+        if transient.is_empty() {
+            self.transact(vec![save_host(replaced(host, 3, mode::DRAINED))])
+                .await?;
+            log_info(
+                "MaintenanceController",
+                "MaintenanceController$MaintenanceControllerImpl",
+                &format!("Host {name} is DRAINED"),
+            );
         }
         Some(())
     }
 
-    async fn drain_task(&self, master: &str, id: &str, task: &Struct) -> Option<()> {
-        let now = self.core.now();
-        let own = task_id(task);
-        step(&own, status::name(task_status(task)), "DRAINING");
-        self.kill(master, id, &own, "its host is drained").await?;
-        step(&own, "DRAINING", "KILLED");
-        let draining = with_status(
-            task,
-            status::DRAINING,
-            now,
-            Some("Draining machine for maintenance."),
-        );
-        let over = with_status(&draining, status::KILLED, now, None);
-        self.save(vec![successor(task, &own, now), over]).await.ok()
-    }
-
-    async fn kill(&self, master: &str, id: &str, task: &str, reason: &str) -> Option<()> {
-        let ask = Kill {
-            framework_id: id.to_owned(),
-            task_id: task.to_owned(),
-            reason: reason.to_owned(),
-        };
-        self.call::<_, ()>(master, "kill", &ask).await
-    }
-
     /// Asks for every task that the storage believes to be on an agent.
-    pub(super) async fn explicit(&self, master: &str, id: &str) -> Option<()> {
-        let known: Vec<String> = self
+    async fn explicit(&self) -> Option<()> {
+        let known: Vec<_> = self
             .core
             .state
             .borrow()
@@ -188,195 +225,138 @@ impl Driver {
             .filter(|task| on_agent(task))
             .map(task_id)
             .collect();
-        let text = format!(
-            "Performing explicit reconciliation for {} tasks",
-            known.len()
+        log_info(
+            "TaskReconciler",
+            "TaskReconciler",
+            &format!(
+                "Performing explicit reconciliation for {} tasks",
+                known.len()
+            ),
         );
-        say(Level::Info, "TaskReconciler", "TaskReconciler", &text);
-        let ask = Reconcile {
-            framework_id: id.to_owned(),
-            task_ids: Some(known),
-        };
-        self.reconcile(master, id, ask).await?;
+        self.reconcile(Some(known)).await?;
         self.core.count("reconciliation_explicit_runs", 1);
         Some(())
     }
 
     /// Asks for everything that runs.
-    pub(super) async fn implicit(&self, master: &str, id: &str) -> Option<()> {
-        say(
-            Level::Info,
+    async fn implicit(&self) -> Option<()> {
+        log_info(
             "TaskReconciler",
             "TaskReconciler",
             "Performing implicit reconciliation",
         );
-        let ask = Reconcile {
-            framework_id: id.to_owned(),
-            task_ids: None,
-        };
-        self.reconcile(master, id, ask).await?;
+        self.reconcile(None).await?;
         self.core.count("reconciliation_implicit_runs", 1);
         Some(())
     }
 
-    async fn reconcile(&self, master: &str, id: &str, ask: Reconcile) -> Option<()> {
-        let reported: Vec<TaskStatus> = self.call(master, "reconcile", &ask).await?;
-        let (mut lost, mut run) = (Vec::new(), Vec::new());
-        for task in reported {
-            let known = self
-                .core
-                .state
-                .borrow()
-                .tasks
-                .get(&task.task_id)
-                .map(task_status);
-            match (task.state.as_str(), known) {
-                ("TASK_LOST", Some(own)) if status::ON_AGENT.contains(&own) => {
-                    lost.push(task.task_id);
-                }
-                ("TASK_RUNNING", Some(status::ASSIGNED | status::STARTING)) => {
-                    run.push(task.task_id);
-                }
-                ("TASK_RUNNING", known) => self.runs(master, id, &task.task_id, known).await?,
+    async fn reconcile(&self, task_ids: Option<Vec<String>>) -> Option<()> {
+        let ask = Reconcile {
+            framework_id: self.framework_id.to_owned(),
+            task_ids,
+        };
+        let reported: Vec<TaskStatus> = self.call("reconcile", &ask).await?;
+        let (mut lost, mut started) = (Vec::new(), Vec::new());
+        for TaskStatus { task_id: id, state } in reported {
+            match (state.as_str(), self.status(&id)) {
+                ("TASK_LOST", Some(own)) if status::ON_AGENT.contains(&own) => lost.push(id),
+                ("TASK_RUNNING", Some(status::ASSIGNED | status::STARTING)) => started.push(id),
+                ("TASK_RUNNING", known) => self.check_running(&id, known).await?,
                 _ => {}
             }
         }
-        self.note_running(&run).await.ok()?;
+        let now = now_ms();
+        let mut running = Vec::new();
+        for task in started.iter().filter_map(|id| self.task(id)) {
+            step(&task_id(&task), status::name(task_status(&task)), "RUNNING");
+            running.push(with_status(&task, status::RUNNING, now, None));
+        }
+        self.save(running).await?;
         self.replace_lost(&lost, "Reconciliation: Task is unknown to the agent")
             .await
-            .ok()?;
-        self.drain(master, id).await?;
-        self.launch_pending(master, id).await
     }
 
-    /// Handles a running task whose state here does not lead to RUNNING.
-    async fn runs(&self, master: &str, id: &str, task: &str, known: Option<i32>) -> Option<()> {
-        let (from, reason) = match known {
-            None => (
-                DELETED,
-                Some("unknown to the scheduler: DELETED -> RUNNING is not allowed"),
-            ),
-            Some(own) if !status::ACTIVE.contains(&own) => {
-                (status::name(own), Some("the scheduler holds it for ended"))
-            }
-            Some(status::KILLING) => ("KILLING", Some("it was to be killed already")),
+    /// Handles a running task whose status here may not lead to RUNNING.
+    async fn check_running(&self, id: &str, known: Option<i32>) -> Option<()> {
+        let reason = match known {
+            None => Some("unknown to the scheduler: DELETED -> RUNNING is not allowed"),
+            Some(own) if !status::ACTIVE.contains(&own) => Some("the scheduler holds it for ended"),
+            Some(status::KILLING) => Some("it was to be killed already"),
+            Some(own) if status::ON_AGENT.contains(&own) => return Some(()),
             // The status is refused, and the task keeps running without a scheduler.
-            Some(own) if !status::ON_AGENT.contains(&own) => (status::name(own), None),
-            Some(_) => return Some(()),
+            Some(_) => None,
         };
-        step(task, from, "RUNNING (not allowed)");
-        let text = format!("Illegal state transition attempted: {from} -> RUNNING (not allowed)");
-        say(Level::Error, STATUS_THREAD, "TaskStateMachine", &text);
+        let from = known.map_or("DELETED", status::name);
+        step(id, from, "RUNNING (not allowed)");
+        log_error(
+            STATUS_THREAD,
+            "TaskStateMachine",
+            &format!("Illegal state transition attempted: {from} -> RUNNING (not allowed)"),
+        );
         self.core
             .count("scheduler_illegal_task_state_transitions", 1);
-        let Some(reason) = reason else {
-            return Some(());
-        };
-        self.kill(master, id, task, reason).await?;
-        let killing = self
-            .core
-            .state
-            .borrow()
-            .tasks
-            .get(task)
-            .filter(|_| known == Some(status::KILLING))
-            .cloned();
-        let Some(killing) = killing else {
-            return Some(());
-        };
-        step(task, "KILLING", "KILLED");
-        self.save(vec![with_status(
-            &killing,
-            status::KILLED,
-            self.core.now(),
-            None,
-        )])
-        .await
-        .ok()
-    }
-
-    async fn note_running(&self, run: &[String]) -> Result<(), StorageError> {
-        let now = self.core.now();
-        let mut saved = Vec::new();
-        for id in run {
-            let Some(task) = self.core.state.borrow().tasks.get(id).cloned() else {
-                continue;
-            };
-            step(id, status::name(task_status(&task)), "RUNNING");
-            saved.push(with_status(&task, status::RUNNING, now, None));
+        if let Some(reason) = reason {
+            self.kill(id, reason).await?;
         }
-        self.save(saved).await
+        if known == Some(status::KILLING)
+            && let Some(task) = self.task(id)
+        {
+            step(id, "KILLING", "KILLED");
+            self.save(vec![with_status(&task, status::KILLED, now_ms(), None)])
+                .await?;
+        }
+        Some(())
     }
 
     /// Marks tasks that do not run as lost, and schedules their instances again, except those that had to end.
-    async fn replace_lost(&self, lost: &[String], why: &str) -> Result<(), StorageError> {
-        let now = self.core.now();
+    async fn replace_lost(&self, lost: &[String], why: &str) -> Option<()> {
+        let now = now_ms();
         let mut saved = Vec::new();
-        for id in lost {
-            let Some(task) = self.core.state.borrow().tasks.get(id).cloned() else {
-                continue;
-            };
+        for task in lost.iter().filter_map(|id| self.task(id)) {
             let own = task_status(&task);
-            step(id, status::name(own), "LOST");
+            step(&task_id(&task), status::name(own), "LOST");
             if own != status::KILLING {
-                saved.push(successor(&task, id, now));
+                saved.push(successor(&task, now));
             }
             saved.push(with_status(&task, status::LOST, now, Some(why)));
         }
-        self.save(saved).await
+        self.save(saved).await?;
+        self.reschedule().await
     }
 
-    /// Tasks that stayed on their way for too long are lost, and killed in case they run.
-    pub(super) async fn time_out(
-        &self,
-        master: &str,
-        id: &str,
-        transient: &[(String, i32)],
-    ) -> Option<()> {
+    /// Marks tasks as lost that stayed between two states for too long, and kills them in case they run.
+    async fn time_out(&self, transient: &[(String, i32)]) -> Option<()> {
         let mut late = Vec::new();
-        for (task, before) in transient {
-            let own = self.core.state.borrow().tasks.get(task).map(task_status);
-            if own != Some(*before) {
-                continue;
+        for (id, before) in transient {
+            if self.status(id) == Some(*before) {
+                log_info(
+                    "TaskTimeout",
+                    "TaskTimeout",
+                    &format!("Timeout reached for task {id}:{id}"),
+                );
+                self.core.count("timed_out_tasks", 1);
+                self.kill(id, "too long on its way").await?;
+                late.push(id.clone());
             }
-            say(
-                Level::Info,
-                "TaskTimeout",
-                "TaskTimeout",
-                &format!("Timeout reached for task {task}:{task}"),
-            );
-            self.core.count("timed_out_tasks", 1);
-            self.kill(master, id, task, "too long on its way").await?;
-            late.push(task.clone());
         }
-        self.replace_lost(&late, "Task timed out").await.ok()?;
-        self.drain(master, id).await?;
-        self.launch_pending(master, id).await
-    }
-
-    async fn save(&self, tasks: Vec<Struct>) -> Result<(), StorageError> {
-        if tasks.is_empty() {
-            return Ok(());
-        }
-        let op = Struct::new().with(6, Struct::new().with(1, set(tasks)));
-        self.core.transact(vec![op]).await
+        self.replace_lost(&late, "Task timed out").await
     }
 
     /// Puts every pending task on an agent. A task that the master refuses is lost. Its successor is started there.
-    pub(super) async fn launch_pending(&self, master: &str, framework_id: &str) -> Option<()> {
+    async fn launch_pending(&self) -> Option<()> {
         /// A successor has a new id, which is not refused again.
         const ROUNDS: usize = 3;
         for _ in 0..ROUNDS {
-            let now = self.core.now();
+            let now = now_ms();
             let placed = self.placed();
             if placed.is_empty() {
                 break;
             }
             let tasks = placed
                 .iter()
-                .map(|task| master_task(task, framework_id, now))
+                .map(|task| master_task(task, self.framework_id, now))
                 .collect();
-            let refused: Vec<TaskStatus> = self.call(master, "launch", &Launch { tasks }).await?;
+            let refused: Vec<TaskStatus> = self.call("launch", &Launch { tasks }).await?;
             let mut saved = Vec::new();
             for task in &placed {
                 let id = task_id(task);
@@ -384,7 +364,7 @@ impl Driver {
                 let assigned = with_status(task, status::ASSIGNED, now, None);
                 if refused.iter().any(|one| one.task_id == id) {
                     step(&id, "ASSIGNED", "LOST");
-                    saved.push(successor(task, &id, now));
+                    saved.push(successor(task, now));
                     let why = format!("Task has duplicate ID: {id}");
                     saved.push(with_status(&assigned, status::LOST, now, Some(&why)));
                 } else {
@@ -392,7 +372,7 @@ impl Driver {
                     saved.push(with_status(&assigned, status::RUNNING, now, None));
                 }
             }
-            self.save(saved).await.ok()?;
+            self.save(saved).await?;
         }
         Some(())
     }
@@ -400,62 +380,37 @@ impl Driver {
     /// Returns every pending task, with a place on a host that accepts tasks.
     fn placed(&self) -> Vec<Struct> {
         let state = self.core.state.borrow();
-        let closed = [DRAINING_HOST, DRAINED_HOST];
-        let hosts: Vec<(&String, &Struct)> = state
+        let hosts = state
             .hosts
             .iter()
-            .filter(|(_, host)| !closed.contains(&mode_of(host)))
-            .collect();
-        let pending = state
-            .tasks
-            .values()
-            .filter(|task| task_status(task) == status::PENDING);
-        let pairs = pending.zip(hosts.iter().cycle());
-        pairs
+            .filter(|(_, host)| !matches!(host_mode(host), mode::DRAINING | mode::DRAINED));
+        state
+            .tasks_in(status::PENDING)
+            .zip(hosts.cycle())
             .map(|(task, (host, attributes))| place(task, host, &text(attributes, 4)))
             .collect()
     }
 }
 
-/// A task's step, in the words of its state machine.
-fn step(id: &str, from: &str, to: &str) {
-    say(
-        Level::Info,
-        STATUS_THREAD,
-        "StateMachine",
-        &format!("{id} state machine transition {from} -> {to}"),
+fn every(now: Instant, first: Duration, then: Duration) -> Interval {
+    // A year is long enough to mean never, and the clock cannot count much further.
+    const FAR: Duration = Duration::from_hours(365 * 24);
+    let mut ticks = interval_at(
+        now + first.min(FAR),
+        then.clamp(Duration::from_millis(100), FAR),
     );
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
 }
 
-fn mode_of(host: &Struct) -> i32 {
-    host.get(3).and_then(Value::as_i32).unwrap_or(1)
-}
-
-fn on_agent(task: &Struct) -> bool {
-    status::ON_AGENT.contains(&task_status(task))
+/// Logs a task's step, in the words of its state machine.
+fn step(id: &str, from: &str, to: &str) {
+    transition(STATUS_THREAD, id, from, to);
 }
 
 /// Creates a new task for the instance of a lost one.
-fn successor(task: &Struct, ancestor: &str, now: i64) -> Struct {
-    let (role, environment, job) = task_job(task);
-    let assigned = task.rec(1).cloned().unwrap_or_default();
-    let instance = assigned.get(6).and_then(Value::as_i32).unwrap_or(0);
-    let id = format!("{role}-{environment}-{job}-{instance}-{}", uuid());
-    let config = assigned.rec(4).cloned().unwrap_or_default();
-    let assigned = Struct::new().with(1, id).with(4, config).with(6, instance);
-    let task = Struct::new()
-        .with(1, assigned)
-        .with(2, status::PENDING)
-        .with(3, 0)
-        .with(4, list(Vec::new()))
-        .with(5, ancestor);
-    with_status(&task, status::PENDING, now, Some("Rescheduled"))
-}
-
-/// A task with a place on an agent.
-fn place(task: &Struct, host: &str, agent: &str) -> Struct {
-    let assigned = task.rec(1).cloned().unwrap_or_default();
-    let assigned = replaced(&assigned, 2, Value::from(agent));
-    let assigned = replaced(&assigned, 3, Value::from(host));
-    replaced(task, 1, assigned.into())
+fn successor(task: &Struct, now: i64) -> Struct {
+    let config = task_config(task).cloned().unwrap_or_default();
+    let new = new_task(&task_job(task), task_instance(task), config).with(5, task_id(task));
+    with_status(&new, status::PENDING, now, Some("Rescheduled"))
 }

@@ -5,18 +5,18 @@
 
 use aurora::{
     tbinary, tjson,
-    value::{ApplicationException, Map, Message, MessageKind, Seq, Struct, TType, Value},
+    value::{ApplicationException, Message, MessageKind, Struct, TType, Value},
 };
 
 use super::{
     auth::{Allowed, Who},
     changes,
     core::{Core, Wish},
-    entry::replaced,
-    log_output::{Level, say},
+    log_output::{log_info, log_warn},
     recovery::{self, CallError},
-    state::{State, job_key, list, set, structs, task_id, without_data},
+    state::{State, job_key, status, task_id, without_data},
     summaries,
+    thrift::{field, i32_of, list, replaced, set, set_of, string_map, struct_of, structs},
 };
 
 /// `ResponseCode`
@@ -29,14 +29,13 @@ mod code {
 }
 
 /// The form of a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub enum Form {
     Json,
     Binary,
 }
 
 /// The reason why there is no Thrift answer.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NoAnswer {
     /// The request is not a message. The text is the exception's class and its message.
     Garbage(String),
@@ -45,9 +44,6 @@ pub enum NoAnswer {
     /// A status without a body.
     Status(hyper::StatusCode),
 }
-
-/// A member of the `Result` union, or `None`.
-type Answered = Result<Option<(i16, Struct)>, CallError>;
 
 /// Answers one request.
 pub async fn call(
@@ -67,9 +63,7 @@ pub async fn call(
         Allowed::Yes => answer(core, &message).await?,
         Allowed::Challenge => return Err(NoAnswer::Challenge),
         Allowed::No(why) => {
-            let response = Struct::new()
-                .with(1, code::AUTH_FAILED)
-                .with(6, list(vec![Struct::new().with(1, why)]));
+            let response = field(1, code::AUTH_FAILED).with(6, list(vec![field(1, why)]));
             Message::reply(&message.name, message.seqid, response)
         }
     };
@@ -97,30 +91,25 @@ fn no_json(body: &[u8]) -> String {
 async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
     let name = message.name.as_str();
     if message.kind != MessageKind::Call || !(METHODS.contains(&name) || REFUSED.contains(&name)) {
-        let message_text = format!("Invalid method name: '{name}'");
         let exception = ApplicationException {
-            message: message_text,
+            message: format!("Invalid method name: '{name}'"),
             code: ApplicationException::UNKNOWN_METHOD,
         };
         return Ok(Message::exception(name, message.seqid, &exception));
     }
     let shown = format!("{name}({})", shown_arguments(name, &message.body));
-    say(Level::Info, "qtp-api", "LoggingInterceptor", &shown);
+    log_info("qtp-api", "LoggingInterceptor", &shown);
     let outcome = perform(core, name, &message.body).await;
     let (code, result, details) = match outcome {
         Ok(result) => (code::OK, result, Vec::new()),
         Err(CallError::Http(status)) => return Err(NoAnswer::Status(status)),
-        Err(CallError::Invalid(text)) => (
-            code::INVALID_REQUEST,
-            None,
-            vec![Struct::new().with(1, text)],
-        ),
+        Err(CallError::Invalid(text)) => (code::INVALID_REQUEST, None, vec![field(1, text)]),
         Err(CallError::Transient(text)) => {
             let class = "org.apache.aurora.scheduler.storage.Storage$TransientStorageException";
             let line =
                 format!("Uncaught transient exception while handling {shown} {class}: {text}");
-            say(Level::Warn, "qtp-api", "LoggingInterceptor", &line);
-            (code::TRANSIENT, None, vec![Struct::new().with(1, text)])
+            log_warn("qtp-api", "LoggingInterceptor", &line);
+            (code::TRANSIENT, None, vec![field(1, text)])
         }
         Err(CallError::Thrown(class, text)) => {
             let words = text
@@ -128,23 +117,22 @@ async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
                 .map(|text| format!(": {text}"))
                 .unwrap_or_default();
             let line = format!("Uncaught exception while handling {shown} {class}{words}");
-            say(Level::Warn, "qtp-api", "LoggingInterceptor", &line);
-            let detail = text.map_or_else(Struct::new, |text| Struct::new().with(1, text));
+            log_warn("qtp-api", "LoggingInterceptor", &line);
+            let detail = text.map_or_else(Struct::new, |text| field(1, text));
             (code::ERROR, None, vec![detail])
         }
     };
-    match code {
-        code::OK => core.count("scheduler_thrift_response_OK", 1),
-        code::TRANSIENT => core.count("scheduler_thrift_response_ERROR_TRANSIENT", 1),
-        _ => core.count("scheduler_thrift_response_ERROR", 1),
+    let counter = match code {
+        code::OK => "scheduler_thrift_response_OK",
+        code::TRANSIENT => "scheduler_thrift_response_ERROR_TRANSIENT",
+        _ => "scheduler_thrift_response_ERROR",
+    };
+    core.count(counter, 1);
+    let mut response = field(1, code);
+    if let Some(result) = result {
+        response = response.with(3, result);
     }
-    let mut response = Struct::new().with(1, code);
-    if let Some((member, body)) = result {
-        response = response.with(3, Struct::new().with(member, body));
-    }
-    let server = Struct::new()
-        .with(1, core.flags.text("cluster_name"))
-        .with(3, "");
+    let server = field(1, core.flags.text("cluster_name")).with(3, "");
     Ok(Message::reply(
         name,
         message.seqid,
@@ -204,139 +192,106 @@ const REFUSED: [&str; 21] = [
     "pulseJobUpdate",
 ];
 
-async fn perform(core: &Core, name: &str, args: &Struct) -> Answered {
-    let query = args.rec(1).cloned().unwrap_or_default();
+/// Performs a call. Returns the `Result` union, if the call has a result.
+async fn perform(core: &Core, name: &str, args: &Struct) -> Result<Option<Struct>, CallError> {
+    let query = struct_of(args, 1);
     match name {
-        "stageRecovery" => recovery::stage(core, args.str(1)).map(|()| None),
-        "queryRecovery" => recovery::staged(core, |state| tasks_of(state, &query))
-            .map(|tasks| Some((9, Struct::new().with(1, set(tasks))))),
+        "stageRecovery" => recovery::stage(core, args.str(1))?,
+        "queryRecovery" => {
+            let tasks = recovery::staged(core)?.query(&query);
+            return Ok(Some(field(9, wrap_set(tasks))));
+        }
         "deleteRecoveryTasks" => {
-            recovery::staged(core, |state| delete(state, &query)).map(|()| None)
+            let mut state = recovery::staged(core)?;
+            for task in state.query(&query) {
+                state.tasks.remove(&task_id(&task));
+            }
         }
-        "commitRecovery" => recovery::commit(core).await.map(|()| None),
-        "unloadRecovery" => {
-            recovery::unload(core);
-            Ok(None)
-        }
+        "commitRecovery" => recovery::commit(core).await?,
+        "unloadRecovery" => *core.staged.borrow_mut() = None,
         "listBackups" => {
             let names = recovery::list(core).into_iter().map(Value::from).collect();
-            Ok(Some((
-                6,
-                Struct::new().with(
-                    1,
-                    Value::Set(Seq {
-                        elem: TType::String,
-                        items: names,
-                    }),
-                ),
-            )))
+            return Ok(Some(field(6, field(1, set_of(TType::String, names)))));
         }
-        "performBackup" => recovery::backup_now(core).map(|()| None),
-        "snapshot" => recovery::snapshot(core).await.map(|()| None),
-        "triggerExplicitTaskReconciliation" => reconcile(core, Wish::Explicit),
-        "triggerImplicitTaskReconciliation" => reconcile(core, Wish::Implicit),
-        "setQuota" => changes::set_quota(core, args).await.map(|()| None),
-        "createJob" => changes::create_job(core, args).await.map(|()| None),
-        refused if REFUSED.contains(&refused) => {
-            core.ready()?;
-            Err(CallError::Invalid(format!(
-                "A practice cluster has no {refused}."
-            )))
-        }
-        "getTierConfigs" => Ok(Some((27, tiers()))),
+        "performBackup" => recovery::backup_now(core)?,
+        "snapshot" => recovery::snapshot(core).await?,
+        "triggerExplicitTaskReconciliation" => core.ready().map(|()| core.wish(Wish::Explicit))?,
+        "triggerImplicitTaskReconciliation" => core.ready().map(|()| core.wish(Wish::Implicit))?,
+        "setQuota" => changes::set_quota(core, args).await?,
+        "createJob" => changes::create_job(core, args).await?,
+        "getTierConfigs" => return Ok(Some(field(27, tiers()))),
         _ => {
             core.ready()?;
-            Ok(Some(read(&core.state.borrow(), name, args)))
+            if REFUSED.contains(&name) {
+                return Err(CallError::Invalid(format!(
+                    "A practice cluster has no {name}."
+                )));
+            }
+            return Ok(Some(read(&core.state.borrow(), name, args)));
         }
     }
-}
-
-fn reconcile(core: &Core, wish: Wish) -> Answered {
-    core.ready()?;
-    core.wish(wish);
     Ok(None)
 }
 
 fn wrap_set(items: Vec<Struct>) -> Struct {
-    Struct::new().with(1, set(items))
+    field(1, set(items))
 }
 
-fn read(state: &State, name: &str, args: &Struct) -> (i16, Struct) {
-    let query = args.rec(1).cloned().unwrap_or_default();
+fn read(state: &State, name: &str, args: &Struct) -> Struct {
+    let query = struct_of(args, 1);
     let role = args.str(1).filter(|role| !role.is_empty());
     match name {
-        "getTasksStatus" => (3, paged(tasks_of(state, &query), &query)),
+        "getTasksStatus" => field(3, paged(state.query(&query), &query)),
         "getTasksWithoutConfigs" => {
-            let tasks = tasks_of(state, &query).iter().map(without_data).collect();
-            (3, paged(tasks, &query))
+            let tasks = state
+                .query(&query)
+                .into_iter()
+                .map(|task| without_data(&task).unwrap_or(task));
+            field(3, paged(tasks.collect(), &query))
         }
         "getPendingReason" => {
-            let pending = state.query(&replaced(
-                &query,
-                5,
-                statuses(&[super::state::status::PENDING]),
-            ));
-            (
-                21,
-                wrap_set(
-                    pending
-                        .iter()
-                        .map(|task| {
-                            Struct::new()
-                                .with(1, task_id(task))
-                                .with(2, "No matching hosts.")
-                        })
-                        .collect(),
+            let statuses = set_of(TType::I32, vec![status::PENDING.into()]);
+            let pending = state.query(&replaced(&query, 5, statuses));
+            let reasons = pending
+                .iter()
+                .map(|task| field(1, task_id(task)).with(2, "No matching hosts."));
+            field(21, wrap_set(reasons.collect()))
+        }
+        "getRoleSummary" => field(17, wrap_set(summaries::roles(state))),
+        "getJobSummary" => field(18, wrap_set(summaries::jobs(state, role))),
+        "getJobs" => field(4, wrap_set(summaries::configurations(state, role))),
+        "getQuota" => field(5, summaries::quota(state, role.unwrap_or_default())),
+        "getConfigSummary" => field(
+            20,
+            field(1, summaries::configs(state, &job_key(Some(&query)))),
+        ),
+        "maintenanceStatus" => field(10, wrap_set(summaries::maintenance(state, &query))),
+        "getJobUpdateSummaries" => {
+            let found = summaries::updates(
+                state,
+                query.str(2),
+                query.rec(3).map(|key| job_key(Some(key))),
+            );
+            field(
+                23,
+                field(
+                    1,
+                    list(found.iter().filter_map(summaries::update_summary).collect()),
                 ),
             )
         }
-        "getRoleSummary" => (17, wrap_set(summaries::roles(state))),
-        "getJobSummary" => (18, wrap_set(summaries::jobs(state, role))),
-        "getJobs" => (4, wrap_set(summaries::configurations(state, role))),
-        "getQuota" => (5, summaries::quota(state, role.unwrap_or_default())),
-        "getConfigSummary" => (
-            20,
-            Struct::new().with(1, summaries::configs(state, &job_key(Some(&query)))),
-        ),
-        "maintenanceStatus" => (10, wrap_set(summaries::maintenance(state, &query))),
-        "getJobUpdateSummaries" => {
-            let found = summaries::updates(state, &query);
-            let summaries = found.iter().filter_map(summaries::update_summary).collect();
-            (23, Struct::new().with(1, list(summaries)))
-        }
         _ => {
-            let wanted = args.rec(1).map(|key| job_key(key.rec(1)));
-            let found = state.updates.iter().filter_map(|stored| stored.rec(1));
-            let found = found
-                .filter(|details| wanted.is_none() || summaries::update_job(details) == wanted);
-            (24, Struct::new().with(2, list(found.cloned().collect())))
+            let job = args.rec(1).map(|key| job_key(key.rec(1)));
+            field(24, field(2, list(summaries::updates(state, None, job))))
         }
-    }
-}
-
-fn statuses(wanted: &[i32]) -> Value {
-    Value::Set(Seq {
-        elem: TType::I32,
-        items: wanted.iter().copied().map(Value::I32).collect(),
-    })
-}
-
-fn tasks_of(state: &State, query: &Struct) -> Vec<Struct> {
-    state.query(query).into_iter().cloned().collect()
-}
-
-fn delete(state: &mut State, query: &Struct) {
-    let ids: Vec<String> = state.query(query).into_iter().map(task_id).collect();
-    for id in ids {
-        state.tasks.remove(&id);
     }
 }
 
 fn paged(tasks: Vec<Struct>, query: &Struct) -> Struct {
-    let [offset, limit] = [12, 13].map(|id| usize::try_from(query.get(id)?.as_i32()?).ok());
+    let [offset, limit] = [12, 13].map(|id| usize::try_from(i32_of(query, id)?).ok());
     let offset = offset.unwrap_or(0);
     let limit = limit.filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-    Struct::new().with(
+    field(
         1,
         list(tasks.into_iter().skip(offset).take(limit).collect()),
     )
@@ -349,18 +304,10 @@ fn tiers() -> Struct {
         ("revocable", "true", "true"),
     ]
     .map(|(name, preemptible, revocable)| {
-        let entries = [("preemptible", preemptible), ("revocable", revocable)]
-            .map(|(key, value)| (Value::from(key), Value::from(value)));
-        let settings = Map {
-            key: TType::String,
-            value: TType::String,
-            entries: entries.to_vec(),
-        };
-        Struct::new().with(1, name).with(2, Value::Map(settings))
+        let settings = string_map(&[("preemptible", preemptible), ("revocable", revocable)]);
+        field(1, name).with(2, settings)
     });
-    Struct::new()
-        .with(1, "preemptible")
-        .with(2, set(all.to_vec()))
+    field(1, "preemptible").with(2, set(all.to_vec()))
 }
 
 /// Arguments as the scheduler's log shows them.
@@ -374,12 +321,9 @@ fn shown_arguments(name: &str, args: &Struct) -> String {
         | "getTasksStatus"
         | "getTasksWithoutConfigs"
         | "getPendingReason" => {
-            format!(
-                "TaskQuery({})",
-                shown_query(&args.rec(1).cloned().unwrap_or_default())
-            )
+            format!("TaskQuery({})", shown_query(&struct_of(args, 1)))
         }
-        "getJobUpdateSummaries" => shown_update_query(&args.rec(1).cloned().unwrap_or_default()),
+        "getJobUpdateSummaries" => shown_update_query(&struct_of(args, 1)),
         // The arguments of other calls do not matter in a practice cluster.
         _ => String::new(),
     }
@@ -387,7 +331,7 @@ fn shown_arguments(name: &str, args: &Struct) -> String {
 
 fn shown_update_query(query: &Struct) -> String {
     let [role, user] = [2, 4].map(|id| query.str(id).unwrap_or("null"));
-    let [offset, limit] = [6, 7].map(|id| query.get(id).and_then(Value::as_i32).unwrap_or(0));
+    let [offset, limit] = [6, 7].map(|id| i32_of(query, id).unwrap_or(0));
     format!(
         "JobUpdateQuery(role:{role}, key:null, jobKey:null, user:{user}, updateStatuses:null, offset:{offset}, limit:{limit})"
     )
@@ -408,7 +352,7 @@ fn shown_query(query: &Struct) -> String {
             continue;
         };
         let items = items.iter().map(|item| match item {
-            Value::I32(number) if id == 5 => super::state::status::name(*number).to_owned(),
+            Value::I32(number) if id == 5 => status::name(*number).to_owned(),
             Value::I32(number) => number.to_string(),
             other => other.as_str().unwrap_or("?").to_owned(),
         });
@@ -427,12 +371,7 @@ fn shown_query(query: &Struct) -> String {
         parts.push(format!("jobKeys:[{}]", keys.join(", ")));
     }
     for (id, label) in [(12, "offset"), (13, "limit")] {
-        parts.extend(
-            query
-                .get(id)
-                .and_then(Value::as_i32)
-                .map(|number| format!("{label}:{number}")),
-        );
+        parts.extend(i32_of(query, id).map(|number| format!("{label}:{number}")));
     }
     parts.join(", ")
 }

@@ -1,11 +1,10 @@
 //! BASIC authentication in front of `/api`, as Shiro does it for the real scheduler: users, roles and permissions of an
 //! INI file; without credentials a client may only read.
 
-use hyper::{HeaderMap, header};
-
 use aurora::{tjson, value::Message};
 
 use super::core::Core;
+use crate::web::HttpRequest;
 
 /// The domain of calls that change jobs.
 const MANAGER: &str = "thrift.AuroraSchedulerManager";
@@ -32,7 +31,6 @@ const MANAGED: [&str; 14] = [
 pub const CHALLENGE: &str = "BASIC realm=\"Apache Aurora Scheduler\"";
 
 /// The client.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Who {
     /// Authentication is off.
     Unchecked,
@@ -45,7 +43,6 @@ pub enum Who {
 }
 
 /// The answer to the question whether a client may make a call.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Allowed {
     /// The call is allowed.
     Yes,
@@ -55,43 +52,34 @@ pub enum Allowed {
     No(String),
 }
 
-/// Returns the user who sent these headers.
-pub fn who(core: &Core, headers: &HeaderMap) -> Who {
+/// Returns the user who sent this request.
+pub fn who(core: &Core, asked: &HttpRequest) -> Who {
     if core.flags.text("http_authentication_mechanism") != "BASIC" {
         return Who::Unchecked;
     }
-    let Some(given) = headers
-        .get(header::AUTHORIZATION)
-        .and_then(|value| value.to_str().ok())
-    else {
+    let Some(given) = asked.header("authorization") else {
         return Who::Anonymous;
     };
     let ini = std::fs::read_to_string(core.flags.text("shiro_ini_path")).unwrap_or_default();
-    let pair = given
+    log_in(&ini, given).unwrap_or(Who::Wrong)
+}
+
+/// Returns the user of an `Authorization` header, if the password is right.
+fn log_in(ini: &str, given: &str) -> Option<Who> {
+    let (_, encoded) = given
         .split_once(' ')
-        .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"));
-    let decoded = pair.and_then(|(_, text)| tjson::base64_decode(text.trim()));
-    let text = decoded
-        .and_then(|bytes| String::from_utf8(bytes).ok())
-        .unwrap_or_default();
-    let Some((name, password)) = text.split_once(':') else {
-        return Who::Wrong;
-    };
-    let Some(line) = entry(&ini, "users", name) else {
-        return Who::Wrong;
-    };
-    let mut fields = line.split(',').map(str::trim);
-    if fields.next() != Some(password) {
-        return Who::Wrong;
+        .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))?;
+    let decoded = String::from_utf8(tjson::base64_decode(encoded.trim())?).ok()?;
+    let (name, password) = decoded.split_once(':')?;
+    let mut fields = entry(ini, "users", name)?.split(',').map(str::trim);
+    if fields.next()? != password {
+        return None;
     }
-    let roles = fields.filter_map(|role| entry(&ini, "roles", role));
-    Who::User(
-        name.to_owned(),
-        roles
-            .flat_map(|line| line.split(','))
-            .map(|one| one.trim().to_owned())
-            .collect(),
-    )
+    let permissions = fields
+        .filter_map(|role| entry(ini, "roles", role))
+        .flat_map(|line| line.split(','))
+        .map(|one| one.trim().to_owned());
+    Some(Who::User(name.to_owned(), permissions.collect()))
 }
 
 /// Returns the value of a name in a section.

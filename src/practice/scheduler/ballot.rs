@@ -6,18 +6,17 @@ use std::{rc::Rc, time::Duration};
 use serde::Serialize;
 
 use super::{
-    log_output::{Level, mesos},
+    log_output::mesos_info,
     native_log::{LogError, NativeLog},
     replica::{Answered, Carried, Performed, PromiseRequest, Vote, WriteRequest},
 };
 
-/// How often a position is bidden for before it is given up for this time.
+/// The number of bids for one position before this attempt fails.
 const BIDS_MAX: usize = 20;
 /// The pause before the next bid, so that one of several bidders wins. Mesos waits for a tenth of a second or longer.
 const OUTBID_PAUSE: Duration = Duration::from_millis(20);
 
 /// The outcome of a round.
-#[derive(Debug)]
 pub(super) enum Ballot {
     /// A quorum said yes.
     Accepted(Vec<Answered>),
@@ -29,64 +28,37 @@ pub(super) enum Ballot {
     Unanswered,
 }
 
-/// A round that still waits for answers.
-#[derive(Debug)]
-struct Count {
-    quorum: usize,
-    answers: Vec<Answered>,
-    ignored: usize,
-    higher: Option<u64>,
-}
-
-impl Count {
-    fn new(quorum: usize) -> Self {
-        Self {
-            quorum,
-            answers: Vec::new(),
-            ignored: 0,
-            higher: None,
-        }
-    }
-
-    /// Adds an answer, and returns the result once it is decided.
-    fn take(&mut self, answer: Answered) -> Option<Ballot> {
-        match answer.vote {
-            Vote::Ignored => {
-                self.ignored += 1;
-                return (self.ignored >= self.quorum).then_some(Ballot::Ignored(self.ignored));
-            }
-            Vote::Reject => self.higher = self.higher.max(Some(answer.proposal)),
-            Vote::Accept => {}
-        }
-        // One replica that has learned the decision is enough.
-        let decided =
-            self.higher.is_none() && answer.action.as_ref().is_some_and(|action| action.learned);
-        self.answers.push(answer);
-        if !decided && self.answers.len() < self.quorum {
-            return None;
-        }
-        Some(match self.higher {
-            Some(higher) => Ballot::Outbid(higher),
-            None => Ballot::Accepted(std::mem::take(&mut self.answers)),
-        })
-    }
-}
-
 impl NativeLog {
     /// Asks everybody, and counts until the result is decided.
-    pub(super) async fn ballot(
-        self: &Rc<Self>,
-        what: &'static str,
-        ask: &impl Serialize,
-    ) -> Ballot {
+    async fn ballot(self: &Rc<Self>, what: &'static str, ask: &impl Serialize) -> Ballot {
         let mut answers = self.broadcast::<Answered>(what, ask).await;
-        let mut count = Count::new(self.quorum);
+        let (mut votes, mut ignored, mut higher) = (Vec::new(), 0, None);
         while let Some(answer) = answers.recv().await {
-            if let Some(ballot) = count.take(answer) {
-                return ballot;
+            if answer.vote == Vote::Ignored {
+                ignored += 1;
+                if ignored >= self.quorum {
+                    return Ballot::Ignored(ignored);
+                }
+                continue;
+            }
+            if answer.vote == Vote::Reject {
+                higher = higher.max(Some(answer.proposal));
+            }
+            // One replica that has learned the decision is enough.
+            let decided =
+                higher.is_none() && answer.action.as_ref().is_some_and(|action| action.learned);
+            votes.push(answer);
+            if decided || votes.len() >= self.quorum {
+                return higher.map_or(Ballot::Accepted(votes), Ballot::Outbid);
             }
         }
         Ballot::Unanswered
+    }
+
+    /// Asks for a promise; without a position, for the whole log.
+    pub(super) async fn promise(self: &Rc<Self>, proposal: u64, position: Option<u64>) -> Ballot {
+        self.ballot("promise", &PromiseRequest { proposal, position })
+            .await
     }
 
     /// Decides one position on every replica: with the decided value, or else the value that a majority may have
@@ -97,16 +69,7 @@ impl NativeLog {
         position: u64,
     ) -> Result<u64, LogError> {
         for _ in 0..BIDS_MAX {
-            let found = match self
-                .ballot(
-                    "promise",
-                    &PromiseRequest {
-                        proposal,
-                        position: Some(position),
-                    },
-                )
-                .await
-            {
+            let found = match self.promise(proposal, Some(position)).await {
                 Ballot::Accepted(answers) => best(answers),
                 Ballot::Outbid(higher) => {
                     proposal = higher.max(proposal) + 1;
@@ -148,8 +111,10 @@ impl NativeLog {
             Carried::Append(_) => "APPEND",
             Carried::Truncate(_) => "TRUNCATE",
         };
-        let text = format!("Coordinator attempting to write {kind} action at position {position}");
-        mesos(Level::Info, "coordinator.cpp:348", &text);
+        mesos_info(
+            "coordinator.cpp:348",
+            &format!("Coordinator attempting to write {kind} action at position {position}"),
+        );
         self.ballot(
             "write",
             &WriteRequest {

@@ -1,15 +1,18 @@
 //! The few calls that really change jobs and quotas, so that the state can differ from a backup.
 
-use aurora::value::{Struct, Value};
+use aurora::value::Struct;
 
 use super::{
     core::{Core, Wish},
-    election::uuid,
-    entry::replaced,
-    log_output::{Level, say},
+    log_output::{log_info, transition},
     recovery::CallError,
-    state::{job_key, list, set, status, task_job, task_status, text, with_status},
+    state::{
+        is_active, job_key, job_path, new_task, save_quota, save_tasks, status, task_id, task_job,
+        with_status,
+    },
+    thrift::{i32_of, replaced, struct_of, text},
 };
+use crate::plan::now_ms;
 
 /// The default of `-max_tasks_per_job`.
 const INSTANCES_MAX: i32 = 5000;
@@ -17,71 +20,49 @@ const INSTANCES_MAX: i32 = 5000;
 /// Sets a role's quota.
 pub async fn set_quota(core: &Core, args: &Struct) -> Result<(), CallError> {
     core.ready()?;
-    let quota = args.rec(2).cloned().unwrap_or_default();
-    let op = Struct::new().with(8, Struct::new().with(1, text(args, 1)).with(2, quota));
+    let op = save_quota(&text(args, 1), struct_of(args, 2));
     Ok(core.transact(vec![op]).await?)
 }
 
 /// Creates a job's tasks, which the driver then starts.
 pub async fn create_job(core: &Core, args: &Struct) -> Result<(), CallError> {
     core.ready()?;
-    let job = args.rec(1).cloned().unwrap_or_default();
+    let job = struct_of(args, 1);
     let key = job_key(job.rec(9));
-    let (role, environment, name) = &key;
+    let path = job_path(&key);
     if job.str(4).is_some() {
         let why = "Cron jobs may only be created/updated by calling scheduleCronJob.";
         return Err(CallError::Invalid(why.to_owned()));
     }
-    let instances = job.get(8).and_then(Value::as_i32).unwrap_or(1);
-    if !(1..=INSTANCES_MAX).contains(&instances) || name.is_empty() {
+    let instances = i32_of(&job, 8).unwrap_or(1);
+    if !(1..=INSTANCES_MAX).contains(&instances) || key.2.is_empty() {
         return Err(CallError::Invalid(
             "The instance count or the job key is not valid.".to_owned(),
         ));
     }
     let there = {
         let state = core.state.borrow();
-        let own =
-            |task: &Struct| task_job(task) == key && status::ACTIVE.contains(&task_status(task));
-        state.crons.contains_key(&key) || state.tasks.values().any(own)
+        state.crons.contains_key(&key)
+            || state
+                .tasks
+                .values()
+                .any(|task| task_job(task) == key && is_active(task))
     };
     if there {
-        return Err(CallError::Invalid(format!(
-            "Job already exists: {role}/{environment}/{name}"
-        )));
+        return Err(CallError::Invalid(format!("Job already exists: {path}")));
     }
-    let config = replaced(
-        &job.rec(6).cloned().unwrap_or_default(),
-        28,
-        job.rec(9).cloned().unwrap_or_default().into(),
-    );
-    let now = core.now();
-    let tasks: Vec<Struct> = (0..instances)
-        .map(|instance| {
-            let id = format!("{role}-{environment}-{name}-{instance}-{}", uuid());
-            let line = format!("{id} state machine transition INIT -> PENDING");
-            say(Level::Info, "qtp-api", "StateMachine", &line);
-            let assigned = Struct::new()
-                .with(1, id)
-                .with(4, config.clone())
-                .with(6, instance);
-            let task = Struct::new()
-                .with(1, assigned)
-                .with(2, status::PENDING)
-                .with(3, 0_i32)
-                .with(4, list(Vec::new()));
-            with_status(&task, status::PENDING, now, None)
-        })
-        .collect();
-    let launched = format!("Launched {instances} tasks for {role}/{environment}/{name}");
-    core.transact(vec![
-        Struct::new().with(6, Struct::new().with(1, set(tasks))),
-    ])
-    .await?;
-    say(
-        Level::Info,
+    let config = replaced(&struct_of(&job, 6), 28, struct_of(&job, 9));
+    let now = now_ms();
+    let tasks = (0..instances).map(|instance| {
+        let task = new_task(&key, instance, config.clone());
+        transition("qtp-api", &task_id(&task), "INIT", "PENDING");
+        with_status(&task, status::PENDING, now, None)
+    });
+    core.transact(vec![save_tasks(tasks.collect())]).await?;
+    log_info(
         "qtp-api",
         "SchedulerThriftInterface",
-        &launched,
+        &format!("Launched {instances} tasks for {path}"),
     );
     core.wish(Wish::Launch);
     Ok(())

@@ -3,34 +3,33 @@
 //! It runs on one thread, so it uses cells instead of locks. No borrow is held across an await.
 
 use std::{
-    cell::{Cell, RefCell},
+    cell::{Cell, OnceCell, RefCell},
     collections::BTreeMap,
     rc::Rc,
     time::Instant,
 };
 
-use tokio::sync::mpsc;
-
-use crate::{
-    layout::{Home, Layout},
-    plan::{Plan, PlannedScheduler},
-};
 use aurora::value::Struct;
+use tokio::sync::mpsc;
 
 use super::{
     election::Election,
     entry,
     flags::Flags,
-    log_output::{Level, say, transition},
+    log_output::{log_error, transition},
     native_log::{LogError, NativeLog},
     state::State,
+};
+use crate::{
+    layout::{Home, Layout},
+    plan::{Plan, PlannedScheduler},
 };
 
 /// The states of a scheduler's life. Clients distinguish the same ones.
 pub use aurora::vars::Lifecycle as Life;
 
 /// The states of its storage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub enum Storage {
     /// It was created.
     Constructed,
@@ -54,7 +53,7 @@ impl Storage {
 }
 
 /// The reason why a scheduler ends.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub enum End {
     /// Its supervisor sent a signal.
     Signal,
@@ -71,7 +70,6 @@ pub enum End {
 }
 
 /// A request to the leader's driver.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wish {
     /// An explicit reconciliation.
     Explicit,
@@ -106,21 +104,21 @@ pub struct Core {
     /// A backup that is staged.
     pub staged: RefCell<Option<State>>,
     /// Its log, once opened.
-    pub log: RefCell<Option<Rc<NativeLog>>>,
-    pub election: RefCell<Option<Rc<Election>>>,
+    pub log: OnceCell<Rc<NativeLog>>,
+    pub election: OnceCell<Election>,
     /// Exported numbers that only increase.
     pub counters: RefCell<BTreeMap<&'static str, i64>>,
     /// Allows one writer at a time, like the storage's write lock.
     pub write_lock: tokio::sync::Mutex<()>,
-    /// The time of the last backup.
-    pub last_backup: Cell<Option<Instant>>,
+    /// The time of the last backup, or of the start.
+    pub last_backup: Cell<Instant>,
     /// Sends requests to the driver.
-    pub driver: RefCell<Option<mpsc::Sender<Wish>>>,
+    pub driver: OnceCell<mpsc::Sender<Wish>>,
     end: mpsc::Sender<End>,
 }
 
 /// The reason why a call on the storage fails.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum StorageError {
     /// It has not begun, or has ended.
     #[error("Storage is not READY")]
@@ -152,12 +150,12 @@ impl Core {
             registered: Cell::new(false),
             state: RefCell::default(),
             staged: RefCell::default(),
-            log: RefCell::default(),
-            election: RefCell::default(),
+            log: OnceCell::new(),
+            election: OnceCell::new(),
             counters: RefCell::default(),
             write_lock: tokio::sync::Mutex::new(()),
-            last_backup: Cell::new(None),
-            driver: RefCell::default(),
+            last_backup: Cell::new(Instant::now()),
+            driver: OnceCell::new(),
             end,
         };
         (Rc::new(core), ends)
@@ -183,7 +181,7 @@ impl Core {
 
     /// Sends a request to the driver, if there is one.
     pub fn wish(&self, wish: Wish) {
-        if let Some(sender) = self.driver.borrow().as_ref() {
+        if let Some(sender) = self.driver.get() {
             // If a request is already waiting, that is enough.
             let _ = sender.try_send(wish);
         }
@@ -195,13 +193,13 @@ impl Core {
     }
 
     /// The frame size of the log.
-    pub fn frame_max(&self) -> usize {
+    fn frame_max(&self) -> usize {
         self.flags.bytes("dlog_max_entry_size")
     }
 
     /// Returns the log, for callers that run after it was opened.
-    pub fn log(&self) -> Result<Rc<NativeLog>, StorageError> {
-        self.log.borrow().clone().ok_or(StorageError::NotReady)
+    pub fn log(&self) -> Result<&Rc<NativeLog>, StorageError> {
+        self.log.get().ok_or(StorageError::NotReady)
     }
 
     /// Whether calls on the storage are answered.
@@ -238,8 +236,11 @@ impl Core {
                 Ok(position)
             }
             Err(error) => {
-                let text = format!("Problem performing logappend: {error}");
-                say(Level::Error, "storage", "LogManager", &text);
+                log_error(
+                    "storage",
+                    "LogManager",
+                    &format!("Problem performing logappend: {error}"),
+                );
                 self.end(End::Failed);
                 Err(error.into())
             }
@@ -261,10 +262,5 @@ impl Core {
             .borrow_mut()
             .insert("scheduler_log_un_snapshotted_transactions", 0);
         Ok(())
-    }
-
-    /// Milliseconds since the epoch.
-    pub fn now(&self) -> i64 {
-        jiff::Timestamp::now().as_millisecond()
     }
 }

@@ -7,15 +7,19 @@
 use std::{
     cell::RefCell,
     fs::File,
-    io::{Read as _, Seek as _, Write as _},
-    path::PathBuf,
+    io::{Seek as _, Write as _},
+    path::{Path, PathBuf},
     time::Duration,
 };
 
 use serde_json::json;
 use zookeeper_client as zk;
 
-use crate::{error::PracticeError, plan::PlannedScheduler, zookeeper};
+use crate::{
+    error::{Context as _, Result},
+    plan::PlannedScheduler,
+    zookeeper,
+};
 
 /// The pause between two attempts of a standby to get the lock, if there is no `ZooKeeper`.
 const LOCK_EVERY: Duration = Duration::from_millis(150);
@@ -34,13 +38,12 @@ enum Source {
     Nodes {
         client: zk::Client,
         dir: String,
-        ballot: RefCell<Option<String>>,
-        member: RefCell<Option<String>>,
+        /// This scheduler's ballot, then its member node.
+        nodes: RefCell<Vec<String>>,
     },
 }
 
 /// The advertised leader.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Advertised {
     /// None, or more than one. Schedulers treat both the same way.
     Nobody {
@@ -66,23 +69,18 @@ impl Election {
     }
 
     /// An election below this path.
-    pub async fn by_nodes(
-        client: zk::Client,
-        dir: &str,
-        own: PlannedScheduler,
-    ) -> Result<Self, PracticeError> {
+    pub async fn by_nodes(client: zk::Client, dir: &str, own: PlannedScheduler) -> Result<Self> {
         zookeeper::make_path(&client, dir).await?;
         let source = Source::Nodes {
             client,
             dir: dir.to_owned(),
-            ballot: RefCell::default(),
-            member: RefCell::default(),
+            nodes: RefCell::default(),
         };
         Ok(Self { source, own })
     }
 
     /// Takes part in the election, and returns once it has won.
-    pub async fn win(&self) -> Result<(), PracticeError> {
+    pub async fn win(&self) -> Result<()> {
         match &self.source {
             Source::Lock { path, held } => {
                 let file = File::options()
@@ -91,26 +89,20 @@ impl Election {
                     .read(true)
                     .write(true)
                     .open(path)
-                    .map_err(PracticeError::io("opening", path))?;
+                    .context("opening", path)?;
                 while file.try_lock().is_err() {
                     tokio::time::sleep(LOCK_EVERY).await;
                 }
-                file.set_len(0)
-                    .map_err(PracticeError::io("emptying", path))?;
+                file.set_len(0).context("emptying", path)?;
                 *held.borrow_mut() = Some(file);
                 Ok(())
             }
-            Source::Nodes {
-                client,
-                dir,
-                ballot,
-                ..
-            } => {
+            Source::Nodes { client, dir, nodes } => {
                 let prefix = format!("{dir}/_c_{}-lock-", uuid());
                 let node =
                     zookeeper::announce(client, &prefix, self.own.address.as_bytes()).await?;
-                *ballot.borrow_mut() = Some(node.clone());
                 let own = sequence(&node);
+                nodes.borrow_mut().push(node);
                 loop {
                     let (names, watcher) = client
                         .list_and_watch_children(dir)
@@ -131,7 +123,7 @@ impl Election {
     }
 
     /// Advertises this scheduler as the leader.
-    pub async fn advertise(&self) -> Result<(), PracticeError> {
+    pub async fn advertise(&self) -> Result<()> {
         let endpoint = json!({ "host": self.own.address, "port": self.own.http_port });
         let data = json!({
             "serviceEndpoint": endpoint,
@@ -144,18 +136,13 @@ impl Election {
                 if let Some(file) = held.borrow_mut().as_mut() {
                     file.rewind()
                         .and_then(|()| file.write_all(data.as_bytes()))
-                        .map_err(PracticeError::io("writing", path))?;
+                        .context("writing", path)?;
                 }
             }
-            Source::Nodes {
-                client,
-                dir,
-                member,
-                ..
-            } => {
+            Source::Nodes { client, dir, nodes } => {
                 let node =
                     zookeeper::announce(client, &format!("{dir}/member_"), data.as_bytes()).await?;
-                *member.borrow_mut() = Some(node);
+                nodes.borrow_mut().push(node);
             }
         }
         Ok(())
@@ -165,19 +152,13 @@ impl Election {
     pub async fn leave(&self) {
         match &self.source {
             Source::Lock { held, .. } => {
-                if let Some(file) = held.borrow_mut().take() {
+                if let Some(file) = held.take() {
                     // Closing the file releases the lock anyway.
                     let _ = file.set_len(0);
                 }
             }
-            Source::Nodes {
-                client,
-                ballot,
-                member,
-                ..
-            } => {
-                let nodes = [member.borrow_mut().take(), ballot.borrow_mut().take()];
-                for node in nodes.into_iter().flatten() {
+            Source::Nodes { client, nodes, .. } => {
+                for node in nodes.take().into_iter().rev() {
                     // The node also disappears with the session.
                     let _ = client.delete(&node, None).await;
                 }
@@ -204,10 +185,18 @@ impl Election {
 
     /// Returns the leader that is advertised now.
     pub async fn advertised(&self) -> Advertised {
-        let members = match &self.source {
-            Source::Lock { path, held } => self.read_lock(path, held),
-            Source::Nodes { client, dir, .. } => read_members(client, dir).await,
+        let entries = match &self.source {
+            Source::Lock { path, held } => read_lock(path, held.borrow().is_some())
+                .into_iter()
+                .collect(),
+            Source::Nodes { client, dir, .. } => {
+                zookeeper::read_children(client, dir, "member_").await
+            }
         };
+        let members: Vec<_> = entries
+            .iter()
+            .filter_map(|data| zookeeper::address_in(data, "/additionalEndpoints/http", "host"))
+            .collect();
         match members.as_slice() {
             [one] if *one == self.own.http_at() => Advertised::Me,
             [one] => Advertised::Other(one.clone()),
@@ -216,44 +205,14 @@ impl Election {
             },
         }
     }
-
-    fn read_lock(&self, path: &PathBuf, held: &RefCell<Option<File>>) -> Vec<String> {
-        let mut text = String::new();
-        let Ok(mut file) = File::open(path) else {
-            return Vec::new();
-        };
-        // The advertisement of a dead leader does not count.
-        if held.borrow().is_none() && file.try_lock_shared().is_ok() {
-            return Vec::new();
-        }
-        if file.read_to_string(&mut text).is_err() {
-            return Vec::new();
-        }
-        endpoint(text.as_bytes()).into_iter().collect()
-    }
 }
 
-async fn read_members(client: &zk::Client, dir: &str) -> Vec<String> {
-    let mut members = Vec::new();
-    for name in client.list_children(dir).await.unwrap_or_default() {
-        if !name.starts_with("member_") {
-            continue;
-        }
-        if let Ok((data, _)) = client.get_data(&format!("{dir}/{name}")).await {
-            members.extend(endpoint(&data));
-        }
+/// Returns the advertisement in the lock file. That of a dead leader does not count.
+fn read_lock(path: &Path, is_held: bool) -> Option<Vec<u8>> {
+    if !is_held && File::open(path).ok()?.try_lock_shared().is_ok() {
+        return None;
     }
-    members
-}
-
-fn endpoint(data: &[u8]) -> Option<String> {
-    let value: serde_json::Value = serde_json::from_slice(data).ok()?;
-    let endpoint = value.get("additionalEndpoints")?.get("http")?;
-    Some(format!(
-        "{}:{}",
-        endpoint.get("host")?.as_str()?,
-        endpoint.get("port")?.as_u64()?
-    ))
+    std::fs::read(path).ok()
 }
 
 /// The digits at the end of a node's name.

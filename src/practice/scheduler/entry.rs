@@ -6,11 +6,10 @@ use aurora::{
         split_into_frames,
     },
     types::Snapshot,
-    value::{Struct, Value},
+    value::Struct,
 };
 
 /// A decoded entry.
-#[derive(Debug, Clone, PartialEq)]
 pub enum Entry {
     /// The whole state.
     Snapshot(Struct),
@@ -21,7 +20,6 @@ pub enum Entry {
 }
 
 /// Problems that the real scheduler only logs while it reads its entries.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Oddity {
     /// Frames that were ignored.
     Skipped(Skipped),
@@ -86,26 +84,4 @@ fn words(error: LogEntryError) -> String {
         }
         other => format!("Failed to decode log entry: {other}"),
     }
-}
-
-/// Returns a struct without one of its fields.
-pub fn without(from: &Struct, id: i16) -> Struct {
-    Struct {
-        fields: from
-            .fields
-            .iter()
-            .filter(|(field, _)| *field != id)
-            .cloned()
-            .collect(),
-    }
-}
-
-/// Returns a struct in which a field has another value, in its old place.
-pub fn replaced(from: &Struct, id: i16, value: Value) -> Struct {
-    let mut fields = from.fields.clone();
-    match fields.iter_mut().find(|(field, _)| *field == id) {
-        Some(slot) => slot.1 = value,
-        None => fields.push((id, value)),
-    }
-    Struct { fields }
 }

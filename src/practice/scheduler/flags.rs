@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use Kind::{Bool, Data, Endpoints, Int, Required, Text, Time};
 
 /// The form of a flag's value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 enum Kind {
     Required,
     Endpoints,
@@ -176,7 +176,7 @@ const TIME_UNITS: [(&str, f64); 7] = [
 const DATA_UNITS: [&str; 9] = ["BITS", "Kb", "Mb", "Gb", "BYTES", "KB", "MB", "GB", "TB"];
 
 /// Checked flags.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct Flags {
     values: BTreeMap<&'static str, String>,
 }
@@ -184,7 +184,7 @@ pub struct Flags {
 impl Flags {
     /// Reads the arguments after the class name. The error has the words of the real parser.
     pub fn parse(args: &[String]) -> Result<Self, String> {
-        let mut given: BTreeMap<&'static str, String> = BTreeMap::new();
+        let mut given = BTreeMap::new();
         let mut args = args.iter();
         while let Some(arg) = args.next() {
             let not_ours = || {
@@ -193,23 +193,13 @@ impl Flags {
                 )
             };
             let bare = arg.strip_prefix('-').ok_or_else(not_ours)?;
-            let (name, value) = match bare.split_once('=') {
-                Some((name, value)) => (name, Some(value.to_owned())),
-                None => (bare, None),
-            };
-            let &(name, kind, _) = TABLE
-                .iter()
-                .find(|row| row.0 == name)
-                .ok_or_else(not_ours)?;
-            let value = match value {
-                Some(value) => value,
-                None => args
-                    .next()
-                    .ok_or_else(|| format!("Expected a value after parameter -{name}"))?
-                    .clone(),
-            };
-            check(name, kind, &value)?;
-            if given.insert(name, value).is_some() {
+            let (name, value) = bare.split_once('=').unzip();
+            let &(name, kind, _) = row(name.unwrap_or(bare)).ok_or_else(not_ours)?;
+            let value = value
+                .or_else(|| args.next().map(String::as_str))
+                .ok_or_else(|| format!("Expected a value after parameter -{name}"))?;
+            check(name, kind, value)?;
+            if given.insert(name, value.to_owned()).is_some() {
                 return Err(format!("Can only specify option -{name} once."));
             }
         }
@@ -233,27 +223,21 @@ impl Flags {
 
     /// A flag's value as it was written, or its default; empty for one that is not set.
     pub fn text(&self, name: &str) -> &str {
-        match self.values.get(name) {
-            Some(value) => value,
-            None => match default_of(name) {
-                "null" => "",
-                value => value,
-            },
+        match (self.values.get(name), row(name)) {
+            (Some(value), _) => value,
+            (None, None | Some((_, _, "null"))) => "",
+            (None, Some((_, _, default))) => default,
         }
     }
 
     /// A time amount.
     pub fn time(&self, name: &str) -> Duration {
-        parse_time(self.text(name))
-            .map(|(_, duration)| duration)
-            .unwrap_or_default()
+        parse_time(self.text(name)).unwrap_or_default()
     }
 
     /// A time amount as the scheduler prints it: `(360, mins)`.
     pub fn time_text(&self, name: &str) -> String {
-        parse_time(self.text(name))
-            .map(|(text, _)| text)
-            .unwrap_or_default()
+        shown_amount(self.text(name))
     }
 
     /// A whole number.
@@ -279,23 +263,12 @@ impl Flags {
         let rows = TABLE.iter().map(|&(name, kind, default)| {
             let value = self.values.get(name).map_or(default, String::as_str);
             let shown = match kind {
-                Time => parse_time(value).map_or_else(|| value.to_owned(), |(text, _)| text),
-                Data => split_amount(value)
-                    .map_or_else(|| value.to_owned(), |(n, unit)| format!("({n}, {unit})")),
-                Endpoints => {
-                    format!(
-                        "[{}]",
-                        value
-                            .split(',')
-                            .map(|endpoint| match endpoint.split_once(':') {
-                                Some((host, port)) => format!("{host}/<unresolved>:{port}"),
-                                None => endpoint.to_owned(),
-                            })
-                            .collect::<Vec<_>>()
-                            .join(", ")
-                    )
-                }
-                Required | Text | Int | Bool => value.to_owned(),
+                Time | Data => shown_amount(value),
+                Endpoints => format!(
+                    "[{}]",
+                    value.replace(':', "/<unresolved>:").replace(',', ", ")
+                ),
+                _ => value.to_owned(),
             };
             format!("-{name}: {shown}")
         });
@@ -303,11 +276,8 @@ impl Flags {
     }
 }
 
-fn default_of(name: &str) -> &'static str {
-    TABLE
-        .iter()
-        .find(|row| row.0 == name)
-        .map_or("null", |row| row.2)
+fn row(name: &str) -> Option<&'static (&'static str, Kind, &'static str)> {
+    TABLE.iter().find(|row| row.0 == name)
 }
 
 fn is_endpoint(text: &str) -> bool {
@@ -329,7 +299,7 @@ fn check(name: &str, kind: Kind, value: &str) -> Result<(), String> {
             }
             Some(_) => return Ok(()),
         },
-        Required | Text | Int | Bool | Endpoints | Time => return Ok(()),
+        _ => return Ok(()),
     };
     Err(format!(
         "\"-{name}\": couldn't convert \"{value}\" to {wanted}"
@@ -341,20 +311,20 @@ fn split_amount(value: &str) -> Option<(u32, &str)> {
     let letters = value.find(|c: char| !c.is_ascii_digit())?;
     let (number, unit) = value.split_at(letters);
     let fits = unit.chars().all(|c| c.is_ascii_alphabetic());
-    number
-        .parse()
-        .ok()
-        .filter(|_| fits)
-        .map(|number| (number, unit))
+    fits.then_some((number.parse().ok()?, unit))
 }
 
-fn parse_time(value: &str) -> Option<(String, Duration)> {
+fn parse_time(value: &str) -> Option<Duration> {
     let (number, unit) = split_amount(value)?;
-    let (unit, seconds) = TIME_UNITS.iter().find(|(name, _)| *name == unit)?;
-    Some((
-        format!("({number}, {unit})"),
-        Duration::from_secs_f64(f64::from(number) * seconds),
-    ))
+    let (_, seconds) = TIME_UNITS.iter().find(|(name, _)| *name == unit)?;
+    Some(Duration::from_secs_f64(f64::from(number) * seconds))
+}
+
+fn shown_amount(value: &str) -> String {
+    split_amount(value).map_or_else(
+        || value.to_owned(),
+        |(number, unit)| format!("({number}, {unit})"),
+    )
 }
 
 /// Checks whether libmesos accepts this address of a master. The error has its words.

@@ -2,20 +2,20 @@
 
 use std::{io::Write as _, rc::Rc};
 
-use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full};
-use hyper::{HeaderMap, Method, StatusCode, header};
-
-use crate::web::{self, HttpRequest, HttpResponse};
+use flate2::{Compression, write::GzEncoder};
+use http_body_util::BodyExt as _;
+use hyper::{Method, StatusCode};
 
 use super::{
     api::{self, Form, NoAnswer},
     auth::{self, Who},
     core::{Core, End, Life},
     election::Advertised,
-    log_output::{Level, say},
-    pages, vars,
+    log_output::{log_info, log_warn},
+    pages::{self, TEXT},
+    vars,
 };
+use crate::web::{self, HttpRequest, HttpResponse, with_header};
 
 /// Pages that only the leader serves.
 const LED: [&str; 14] = [
@@ -44,7 +44,6 @@ const JSON_TYPES: [&str; 3] = [
 ];
 const JSON: &str = "application/vnd.apache.thrift.json";
 const BINARY: &str = "application/vnd.apache.thrift.binary";
-const TEXT: &str = "text/plain;charset=utf-8";
 /// The error page wraps an exception in this class.
 const SERVLET: &str = "javax.servlet.ServletException";
 
@@ -56,7 +55,7 @@ pub async fn answer(core: Rc<Core>, asked: HttpRequest) -> Option<HttpResponse> 
         .split('/')
         .next()
         .unwrap_or_default();
-    let (method, path) = (asked.method.clone(), asked.path.clone());
+    let HttpRequest { method, path, .. } = &asked;
     let answer = if LED.contains(&first) {
         led(&core, &asked, first).await
     } else {
@@ -64,10 +63,8 @@ pub async fn answer(core: Rc<Core>, asked: HttpRequest) -> Option<HttpResponse> 
     };
     let answer = finished(answer, &asked).await;
     let code = answer.status().as_u16();
-    if method != Method::GET || code >= 400 {
-        let now = jiff::Zoned::now()
-            .strftime("%d/%b/%Y:%H:%M:%S %z")
-            .to_string();
+    if *method != Method::GET || code >= 400 {
+        let now = jiff::Zoned::now().strftime("%d/%b/%Y:%H:%M:%S %z");
         let bytes = hyper::body::Body::size_hint(answer.body())
             .exact()
             .unwrap_or(0);
@@ -75,59 +72,40 @@ pub async fn answer(core: Rc<Core>, asked: HttpRequest) -> Option<HttpResponse> 
             "{} - - [{now}] \"{method} {path} HTTP/1.1\" {code} {bytes} ",
             asked.from.ip()
         );
-        say(Level::Info, "qtp-api", "RequestLog", &text);
+        log_info("qtp-api", "RequestLog", &text);
     }
     Some(answer)
 }
 
 /// Completes the answer like Jetty: with its name, and compressed if the client accepts that.
-async fn finished(mut answer: HttpResponse, asked: &HttpRequest) -> HttpResponse {
-    let name = header::HeaderValue::from_static("Jetty(9.3.25.v20180904)");
-    answer.headers_mut().insert(header::SERVER, name);
+async fn finished(answer: HttpResponse, asked: &HttpRequest) -> HttpResponse {
+    let answer = with_header(answer, "server", "Jetty(9.3.25.v20180904)");
     let compressible =
-        answer.status() == StatusCode::OK && answer.headers().contains_key(header::CONTENT_TYPE);
+        answer.status() == StatusCode::OK && answer.headers().contains_key("content-type");
     if !compressible || asked.method == Method::HEAD {
         return answer;
     }
-    let vary = header::HeaderValue::from_static("Accept-Encoding, User-Agent");
-    answer.headers_mut().insert(header::VARY, vary);
-    let accepted = asked
-        .headers
-        .get(header::ACCEPT_ENCODING)
-        .and_then(|value| value.to_str().ok())
-        .unwrap_or_default();
-    if !accepted.contains("gzip") {
-        return answer;
-    }
-    let (mut parts, body) = answer.into_parts();
-    // The whole body is already there, so reading it cannot fail.
-    let bytes = body
-        .collect()
-        .await
-        .map(http_body_util::Collected::to_bytes)
-        .unwrap_or_default();
-    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
-    match encoder.write_all(&bytes).and_then(|()| encoder.finish()) {
-        Ok(packed) => {
-            parts.headers.insert(
-                header::CONTENT_ENCODING,
-                header::HeaderValue::from_static("gzip"),
-            );
-            HttpResponse::from_parts(parts, Full::new(Bytes::from(packed)))
+    let mut answer = with_header(answer, "vary", "Accept-Encoding, User-Agent");
+    if asked
+        .header("accept-encoding")
+        .is_some_and(|accepted| accepted.contains("gzip"))
+    {
+        let Ok(body) = answer.body().clone().collect().await;
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        if let Ok(packed) = encoder
+            .write_all(&body.to_bytes())
+            .and_then(|()| encoder.finish())
+        {
+            *answer.body_mut() = packed.into();
+            return with_header(answer, "content-encoding", "gzip");
         }
-        Err(_) => HttpResponse::from_parts(parts, Full::new(bytes)),
-    }
-}
-
-/// A refusal of the method, with those that are taken.
-fn not_allowed(allow: Option<&'static str>) -> HttpResponse {
-    let mut answer = web::empty(StatusCode::METHOD_NOT_ALLOWED);
-    if let Some(allow) = allow {
-        answer
-            .headers_mut()
-            .insert(header::ALLOW, header::HeaderValue::from_static(allow));
     }
     answer
+}
+
+/// Refuses the method, and names those that are allowed.
+fn not_allowed(allowed: &str) -> HttpResponse {
+    with_header(web::empty(StatusCode::METHOD_NOT_ALLOWED), "allow", allowed)
 }
 
 /// Pages of every scheduler.
@@ -135,11 +113,10 @@ async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpRespon
     let get = asked.method == Method::GET || asked.method == Method::HEAD;
     Some(match first {
         "quitquitquit" | "abortabortabort" if asked.method != Method::POST => {
-            not_allowed(Some("POST, OPTIONS"))
+            not_allowed("POST, OPTIONS")
         }
         "quitquitquit" => {
-            say(
-                Level::Info,
+            log_info(
                 "qtp-api",
                 "QuitHandler",
                 "Received quit HTTP signal from practice",
@@ -154,13 +131,13 @@ async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpRespon
         "health" if get => web::plain(StatusCode::OK, TEXT, "OK\n"),
         "leaderhealth" if get => leader_health(core).await,
         "vars" if get => web::plain(StatusCode::OK, TEXT, vars::lines(core)),
-        "vars.json" if get => web::json(&vars::object(core)),
+        "vars.json" if get => web::json(&vars::collect(core)),
         "health" | "leaderhealth" | "vars" | "vars.json" | "services" | "threads"
         | "contention" | "logconfig" => {
             if get {
                 pages::own(core, first)
             } else {
-                not_allowed(Some("HEAD, GET, OPTIONS"))
+                not_allowed("HEAD, GET, OPTIONS")
             }
         }
         "" | "graphdata" | "structdump" if get => pages::own(core, first),
@@ -173,8 +150,7 @@ async fn leads(core: &Core) -> Advertised {
     if core.life.get() == Life::Dead && core.registered.get() {
         return Advertised::Me;
     }
-    let election = core.election.borrow().clone();
-    match election {
+    match core.election.get() {
         Some(election) => election.advertised().await,
         None => Advertised::Nobody { members: 0 },
     }
@@ -207,11 +183,13 @@ async fn leader_health(core: &Core) -> HttpResponse {
 async fn led(core: &Core, asked: &HttpRequest, first: &str) -> HttpResponse {
     if asked.headers.contains_key(BYPASS) {
         let text = "Bypass-Leader-Redirect header was present on the request, bypassing leader redirection.";
-        say(Level::Info, "qtp-api", "LeaderRedirectFilter", text);
+        log_info("qtp-api", "LeaderRedirectFilter", text);
     } else {
         match leads(core).await {
             Advertised::Me => {}
-            Advertised::Other(leader) => return redirect(&leader, &asked.path),
+            Advertised::Other(leader) => {
+                return web::redirect(&format!("http://{leader}{}", asked.path));
+            }
             Advertised::Nobody { members } => {
                 let text = match members {
                     0 => {
@@ -219,100 +197,63 @@ async fn led(core: &Core, asked: &HttpRequest, first: &str) -> HttpResponse {
                     }
                     _ => "Multiple serviceGroupMonitor detected, will not redirect: ",
                 };
-                say(Level::Warn, "qtp-api", "LeaderRedirect", text);
-                let mut answer = web::empty(StatusCode::SERVICE_UNAVAILABLE);
-                *answer.body_mut() = NO_LEADER.into();
-                return answer;
+                log_warn("qtp-api", "LeaderRedirect", text);
+                return web::untyped(StatusCode::SERVICE_UNAVAILABLE, NO_LEADER);
             }
         }
     }
     match first {
         "api" if asked.method == Method::POST => thrift(core, asked).await,
-        "api" if asked.method == Method::OPTIONS => {
-            let mut answer = web::empty(StatusCode::OK);
-            let all = header::HeaderValue::from_static("GET, HEAD, POST, TRACE, OPTIONS");
-            answer.headers_mut().insert(header::ALLOW, all);
-            answer
-        }
+        "api" if asked.method == Method::OPTIONS => with_header(
+            web::empty(StatusCode::OK),
+            "allow",
+            "GET, HEAD, POST, TRACE, OPTIONS",
+        ),
         "api" if asked.method == Method::GET || asked.method == Method::HEAD => {
             // It reads a message from a request that has none.
             pages::failed(&format!(
                 "{SERVLET}: org.apache.thrift.transport.TTransportException"
             ))
         }
-        "api" => not_allowed(None),
-        "apibeta" if asked.path.trim_end_matches('/') != "/apibeta" => {
-            not_allowed(Some("POST, OPTIONS"))
-        }
+        "api" => web::empty(StatusCode::METHOD_NOT_ALLOWED),
+        "apibeta" if asked.path.trim_end_matches('/') != "/apibeta" => not_allowed("POST, OPTIONS"),
         "apibeta" => {
-            let mut answer = web::empty(StatusCode::SEE_OTHER);
-            if let Ok(location) =
-                format!("http://{}/apihelp/index.html", core.own.http_at()).parse()
-            {
-                answer.headers_mut().insert(header::LOCATION, location);
-            }
-            answer
+            let location = format!("http://{}/apihelp/index.html", core.own.http_at());
+            with_header(web::empty(StatusCode::SEE_OTHER), "location", &location)
         }
         _ => pages::led(core, first, &asked.path),
     }
 }
 
-fn redirect(leader: &str, path: &str) -> HttpResponse {
-    let mut answer = web::empty(StatusCode::TEMPORARY_REDIRECT);
-    if let Ok(location) = format!("http://{leader}{path}").parse() {
-        answer.headers_mut().insert(header::LOCATION, location);
-    }
-    answer
-}
-
 async fn thrift(core: &Core, asked: &HttpRequest) -> HttpResponse {
-    let who = auth::who(core, &asked.headers);
-    if who == Who::Wrong {
-        return challenge(None);
+    let who = auth::who(core, asked);
+    let answer = match who {
+        Who::Wrong => challenge(),
+        _ => read(core, &who, asked).await,
+    };
+    if !who.came_with_credentials() {
+        return answer;
     }
-    let mut answer = read(core, &who, asked).await;
-    if who.came_with_credentials() {
-        forget(answer.headers_mut());
-    }
-    answer
-}
-
-/// Credentials are asked for; those that came are forgotten.
-fn challenge(wanted: Option<Form>) -> HttpResponse {
-    let mut answer = web::empty(StatusCode::UNAUTHORIZED);
-    let headers = answer.headers_mut();
-    headers.insert(
-        header::WWW_AUTHENTICATE,
-        header::HeaderValue::from_static(auth::CHALLENGE),
-    );
-    match wanted {
-        Some(form) => {
-            headers.insert(
-                header::CONTENT_TYPE,
-                header::HeaderValue::from_static(form.content_type()),
-            );
-        }
-        None => forget(headers),
-    }
-    answer
-}
-
-fn forget(headers: &mut HeaderMap) {
     let yesterday = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24);
-    let expires = yesterday
-        .to_zoned(jiff::tz::TimeZone::UTC)
-        .strftime("%a, %d-%b-%Y %H:%M:%S GMT")
-        .to_string();
-    if let Ok(cookie) = format!("rememberMe=deleteMe; Path=/; Max-Age=0; Expires={expires}").parse()
-    {
-        headers.insert(header::SET_COOKIE, cookie);
-    }
+    let expires = yesterday.strftime("%a, %d-%b-%Y %H:%M:%S GMT");
+    with_header(
+        answer,
+        "set-cookie",
+        &format!("rememberMe=deleteMe; Path=/; Max-Age=0; Expires={expires}"),
+    )
+}
+
+/// Asks for credentials.
+fn challenge() -> HttpResponse {
+    with_header(
+        web::empty(StatusCode::UNAUTHORIZED),
+        "www-authenticate",
+        auth::CHALLENGE,
+    )
 }
 
 async fn read(core: &Core, who: &Who, asked: &HttpRequest) -> HttpResponse {
-    let [content_type, accept] =
-        [header::CONTENT_TYPE, header::ACCEPT].map(|name| asked.headers.get(name)?.to_str().ok());
-    let form = match content_type {
+    let form = match asked.header("content-type") {
         None => Form::Json,
         Some(BINARY) => Form::Binary,
         Some(kind) if JSON_TYPES.contains(&kind) => Form::Json,
@@ -328,30 +269,18 @@ async fn read(core: &Core, who: &Who, asked: &HttpRequest) -> HttpResponse {
         }
         Some(other) => {
             let body = format!("Unsupported Content-Type: {other}");
-            let mut answer = web::empty(StatusCode::UNSUPPORTED_MEDIA_TYPE);
-            *answer.body_mut() = http_body_util::Full::new(body.into());
-            return answer;
+            return web::untyped(StatusCode::UNSUPPORTED_MEDIA_TYPE, body);
         }
     };
-    let wanted = if accept == Some(BINARY) {
-        Form::Binary
-    } else {
-        Form::Json
+    let (wanted, content_type) = match asked.header("accept") {
+        Some(BINARY) => (Form::Binary, BINARY),
+        _ => (Form::Json, JSON),
     };
     match api::call(core, who, &asked.body, form, wanted).await {
-        Ok(bytes) => web::plain(StatusCode::OK, wanted.content_type(), bytes),
+        Ok(bytes) => web::plain(StatusCode::OK, content_type, bytes),
         Err(NoAnswer::Status(status)) => web::empty(status),
-        Err(NoAnswer::Challenge) => challenge(Some(wanted)),
+        Err(NoAnswer::Challenge) => with_header(challenge(), "content-type", content_type),
         Err(NoAnswer::Garbage(class)) => pages::failed(&format!("{SERVLET}: {class}")),
-    }
-}
-
-impl Form {
-    fn content_type(self) -> &'static str {
-        match self {
-            Self::Json => JSON,
-            Self::Binary => BINARY,
-        }
     }
 }
 

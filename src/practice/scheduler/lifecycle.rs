@@ -4,36 +4,36 @@
 //! because it committed a backup without being registered, or could not register in time, it closes its port, but its
 //! process stays. The real scheduler does the same since 0.21.
 
-use std::{path::PathBuf, rc::Rc, time::Duration};
+use std::{future::pending, path::PathBuf, rc::Rc, time::Duration};
 
+use aurora::log_entry::Skipped;
 use tokio::{
     net::TcpListener,
     signal::unix::{SignalKind, signal},
     sync::mpsc,
     task::spawn_local,
+    time::{self, Instant, sleep},
 };
-
-use crate::{
-    error::PracticeError,
-    layout::Home,
-    plan::{OUTSIDE, Plan, PlannedScheduler},
-    web::{self, Server},
-    zookeeper,
-};
-use aurora::log_entry::Skipped;
 
 use super::{
-    core::{Core, End, Life, Storage, StorageError},
-    driver::Driver,
+    core::{Core, End, Life, Storage},
+    driver::{Driver, log_exit},
     election::Election,
     entry::{self, Entry, Oddity},
     flags::Flags,
     http,
-    log_output::{Level, bare, mesos, say},
+    log_output::{bare, log_error, log_info, log_warn, mesos_error, mesos_info},
     members::Members,
     native_log::{LogError, NativeLog},
     recovery,
     state::State,
+};
+use crate::{
+    error::{Context as _, PracticeError, Result},
+    layout::Home,
+    plan::{OUTSIDE, Plan, PlannedScheduler},
+    web::{self, Task},
+    zookeeper,
 };
 
 /// The class whose arguments the flags are.
@@ -48,36 +48,30 @@ const LIMIT_MIN: Duration = Duration::from_secs(3);
 const FLUSH: Duration = Duration::from_millis(150);
 
 /// Runs one scheduler; returns its exit code.
-pub fn run(home: &str, args: &[String]) -> Result<i32, PracticeError> {
+pub fn run(home: &str, args: &[String]) -> Result<i32> {
     let home = Home::new(home);
-    let (layout, plan, own) = Plan::of_home(&home)?;
+    let cluster = Plan::of_home(&home)?;
     let flags = match Flags::parse(args) {
         Ok(flags) => flags,
         Err(why) => {
             bare(&format!("Usage: {CLASS} [options]"));
-            say(Level::Error, "main", "CommandLine", &why);
+            log_error("main", "CommandLine", &why);
             return Ok(1);
         }
     };
-    let command = std::iter::once(CLASS)
-        .chain(args.iter().map(String::as_str))
-        .collect::<Vec<_>>()
-        .join(" ");
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(PracticeError::io("starting a runtime for", home.dir()))?;
-    let (core, ends) = Core::new((layout, plan, own), home, flags, command);
+    let command = format!("{CLASS} {}", args.join(" "));
+    let runtime = web::runtime(home.dir())?;
+    let (core, ends) = Core::new(cluster, home, flags, command);
     let code = tokio::task::LocalSet::new().block_on(&runtime, live(core, ends));
     // Do not wait for a disk or a peer, like a JVM that halts.
     runtime.shutdown_timeout(Duration::ZERO);
     code
 }
 
-async fn live(core: Rc<Core>, mut ends: mpsc::Receiver<End>) -> Result<i32, PracticeError> {
-    let mut term = signal(SignalKind::terminate())
-        .map_err(PracticeError::io("watching signals in", core.home.dir()))?;
-    let ports = Ports::open(&core).await?;
+async fn live(core: Rc<Core>, mut ends: mpsc::Receiver<End>) -> Result<i32> {
+    let mut term =
+        signal(SignalKind::terminate()).context("watching signals in", core.home.dir())?;
+    let ports = open_ports(&core).await?;
     let mut log_server = None;
     let end = {
         let living = begin(&core, &mut log_server);
@@ -104,14 +98,9 @@ async fn live(core: Rc<Core>, mut ends: mpsc::Receiver<End>) -> Result<i32, Prac
 fn fail(error: &PracticeError) {
     match error {
         PracticeError::Log { why, .. } => {
-            mesos(
-                Level::Error,
-                "replica.cpp:774",
-                &format!("EXIT with status 1: {why}"),
-            );
+            mesos_error("replica.cpp:774", &format!("EXIT with status 1: {why}"));
         }
-        other => say(
-            Level::Error,
+        other => log_error(
             "main",
             "SchedulerLifecycle",
             &format!("Caught unchecked exception: {other}"),
@@ -119,88 +108,65 @@ fn fail(error: &PracticeError) {
     }
 }
 
-/// The HTTP port, for this machine and for others.
-struct Ports {
-    _inside: Server,
-    _watch: AbortOnDrop,
-}
-
-struct AbortOnDrop(tokio::task::JoinHandle<()>);
-
-impl Drop for AbortOnDrop {
-    fn drop(&mut self) {
-        self.0.abort();
+/// Opens the HTTP port, for this machine and for others.
+async fn open_ports(core: &Rc<Core>) -> Result<[Task; 2]> {
+    let rule = "-".repeat(71);
+    let head = vec![rule.clone(), "Parameters:".to_owned()];
+    for line in [head, core.flags.printed(), vec![rule]].concat() {
+        log_info("main", "CommandLine", &line);
     }
-}
-
-impl Ports {
-    async fn open(core: &Rc<Core>) -> Result<Self, PracticeError> {
-        for line in std::iter::once("-".repeat(71))
-            .chain(["Parameters:".to_owned()])
-            .chain(core.flags.printed())
-            .chain(["-".repeat(71)])
-        {
-            say(Level::Info, "main", "CommandLine", &line);
-        }
-        say(
-            Level::Info,
+    log_info(
+        "main",
+        "BuildInfo",
+        "Fetching build properties from build.properties",
+    );
+    log_info(
+        "TimeSeriesRepositoryImpl STARTING",
+        "TimeSeriesRepositoryImpl",
+        &format!("Build Info key: build.version has value {}", super::VERSION),
+    );
+    if core.plan.zookeeper().is_some() {
+        log_warn(
             "main",
-            "BuildInfo",
-            "Fetching build properties from build.properties",
+            "ServiceDiscoveryModule",
+            "Running without ZooKeeper digest credentials. ZooKeeper ACLs are disabled.",
         );
-        let text = format!("Build Info key: build.version has value {}", super::VERSION);
-        say(
-            Level::Info,
-            "TimeSeriesRepositoryImpl STARTING",
-            "TimeSeriesRepositoryImpl",
-            &text,
-        );
-        if core.plan.zookeeper().is_some() {
-            let text = "Running without ZooKeeper digest credentials. ZooKeeper ACLs are disabled.";
-            say(Level::Warn, "main", "ServiceDiscoveryModule", text);
-        }
-        let port = u16::try_from(core.flags.int("http_port")).unwrap_or(0);
-        // On a separate machine no other scheduler needs the port, and a firewall controls it.
-        let shared = core.plan.machines.is_none();
-        let address = if shared { &core.own.address } else { "0.0.0.0" };
-        let inside = listen(core, address, port).await?;
-        let text =
-            format!("Started ServerConnector@b3d6a35{{HTTP/1.1, (http/1.1)}}{{{address}:{port}}}");
-        say(
-            Level::Info,
-            "HttpServerLauncher STARTING",
-            "AbstractConnector",
-            &text,
-        );
-        let mut changed = signal(SignalKind::window_change())
-            .map_err(PracticeError::io("watching signals in", core.home.dir()))?;
-        let core = Rc::clone(core);
-        let watch = spawn_local(async move {
-            let mut outside = None;
-            loop {
-                let blocked = !shared || core.home.block_file().exists();
-                if blocked {
-                    outside = None;
-                } else if outside.is_none() {
-                    // If the address does not exist, the port is closed to the outside.
-                    outside = listen(&core, OUTSIDE, port).await.ok();
-                }
-                if changed.recv().await.is_none() {
-                    std::future::pending::<()>().await;
-                }
-            }
-        });
-        Ok(Self {
-            _inside: inside,
-            _watch: AbortOnDrop(watch),
-        })
     }
+    let port = u16::try_from(core.flags.int("http_port")).unwrap_or(0);
+    // On a separate machine no other scheduler needs the port, and a firewall controls it.
+    let shared = core.plan.machines.is_none();
+    let address = if shared { &core.own.address } else { "0.0.0.0" };
+    let inside = listen(core, address, port).await?;
+    log_info(
+        "HttpServerLauncher STARTING",
+        "AbstractConnector",
+        &format!("Started ServerConnector@b3d6a35{{HTTP/1.1, (http/1.1)}}{{{address}:{port}}}"),
+    );
+    let mut changed =
+        signal(SignalKind::window_change()).context("watching signals in", core.home.dir())?;
+    let core = Rc::clone(core);
+    let watch = spawn_local(async move {
+        let mut outside = None;
+        loop {
+            let blocked = !shared || core.home.block_file().exists();
+            if blocked {
+                outside = None;
+            } else if outside.is_none() {
+                // If the address does not exist, the port is closed to the outside.
+                outside = listen(&core, OUTSIDE, port).await.ok();
+            }
+            if changed.recv().await.is_none() {
+                pending::<()>().await;
+            }
+        }
+    });
+    Ok([inside, Task(watch)])
 }
 
-async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<Server, PracticeError> {
+async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<Task> {
     let listener = TcpListener::bind((address, port))
         .await
-        .map_err(PracticeError::io("listening for", core.home.dir()))?;
+        .context("listening for", core.home.dir())?;
     let core = Rc::clone(core);
     Ok(web::serve(
         listener,
@@ -209,21 +175,23 @@ async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<Server, Pra
 }
 
 /// Runs from the first state to the end of leadership. Returns only after a failure.
-async fn begin(core: &Rc<Core>, log_server: &mut Option<Server>) -> Result<(), PracticeError> {
+async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     core.live("main", Life::PreparingStorage);
     let backups = PathBuf::from(core.flags.text("backup_dir"));
     if !backups.exists() {
-        std::fs::create_dir_all(&backups)
-            .map_err(PracticeError::io("Unable to create backup dir", &backups))?;
-        let text = format!("Created backup dir {}.", backups.display());
-        say(Level::Info, "main", "BackupModule", &text);
+        std::fs::create_dir_all(&backups).context("Unable to create backup dir", &backups)?;
+        log_info(
+            "main",
+            "BackupModule",
+            &format!("Created backup dir {}.", backups.display()),
+        );
     }
     let client = zookeeper::connect(&core.plan).await?;
     let members = match &client {
         Some(client) => {
             Members::group(client.clone(), core.flags.text("native_log_zk_group_path")).await?
         }
-        None => Members::fixed(
+        None => Members::Fixed(
             core.plan
                 .schedulers
                 .iter()
@@ -236,80 +204,69 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Server>) -> Result<(), P
     let quorum = usize::try_from(core.flags.int("native_log_quorum_size")).unwrap_or(1);
     let (log, server) = NativeLog::open(&path, &core.own, quorum, Rc::clone(&members)).await?;
     *log_server = Some(server);
-    *core.log.borrow_mut() = Some(Rc::clone(&log));
+    let log = core.log.get_or_init(|| log);
     members.join(&core.own).await?;
     log.start_recovery();
     core.store("main", Storage::Prepared);
     core.live("main", Life::StoragePrepared);
-    say(Level::Info, "main", "Lifecycle", "Awaiting shutdown");
+    log_info("main", "Lifecycle", "Awaiting shutdown");
     let own = core.own.clone();
     let election = match client {
         Some(client) => Election::by_nodes(client, core.flags.text("serverset_path"), own).await?,
-        None => Election::by_lock(core.layout.election_lock(), own),
+        None => Election::by_lock(core.layout.dir().join("election.lock"), own),
     };
-    let election = Rc::new(election);
-    *core.election.borrow_mut() = Some(Rc::clone(&election));
+    let election = core.election.get_or_init(|| election);
     tokio::select! {
         led = async { election.win().await?; lead(core).await } => led,
         () = election.lost() => {
-            say(Level::Error, "LeaderSelector-0", "SchedulerLifecycle", "Lost leadership, committing suicide.");
+            log_error("LeaderSelector-0", "SchedulerLifecycle", "Lost leadership, committing suicide.");
             core.end(End::Failed);
-            std::future::pending().await
+            pending().await
         }
     }
 }
 
 /// Leads until there is a reason to end.
-async fn lead(core: &Rc<Core>) -> Result<(), PracticeError> {
+async fn lead(core: &Rc<Core>) -> Result<()> {
     let thread = "LeaderSelector-0";
     core.live(thread, Life::LeaderAwaitingRegistration);
-    say(
-        Level::Info,
+    log_info(
         thread,
         "SchedulerLifecycle",
         "Elected as leading scheduler!",
     );
     if !start_storage(core).await {
         core.end(End::Failed);
-        return std::future::pending().await;
+        return pending().await;
     }
     core.store(thread, Storage::Ready);
-    let driver = Rc::new(Driver::new(Rc::clone(core))?);
+    let driver = Driver::new(Rc::clone(core))?;
     if !driver.begin() {
-        say(
-            Level::Info,
-            "BlockingDriverJoin",
-            "SchedulerLifecycle",
-            "Driver exited, terminating lifecycle.",
-        );
+        log_exit();
         core.end(End::Failed);
-        return std::future::pending().await;
+        return pending().await;
     }
     let (sender, asked) = mpsc::channel(4);
-    *core.driver.borrow_mut() = Some(sender);
+    core.driver.get_or_init(|| sender);
     let text = format!(
         "Giving up on registration in {}",
         core.flags.time_text("max_registration_delay")
     );
-    say(Level::Info, thread, "SchedulerLifecycle", &text);
-    let timers = [
-        limit(core, "max_registration_delay"),
-        limit(core, "max_leading_duration"),
-    ];
+    log_info(thread, "SchedulerLifecycle", &text);
+
     tokio::select! {
         () = driver.run(asked) => {}
-        () = registration_limit(core, timers[0]) => {
-            let text = "Framework has not been registered within the tolerated delay.";
-            say(Level::Error, "Lifecycle-0", "SchedulerLifecycle", text);
+        () = registration_limit(core) => {
+            log_error("Lifecycle-0", "SchedulerLifecycle", "Framework has not been registered within the tolerated delay.");
             core.end(End::NotRegistered);
         }
-        () = tokio::time::sleep(timers[1]) => {
-            say(Level::Info, "Lifecycle-0", "SchedulerLifecycle", "Triggering automatic failover.");
+        () = sleep(limit(core, "max_leading_duration")) => {
+            log_info("Lifecycle-0", "SchedulerLifecycle", "Triggering automatic failover.");
             core.end(End::Quit);
         }
         () = snapshots(core) => {}
     }
-    std::future::pending().await
+    pending().await
 }
 
 fn limit(core: &Core, flag: &str) -> Duration {
@@ -321,10 +278,10 @@ fn limit(core: &Core, flag: &str) -> Duration {
     }
 }
 
-async fn registration_limit(core: &Core, limit: Duration) {
-    tokio::time::sleep(limit).await;
+async fn registration_limit(core: &Core) {
+    sleep(limit(core, "max_registration_delay")).await;
     if core.life.get() != Life::LeaderAwaitingRegistration {
-        std::future::pending::<()>().await;
+        pending::<()>().await;
     }
 }
 
@@ -335,7 +292,7 @@ async fn snapshots(core: &Core) {
         .wait(core.flags.time("dlog_snapshot_interval"))
         .max(Duration::from_secs(1));
     loop {
-        tokio::time::sleep(every).await;
+        sleep(every).await;
         if core.life.get() == Life::Active {
             // If the log cannot be written, the scheduler is already ending.
             let _ = recovery::snapshot(core).await;
@@ -346,31 +303,25 @@ async fn snapshots(core: &Core) {
 /// Wins the log and replays it. Returns false after it has logged the reason for a failure.
 async fn start_storage(core: &Rc<Core>) -> bool {
     let Ok(log) = core.log() else { return false };
-    if !start_writer(core, &log).await {
+    if !start_writer(core, log).await {
         return false;
     }
     if core.append(&entry::noop()).await.is_err() {
-        say(
-            Level::Error,
+        log_error(
             "LeaderSelector-0",
             "LogPersistence",
             "Error writing noop prior to a read",
         );
         return false;
     }
-    match replay(core, &log) {
+    match replay(core, log) {
         Ok(()) => true,
         Err(why) => {
             let text = format!(
                 "Caught unchecked exception: org.apache.aurora.scheduler.storage.Storage$StorageException: \
                  org.apache.aurora.scheduler.storage.DistributedSnapshotStore$RecoveryFailedException: {why}"
             );
-            say(
-                Level::Error,
-                "LeaderSelector-0",
-                "SchedulerLifecycle",
-                &text,
-            );
+            log_error("LeaderSelector-0", "SchedulerLifecycle", &text);
             false
         }
     }
@@ -381,50 +332,45 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
         .plan
         .wait(core.flags.time("native_log_election_timeout"));
     for _ in 0..core.flags.int("native_log_election_retries").max(1) {
-        mesos(Level::Info, "log.cpp:549", "Attempting to start the writer");
-        let until = tokio::time::Instant::now() + timeout;
-        match tokio::time::timeout_at(until.max(tokio::time::Instant::now() + FLUSH), log.elect())
-            .await
-        {
+        mesos_info("log.cpp:549", "Attempting to start the writer");
+        let until = Instant::now() + timeout;
+        match time::timeout_at(until.max(Instant::now() + FLUSH), log.elect()).await {
             Ok(Ok(_)) => return true,
             outcome => {
-                mesos(
-                    Level::Info,
+                mesos_info(
                     "log.cpp:569",
                     "Could not start the writer, but can be retried",
                 );
                 // After a higher proposal it tries again immediately. Without a quorum it waits for the whole time.
                 if !matches!(outcome, Ok(Err(LogError::Lost))) {
-                    tokio::time::sleep_until(until).await;
+                    time::sleep_until(until).await;
                 }
             }
         }
     }
     let text = "Caught unchecked exception: org.apache.aurora.scheduler.log.Log$Stream$StreamAccessException: \
                 Problem writing to log: Retry limit has been reached during election";
-    say(Level::Error, "LeaderSelector-0", "SchedulerLifecycle", text);
+    log_error("LeaderSelector-0", "SchedulerLifecycle", text);
     false
 }
 
 fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
     let thread = "LeaderSelector-0";
-    let appended: Vec<Vec<u8>> = log.read().into_iter().map(|(_, bytes)| bytes).collect();
+    let appended = log.read();
     let bytes: usize = appended.iter().map(Vec::len).sum();
     core.count("scheduler_log_bytes_read", bytes as i64);
     core.count("scheduler_log_entries_read", appended.len() as i64);
     let entries = entry::read(&appended, |odd| match odd {
         Oddity::Inflating(size) => {
             core.count("scheduler_log_deflated_entries_read", 1);
-            say(
-                Level::Info,
+            log_info(
                 thread,
                 "Entries",
                 &format!("Inflating deflated log entry of size {size}"),
             );
         }
         Oddity::Skipped(Skipped::ChunkWithoutHeader) => {
-            say(
-                Level::Warn,
+            log_warn(
                 thread,
                 "StreamManagerImpl",
                 "Found a frame with no preceding header, skipping.",
@@ -435,7 +381,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             let text = format!(
                 "Found an aborted transaction, required {required} frames and found {found}"
             );
-            say(Level::Info, thread, "StreamManagerImpl", &text);
+            log_info(thread, "StreamManagerImpl", &text);
         }
     })?;
     let mut state = State::default();
@@ -444,15 +390,13 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             Entry::Noop => {}
             Entry::Snapshot(snapshot) => {
                 state = State::from_snapshot(&snapshot);
-                let text = format!("Applying snapshot taken on {}", java_date(state.timestamp));
-                say(Level::Info, thread, "LogPersistence", &text);
-                say(
-                    Level::Info,
+                log_info(
                     thread,
-                    "SnapshotterImpl",
-                    "Restoring snapshot.",
+                    "LogPersistence",
+                    &format!("Applying snapshot taken on {}", java_date(state.timestamp)),
                 );
-                say(Level::Info, thread, "Loader", "Resetting storage");
+                log_info(thread, "SnapshotterImpl", "Restoring snapshot.");
+                log_info(thread, "Loader", "Resetting storage");
             }
             Entry::Transaction(ops) => ops.iter().try_for_each(|op| state.apply(op))?,
         }
@@ -470,47 +414,37 @@ fn java_date(ms: i64) -> String {
 }
 
 /// Ends in the right order, and returns when the process can exit.
-async fn finish(core: &Rc<Core>, end: End, ports: Ports, mut term: tokio::signal::unix::Signal) {
+async fn finish(
+    core: &Rc<Core>,
+    end: End,
+    ports: [Task; 2],
+    mut term: tokio::signal::unix::Signal,
+) {
     let was_active =
         core.life.get() == Life::Active || (end == End::Committed && core.registered.get());
     if end != End::Committed {
         step_down(core).await;
-        say(
-            Level::Info,
-            "main",
-            "SchedulerMain",
-            "Stopping scheduler services.",
-        );
+        log_info("main", "SchedulerMain", "Stopping scheduler services.");
     }
     // The last answer is on its way.
-    tokio::time::sleep(FLUSH).await;
-    let text = "Action controller has already completed, subsequent calls ignored.";
-    say(
-        Level::Info,
+    sleep(FLUSH).await;
+    log_info(
         "TearDownShutdownRegistry STOPPING",
         "ShutdownRegistry$ShutdownRegistryImpl",
-        text,
+        "Action controller has already completed, subsequent calls ignored.",
     );
-    let text = "Variable sampler shut down";
-    say(
-        Level::Info,
+    log_info(
         "TimeSeriesRepositoryImpl STOPPING",
         "TimeSeriesRepositoryImpl",
-        text,
+        "Variable sampler shut down",
     );
-    say(
-        Level::Info,
+    log_info(
         "HttpServerLauncher STOPPING",
         "JettyServerModule",
         "Shutting down embedded http server",
     );
     drop(ports);
-    say(
-        Level::Info,
-        "main",
-        "SchedulerMain",
-        "Application run() exited.",
-    );
+    log_info("main", "SchedulerMain", "Application run() exited.");
     let stays = matches!(end, End::Committed | End::NotRegistered) && !was_active;
     if stays {
         // A thread of the task-SLA client keeps the process alive, and its replica continues to vote.
@@ -523,31 +457,23 @@ async fn step_down(core: &Core) {
     if core.life.get() != Life::Dead {
         core.live(thread, Life::Dead);
     }
-    let election = core.election.borrow().clone();
-    if let Some(election) = election {
+    if let Some(election) = core.election.get() {
         // If ZooKeeper does not answer, the end of the session has the same effect.
-        let _ = tokio::time::timeout(LEAVE_WAIT, election.leave()).await;
+        let _ = time::timeout(LEAVE_WAIT, election.leave()).await;
     }
     core.registered.set(false);
     if core.storage.get() != Storage::Stopped {
         core.store(thread, Storage::Stopped);
     }
-    say(
-        Level::Info,
-        thread,
-        "Lifecycle",
-        "Shutting down application",
-    );
-    say(
-        Level::Info,
+    log_shutdown(thread);
+}
+
+/// Logs the first lines of a shutdown.
+pub fn log_shutdown(thread: &str) {
+    log_info(thread, "Lifecycle", "Shutting down application");
+    log_info(
         thread,
         "ShutdownRegistry$ShutdownRegistryImpl",
         "Executing 3 shutdown commands.",
     );
-}
-
-impl From<StorageError> for PracticeError {
-    fn from(error: StorageError) -> Self {
-        Self::Control(error.to_string())
-    }
 }

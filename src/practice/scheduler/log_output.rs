@@ -3,64 +3,55 @@
 
 use std::io::Write as _;
 
-/// How important a line is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Level {
-    /// `I`
-    Info,
-    /// `W`
-    Warn,
-    /// `E`
-    Error,
+pub fn log_info(thread: &str, logger: &str, text: &str) {
+    logback('I', thread, logger, text);
 }
 
-impl Level {
-    fn letter(self) -> char {
-        match self {
-            Self::Info => 'I',
-            Self::Warn => 'W',
-            Self::Error => 'E',
-        }
-    }
+pub fn log_warn(thread: &str, logger: &str, text: &str) {
+    logback('W', thread, logger, text);
 }
 
-/// A line of the Java part: `I1122 16:27:23.719 [thread, Logger] text `.
-pub fn say(level: Level, thread: &str, logger: &str, text: &str) {
-    let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.3f").to_string();
-    // The pattern of the real scheduler ends each message with a blank.
-    line(&format!(
-        "{}{now} [{thread}, {logger}] {text} \n",
-        level.letter()
-    ));
+pub fn log_error(thread: &str, logger: &str, text: &str) {
+    logback('E', thread, logger, text);
 }
 
-/// A line of libmesos: `I1122 16:27:23.719123 48658 replica.cpp:656] text`.
-pub fn mesos(level: Level, place: &str, text: &str) {
-    let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f").to_string();
-    let thread = rustix::process::getpid().as_raw_nonzero().get();
-    line(&format!(
-        "{}{now} {thread:>5} {place}] {text}\n",
-        level.letter()
-    ));
+pub fn mesos_info(place: &str, text: &str) {
+    glog('I', place, text);
 }
 
-/// A state machine's step.
+pub fn mesos_warn(place: &str, text: &str) {
+    glog('W', place, text);
+}
+
+pub fn mesos_error(place: &str, text: &str) {
+    glog('E', place, text);
+}
+
+/// Logs a state machine's step.
 pub fn transition(thread: &str, machine: &str, from: &str, to: &str) {
-    say(
-        Level::Info,
+    log_info(
         thread,
         "StateMachine",
         &format!("{machine} state machine transition {from} -> {to}"),
     );
 }
 
-/// A line that has no prefix.
-pub fn bare(text: &str) {
-    line(&format!("{text}\n"));
+/// Writes a line of the Java part: `I1122 16:27:23.719 [thread, Logger] text `.
+fn logback(level: char, thread: &str, logger: &str, text: &str) {
+    let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.3f");
+    // The pattern of the real scheduler ends each message with a blank.
+    bare(&format!("{level}{now} [{thread}, {logger}] {text} "));
 }
 
-fn line(text: &str) {
-    // One write per line keeps lines of several processes apart. With the log's disk full there is
-    // nobody to tell.
-    let _ = std::io::stderr().write_all(text.as_bytes());
+/// Writes a line of libmesos: `I1122 16:27:23.719123 48658 replica.cpp:656] text`.
+fn glog(level: char, place: &str, text: &str) {
+    let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f");
+    let thread = std::process::id();
+    bare(&format!("{level}{now} {thread:>5} {place}] {text}"));
+}
+
+/// Writes a line that has no prefix.
+pub fn bare(text: &str) {
+    // One write per line keeps lines of several processes apart. If the log's disk is full, there is nobody to tell.
+    let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
 }

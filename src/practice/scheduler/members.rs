@@ -5,58 +5,41 @@ use std::{cell::RefCell, time::Duration};
 
 use tokio::time::Instant;
 
-use crate::{error::PracticeError, plan::PlannedScheduler, zookeeper};
-
-use super::log_output::{Level, mesos};
+use super::log_output::mesos_info;
+use crate::{error::Result, plan::PlannedScheduler, zookeeper};
 
 /// The time for which an answer of `ZooKeeper` is reused. Members come and go with processes.
 const FRESH: Duration = Duration::from_millis(300);
 
 /// The group.
-pub struct Members {
-    source: Source,
-    last: RefCell<(Option<Instant>, Vec<String>)>,
-}
-
-enum Source {
+pub enum Members {
+    /// A fixed list of addresses.
     Fixed(Vec<String>),
     Group {
         client: zookeeper_client::Client,
         path: String,
+        /// The last answer, with its time.
+        last: RefCell<(Option<Instant>, Vec<String>)>,
     },
 }
 
 impl Members {
-    /// A fixed list of addresses.
-    pub fn fixed(peers: Vec<String>) -> Self {
-        Self {
-            source: Source::Fixed(peers),
-            last: RefCell::default(),
-        }
-    }
-
     /// Opens the group at this path, and creates it if necessary.
-    pub async fn group(
-        client: zookeeper_client::Client,
-        path: &str,
-    ) -> Result<Self, PracticeError> {
+    pub async fn group(client: zookeeper_client::Client, path: &str) -> Result<Self> {
         zookeeper::make_path(&client, path).await?;
-        Ok(Self {
-            source: Source::Group {
-                client,
-                path: path.to_owned(),
-            },
+        Ok(Self::Group {
+            client,
+            path: path.to_owned(),
             last: RefCell::default(),
         })
     }
 
     /// Joins the group until the session ends.
-    pub async fn join(&self, own: &PlannedScheduler) -> Result<(), PracticeError> {
-        let Source::Group { client, path } = &self.source else {
+    pub async fn join(&self, own: &PlannedScheduler) -> Result<()> {
+        let Self::Group { client, path, .. } = self else {
             return Ok(());
         };
-        mesos(
-            Level::Info,
+        mesos_info(
             "log.cpp:107",
             "Attempting to join replica to ZooKeeper group",
         );
@@ -67,34 +50,31 @@ impl Members {
 
     /// The addresses of all members.
     pub async fn list(&self) -> Vec<String> {
-        let (client, path) = match &self.source {
-            Source::Fixed(peers) => return peers.clone(),
-            Source::Group { client, path } => (client, path),
+        let (client, path, last) = match self {
+            Self::Fixed(peers) => return peers.clone(),
+            Self::Group { client, path, last } => (client, path, last),
         };
+        if let (Some(at), peers) = &*last.borrow()
+            && at.elapsed() < FRESH
         {
-            let last = self.last.borrow();
-            if last.0.is_some_and(|at| at.elapsed() < FRESH) {
-                return last.1.clone();
-            }
+            return peers.clone();
         }
         let mut peers = Vec::new();
-        for name in client.list_children(path).await.unwrap_or_default() {
-            if let Ok((data, _)) = client.get_data(&format!("{path}/{name}")).await {
-                let text = String::from_utf8_lossy(&data).into_owned();
-                peers.extend(text.split_once('@').map(|(_, address)| address.to_owned()));
+        for data in zookeeper::read_children(client, path, "").await {
+            if let Some((_, address)) = String::from_utf8_lossy(&data).split_once('@') {
+                peers.push(address.to_owned());
             }
         }
         peers.sort();
         // After a kill, the old process's node stays for a while, next to that of its successor.
         peers.dedup();
-        let mut last = self.last.borrow_mut();
+        let mut last = last.borrow_mut();
         if last.1 != peers {
             let pids: Vec<String> = peers
                 .iter()
                 .map(|peer| format!("log-replica(1)@{peer}"))
                 .collect();
-            mesos(
-                Level::Info,
+            mesos_info(
                 "network.hpp:480",
                 &format!("ZooKeeper group PIDs: {{ {} }}", pids.join(", ")),
             );

@@ -24,17 +24,16 @@ mod recovery;
 mod replica;
 #[cfg(test)]
 mod returning;
-mod state;
+pub mod state;
 mod summaries;
+pub mod thrift;
 mod vars;
 
 pub use driver::master_task;
 pub use election::uuid_from;
-pub use entry::{noop, replaced, snapshot, transaction};
+pub use entry::{noop, snapshot, transaction};
 pub use lifecycle::{CLASS, run};
 pub use recovery::file_name;
-pub use state::{BuildInfo, State, job_key_struct, set, status, task_status, text, with_status};
-pub use summaries::resources;
 
 /// The release that it reports.
 pub const VERSION: &str = "0.22.0";

@@ -13,21 +13,20 @@ use std::{
 };
 
 use hyper::StatusCode;
+use logs::replog::Status;
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::{net::TcpListener, sync::mpsc, task::spawn_local};
 
-use crate::{
-    error::PracticeError,
-    plan::PlannedScheduler,
-    web::{self, HttpRequest, HttpResponse, Server},
-};
-use logs::replog::Status;
-
 use super::{
     ballot::Ballot,
-    log_output::{Level, mesos},
+    log_output::{mesos_error, mesos_info, mesos_warn},
     members::Members,
-    replica::{Carried, PromiseRequest, Recovered, Replica},
+    replica::{Carried, Recovered, Replica},
+};
+use crate::{
+    error::{Context as _, Result},
+    plan::PlannedScheduler,
+    web::{self, HttpRequest, HttpResponse, Task},
 };
 
 /// The time limit for an answer. A replica on this machine answers in milliseconds, and a dead one refuses
@@ -38,7 +37,7 @@ const PEER_WAIT: Duration = Duration::from_secs(3);
 const RECOVER_PAUSE: Duration = Duration::from_millis(750);
 
 /// The reason why an append or an election failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum LogError {
     /// No majority answered.
     #[error("Timed out while trying to {0}")]
@@ -69,35 +68,31 @@ impl NativeLog {
         at: &PlannedScheduler,
         quorum: usize,
         members: Rc<Members>,
-    ) -> Result<(Rc<Self>, Server), PracticeError> {
-        let mut replica = Replica::open(path)?;
-        let own = at.libprocess_at();
-        replica.own = format!("log-replica(1)@{own}");
-        let client = hosts::tls::http_builder()
-            .map_err(PracticeError::Control)?
-            .no_proxy()
-            .redirect(reqwest::redirect::Policy::none())
-            .timeout(PEER_WAIT)
-            .build()
-            .map_err(|error| PracticeError::Control(error.to_string()))?;
+    ) -> Result<(Rc<Self>, Task)> {
+        let replica = Replica::open(path)?;
+        let client = web::client(|builder| builder.timeout(PEER_WAIT))?;
         let log = Rc::new(Self {
             replica: RefCell::new(replica),
             members,
             client,
             quorum,
-            own,
+            own: at.libprocess_at(),
             proposal: Cell::new(0),
             index: Cell::new(0),
         });
         let listener = TcpListener::bind(&log.own)
             .await
-            .map_err(PracticeError::io("listening for", path))?;
+            .context("listening for", path)?;
         let served = Rc::clone(&log);
         let server = web::serve(
             listener,
             Rc::new(move |asked| {
                 let log = Rc::clone(&served);
-                Box::pin(async move { Some(log.answer(&asked)) })
+                Box::pin(async move {
+                    Some(log.answer(&asked).unwrap_or_else(|why| {
+                        web::plain(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", why)
+                    }))
+                })
             }),
         );
         Ok((log, server))
@@ -105,14 +100,9 @@ impl NativeLog {
 
     /// Begins recovery, which ends when the replica votes. If it already votes, this ends immediately.
     pub fn start_recovery(self: &Rc<Self>) {
-        mesos(Level::Info, "recover.cpp:451", "Starting replica recovery");
-        let status = self.replica.borrow().status();
-        mesos(
-            Level::Info,
-            "recover.cpp:477",
-            &format!("Replica is in {status} status"),
-        );
-        if status != Status::Voting {
+        mesos_info("recover.cpp:451", "Starting replica recovery");
+        self.log_status();
+        if self.status() != Status::Voting {
             let log = Rc::clone(self);
             spawn_local(async move { log.recover().await });
         }
@@ -120,36 +110,32 @@ impl NativeLog {
 
     /// The replica's status.
     pub fn status(&self) -> Status {
-        self.replica.borrow().status()
+        self.replica.borrow().status
     }
 
-    fn answer(&self, asked: &HttpRequest) -> HttpResponse {
-        let from = asked
-            .headers
-            .get("x-from")
-            .and_then(|value| value.to_str().ok())
-            .unwrap_or("?")
-            .to_owned();
+    fn log_status(&self) {
+        mesos_info(
+            "recover.cpp:477",
+            &format!("Replica is in {} status", self.status()),
+        );
+    }
+
+    fn answer(&self, asked: &HttpRequest) -> Result<HttpResponse, String> {
+        let from = asked.header("x-from").unwrap_or("?");
         let mut replica = self.replica.borrow_mut();
-        let answered =
-            match asked.path.as_str() {
-                "/log-replica(1)/recover" => Ok(web::json(&replica.recover(&from))),
-                "/log-replica(1)/promise" => body(asked)
-                    .and_then(|ask| replica.promise(&from, &ask))
-                    .map(|answer| web::json(&answer)),
-                "/log-replica(1)/write" => body(asked)
-                    .and_then(|ask| replica.write(&from, &ask))
-                    .map(|answer| match answer {
-                        Some(answer) => web::json(&answer),
-                        None => web::empty(StatusCode::NO_CONTENT),
-                    }),
-                "/log-replica(1)/learned" => body(asked)
-                    .and_then(|action| replica.learn(&from, &action))
-                    .map(|()| web::empty(StatusCode::OK)),
-                _ => return web::empty(StatusCode::NOT_FOUND),
-            };
-        answered
-            .unwrap_or_else(|why| web::plain(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", why))
+        Ok(match asked.path.as_str() {
+            "/log-replica(1)/recover" => web::json(&replica.recover(from)),
+            "/log-replica(1)/promise" => web::json(&replica.promise(from, &asked.json()?)?),
+            "/log-replica(1)/write" => match replica.write(from, asked.json()?)? {
+                Some(answer) => web::json(&answer),
+                None => web::empty(StatusCode::NO_CONTENT),
+            },
+            "/log-replica(1)/learned" => {
+                replica.learn(from, &asked.json()?)?;
+                web::empty(StatusCode::OK)
+            }
+            _ => web::empty(StatusCode::NOT_FOUND),
+        })
     }
 
     /// Asks one member. Returns `None` if it does not answer.
@@ -164,22 +150,17 @@ impl NativeLog {
             .body(ask)
             .send()
             .await;
-        let response = match response {
-            Ok(response) if response.status().is_success() => response,
-            Ok(_) => return None,
+        match response {
+            Ok(response) if response.status().is_success() => web::decode(response).await,
+            Ok(_) => None,
             Err(_) => {
                 let text = format!(
                     "Failed to send to '{peer}', connect: Failed to connect to {peer}: Connection refused"
                 );
-                mesos(Level::Warn, "process.cpp:1917", &text);
-                return None;
+                mesos_warn("process.cpp:1917", &text);
+                None
             }
-        };
-        let bytes = response.bytes().await.ok()?;
-        if bytes.is_empty() {
-            return serde_json::from_str("null").ok();
         }
-        serde_json::from_slice(&bytes).ok()
     }
 
     /// Asks every member, this one included, and returns the answers as they come. The question reaches all of them,
@@ -211,21 +192,12 @@ impl NativeLog {
                     Ok(true) => return,
                     Ok(false) => {}
                     Err(why) => {
-                        mesos(
-                            Level::Error,
-                            "recover.cpp:560",
-                            &format!("Failed to recover: {why}"),
-                        );
+                        mesos_error("recover.cpp:560", &format!("Failed to recover: {why}"));
                     }
                 }
             }
             tokio::time::sleep(RECOVER_PAUSE).await;
-            let status = self.status();
-            mesos(
-                Level::Info,
-                "recover.cpp:477",
-                &format!("Replica is in {status} status"),
-            );
+            self.log_status();
         }
     }
 
@@ -234,11 +206,13 @@ impl NativeLog {
         let mut answers = self.broadcast::<Recovered>("recover", &()).await;
         let (mut voting, mut empty) = (Vec::new(), 0);
         while let Some(answer) = answers.recv().await {
-            let text = format!(
-                "Received a recover response from a replica in {} status",
-                answer.status
+            mesos_info(
+                "recover.cpp:197",
+                &format!(
+                    "Received a recover response from a replica in {} status",
+                    answer.status
+                ),
             );
-            mesos(Level::Info, "recover.cpp:197", &text);
             match answer.status {
                 Status::Voting => voting.push(answer),
                 Status::Empty => empty += 1,
@@ -253,25 +227,20 @@ impl NativeLog {
         }
         if empty + 1 >= self.quorum * 2 && !*warned {
             *warned = true;
-            mesos(Level::Warn, "recover.cpp:388", NOT_INITIALIZED);
+            mesos_warn("recover.cpp:388", NOT_INITIALIZED);
         }
         Ok(false)
     }
 
     async fn catch_up(self: &Rc<Self>, begin: u64, end: u64) -> Result<(), LogError> {
         self.set_status(Status::Recovering)?;
-        mesos(
-            Level::Info,
+        mesos_info(
             "recover.cpp:568",
             &format!("Starting catch-up from position {begin} to {end}"),
         );
         self.learn_all(0, begin, end).await?;
         self.set_status(Status::Voting)?;
-        mesos(
-            Level::Info,
-            "recover.cpp:582",
-            "Successfully joined the Paxos group",
-        );
+        mesos_info("recover.cpp:582", "Successfully joined the Paxos group");
         Ok(())
     }
 
@@ -291,8 +260,7 @@ impl NativeLog {
     }
 
     fn set_status(&self, status: Status) -> Result<(), LogError> {
-        mesos(
-            Level::Info,
+        mesos_info(
             "recover.cpp:554",
             &format!("Updating replica status to {status}"),
         );
@@ -309,38 +277,30 @@ impl NativeLog {
             return Err(LogError::NoQuorum("get elected"));
         }
         // One more than the local replica promised. A higher number from the last attempt is not remembered.
-        let proposal = self.replica.borrow().promised() + 1;
+        let proposal = self.replica.borrow().promised + 1;
         self.proposal.set(proposal);
-        let index = match self
-            .ballot(
-                "promise",
-                &PromiseRequest {
-                    proposal,
-                    position: None,
-                },
-            )
-            .await
-        {
+        let index = match self.promise(proposal, None).await {
             Ballot::Accepted(answers) => answers.iter().map(|answer| answer.end).max().unwrap_or(0),
             Ballot::Outbid(_) => return Err(LogError::Lost),
             Ballot::Ignored(ignored) => {
-                let text =
-                    format!("Aborting implicit promise request because {ignored} ignores received");
-                mesos(Level::Info, "consensus.cpp:358", &text);
+                mesos_info(
+                    "consensus.cpp:358",
+                    &format!(
+                        "Aborting implicit promise request because {ignored} ignores received"
+                    ),
+                );
                 return Err(LogError::NoQuorum("get elected"));
             }
             Ballot::Unanswered => return Err(LogError::NoQuorum("get elected")),
         };
         self.index.set(index);
-        mesos(
-            Level::Info,
+        mesos_info(
             "coordinator.cpp:238",
             "Coordinator attempting to fill missing positions",
         );
-        let begin = self.replica.borrow().range().0;
+        let begin = self.replica.borrow().begin;
         self.learn_all(proposal + 1, begin, index).await?;
-        mesos(
-            Level::Info,
+        mesos_info(
             "log.cpp:607",
             &format!("Writer started with ending position {index}"),
         );
@@ -370,7 +330,7 @@ impl NativeLog {
     }
 
     /// Returns the appended entries that were not truncated, in order.
-    pub fn read(&self) -> Vec<(u64, Vec<u8>)> {
+    pub fn read(&self) -> Vec<Vec<u8>> {
         self.replica.borrow().entries()
     }
 }
@@ -384,7 +344,3 @@ mesos-log initialize --path=<PATH>)? Note that all
 replicas are not initialized and the above command
 needs to be run on each host!
 ----------------------------------------------------------------------";
-
-fn body<T: DeserializeOwned>(asked: &HttpRequest) -> Result<T, String> {
-    serde_json::from_slice(&asked.body).map_err(|error| error.to_string())
-}

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use hyper::{StatusCode, header};
+use aurora::value::{Struct, Value};
+use hyper::{StatusCode, header::HeaderValue};
 use serde_json::{Value as Json, json};
 
-use crate::web::{self, HttpResponse};
-use aurora::value::{Struct, Value};
-
 use super::{
-    core::{Core, Storage},
-    state::{State, status, structs, task_id, task_job, task_status, text},
+    core::{Core, Life, Storage},
+    state::{State, job_path, mode, status, task_id, task_job},
+    thrift::{i32_of, structs, text},
     vars,
 };
+use crate::web::{self, HttpResponse};
 
 const HTML: &str = "text/html;charset=utf-8";
-const TEXT: &str = "text/plain;charset=utf-8";
+pub const TEXT: &str = "text/plain;charset=utf-8";
 /// Services of a leader that is active.
 const LED_SERVICES: [&str; 12] = [
     "SnapshotService",
@@ -50,21 +50,19 @@ pub fn failed(message: &str) -> HttpResponse {
          <title>Error 500 {shown}</title>\n</head>\n<body><h2>HTTP ERROR 500 {shown}</h2>\n<table>\n\
          <tr><th>STATUS:</th><td>500</td></tr>\n<tr><th>MESSAGE:</th><td>{shown}</td></tr>\n</table>\n</body>\n</html>\n"
     );
-    let mut answer = web::plain(
+    let answer = web::plain(
         StatusCode::INTERNAL_SERVER_ERROR,
         "text/html;charset=iso-8859-1",
         body,
     );
-    let never = header::HeaderValue::from_static("must-revalidate,no-cache,no-store");
-    answer.headers_mut().insert(header::CACHE_CONTROL, never);
-    answer
+    web::with_header(answer, "cache-control", "must-revalidate,no-cache,no-store")
 }
 
 /// Pages of every scheduler.
 pub fn own(core: &Core, first: &str) -> HttpResponse {
     match first {
         "services" => {
-            let active = core.life.get() == super::core::Life::Active;
+            let active = core.life.get() == Life::Active;
             let led = LED_SERVICES.iter().filter(|_| active);
             let all = led
                 .chain(&SERVICES)
@@ -82,8 +80,8 @@ pub fn own(core: &Core, first: &str) -> HttpResponse {
             "org.jboss.resteasy.spi.UnhandledException: \
              org.apache.aurora.scheduler.storage.Storage$TransientStorageException: Storage is not READY",
         ),
-        "" => html("text/html", "Aurora"),
-        _ => html(HTML, "Aurora"),
+        "" => html("text/html"),
+        _ => html(HTML),
     }
 }
 
@@ -92,20 +90,20 @@ pub fn led(core: &Core, first: &str, path: &str) -> HttpResponse {
     let state = core.state.borrow();
     match first {
         "cron" => {
-            let all = state.crons.iter().map(|((role, environment, name), job)| {
-                (
-                    format!("{role}/{environment}/{name}"),
-                    Json::from(text(job, 4)),
-                )
-            });
-            web::json(&json!({ "scheduled": all.collect::<serde_json::Map<_, _>>() }))
+            let all: Json = state
+                .crons
+                .iter()
+                .map(|(key, job)| (job_path(key), text(job, 4)))
+                .collect();
+            web::json(&json!({ "scheduled": all }))
         }
         "quotas" => {
-            let all = state
+            let all: Json = state
                 .quotas
                 .iter()
-                .map(|(role, quota)| (role.clone(), amounts(quota)));
-            web::json(&Json::Object(all.collect()))
+                .map(|(role, quota)| (role, amounts(quota)))
+                .collect();
+            web::json(&all)
         }
         "maintenance" => web::json(&maintenance(&state)),
         "offers" => web::json(&json!([])),
@@ -120,66 +118,50 @@ pub fn led(core: &Core, first: &str, path: &str) -> HttpResponse {
             },
         })),
         "mname" => named(&state, path),
-        "agents" | "slaves" | "utilization" => html(HTML, "Aurora"),
-        _ => html("text/html", "Aurora"),
+        "agents" | "slaves" | "utilization" => html(HTML),
+        _ => html("text/html"),
     }
 }
 
-fn html(content_type: &str, title: &str) -> HttpResponse {
+fn html(content_type: &str) -> HttpResponse {
     web::plain(
         StatusCode::OK,
         content_type,
-        format!("<!doctype html>\n<title>{title}</title>\n"),
+        "<!doctype html>\n<title>Aurora</title>\n",
     )
 }
 
 fn amounts(quota: &Struct) -> Json {
-    let mut all = serde_json::Map::new();
-    for resource in structs(quota, 4) {
-        match resource.fields.first() {
-            Some((1, Value::Double(cpus))) => all.insert("cpu_cores".to_owned(), Json::from(*cpus)),
-            Some((2, Value::I64(ram))) => all.insert("ram_mb".to_owned(), Json::from(*ram)),
-            Some((3, Value::I64(disk))) => all.insert("disk_mb".to_owned(), Json::from(*disk)),
+    structs(quota, 4)
+        .filter_map(|resource| match resource.fields.first()? {
+            (1, Value::Double(cpus)) => Some(("cpu_cores", json!(cpus))),
+            (2, Value::I64(ram)) => Some(("ram_mb", json!(ram))),
+            (3, Value::I64(disk)) => Some(("disk_mb", json!(disk))),
             _ => None,
-        };
-    }
-    Json::Object(all)
+        })
+        .collect()
 }
 
 /// Hosts by their maintenance; those that are drained with the tasks that are still on them.
 fn maintenance(state: &State) -> Json {
-    let [scheduled, draining, drained] = [2, 3, 4].map(|wanted| -> Vec<String> {
-        let hosts = state
-            .hosts
-            .values()
-            .filter(|host| host.get(3).and_then(Value::as_i32) == Some(wanted));
-        hosts.map(|host| text(host, 1)).collect()
-    });
-    let draining: serde_json::Map<String, Json> = draining
-        .into_iter()
-        .map(|host| {
-            let there = state.tasks.values().filter(|task| {
-                status::ON_AGENT.contains(&task_status(task))
-                    && task
-                        .rec(1)
-                        .is_some_and(|assigned| text(assigned, 3) == host)
-            });
-            let tasks = there.map(task_id).collect();
-            (host, tasks)
-        })
+    let [scheduled, draining, drained] =
+        [mode::SCHEDULED, mode::DRAINING, mode::DRAINED].map(|mode| {
+            state
+                .hosts_in(mode)
+                .map(|host| text(host, 1))
+                .collect::<Vec<_>>()
+        });
+    let draining: Json = draining
+        .iter()
+        .map(|host| (host, state.tasks_on(host).map(task_id).collect::<Json>()))
         .collect();
     json!({ "SCHEDULED": scheduled, "DRAINING": draining, "DRAINED": drained })
 }
 
 fn pending(state: &State) -> Json {
     let mut jobs: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for task in state
-        .tasks
-        .values()
-        .filter(|task| task_status(task) == status::PENDING)
-    {
-        let (role, environment, job) = task_job(task);
-        jobs.entry(format!("{role}/{environment}/{job}"))
+    for task in state.tasks_in(status::PENDING) {
+        jobs.entry(job_path(&task_job(task)))
             .or_default()
             .push(task_id(task));
     }
@@ -201,11 +183,9 @@ fn named(state: &State, path: &str) -> HttpResponse {
         return web::plain(StatusCode::BAD_REQUEST, "application/octet-stream", usage);
     };
     let wanted = (role.to_owned(), environment.to_owned(), job.to_owned());
-    let place = state.tasks.values().find_map(|task| {
+    let location = state.tasks_in(status::RUNNING).find_map(|task| {
         let assigned = task.rec(1)?;
-        let fits = task_status(task) == status::RUNNING
-            && task_job(task) == wanted
-            && assigned.get(6).and_then(Value::as_i32) == instance.parse().ok();
+        let fits = task_job(task) == wanted && i32_of(assigned, 6) == instance.parse().ok();
         let Some(Value::Map(ports)) = assigned.get(5).filter(|_| fits) else {
             return None;
         };
@@ -217,10 +197,8 @@ fn named(state: &State, path: &str) -> HttpResponse {
             .as_i32()?;
         Some(format!("http://{}:{port}/", text(assigned, 3)))
     });
-    let Some(location) = place.and_then(|place| place.parse().ok()) else {
-        return web::plain(StatusCode::NOT_FOUND, TEXT, "No such live instance found.");
-    };
-    let mut answer = web::empty(StatusCode::TEMPORARY_REDIRECT);
-    answer.headers_mut().insert(header::LOCATION, location);
-    answer
+    match location.filter(|location| HeaderValue::from_str(location).is_ok()) {
+        Some(location) => web::redirect(&location),
+        None => web::plain(StatusCode::NOT_FOUND, TEXT, "No such live instance found."),
+    }
 }

@@ -4,23 +4,27 @@
 //! two schedulers report that they lead.
 
 use std::{
-    path::PathBuf,
+    cell::RefMut,
+    fs,
+    path::Path,
     time::{Duration, Instant},
 };
-
-use hyper::StatusCode;
 
 use aurora::{
     tbinary::{Reader, TBinaryError, encode_struct},
     value::{Struct, TType},
 };
+use hyper::StatusCode;
 
 use super::{
-    super::layout::has_space,
     core::{Core, End, Life, Storage, StorageError},
-    log_output::{Level, bare, say},
+    driver::log_exit,
+    lifecycle::log_shutdown,
+    log_output::{bare, log_error, log_info, log_warn},
     state::{BuildInfo, State},
+    thrift::items_of,
 };
+use crate::{layout::has_space, plan::now_ms};
 
 /// A length that no Java array can have. The real scheduler runs out of memory because of it.
 const LENGTH_TOO_LONG: i32 = i32::MAX;
@@ -29,8 +33,10 @@ const LINGER: Duration = Duration::from_millis(900);
 /// The class in front of a recovery's own errors, in the log.
 const CLASS: &str = "org.apache.aurora.scheduler.storage.backup.Recovery$RecoveryException";
 
+const TRUNCATED: &str = "Failed to decode backup org.apache.thrift.transport.TTransportException";
+const BACKUP_LOGGER: &str = "StorageBackup$StorageBackupImpl";
+
 /// The reason why a call fails.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CallError {
     /// An exception of this class with this message.
     Thrown(&'static str, Option<String>),
@@ -59,13 +65,13 @@ fn thrown(text: impl Into<String>) -> CallError {
 }
 
 /// The directory of the backups.
-fn dir(core: &Core) -> PathBuf {
-    PathBuf::from(core.flags.text("backup_dir"))
+fn dir(core: &Core) -> &Path {
+    Path::new(core.flags.text("backup_dir"))
 }
 
 /// Returns every name in the directory, unsorted.
 pub fn list(core: &Core) -> Vec<String> {
-    let entries = std::fs::read_dir(dir(core)).into_iter().flatten().flatten();
+    let entries = fs::read_dir(dir(core)).into_iter().flatten().flatten();
     entries
         .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .collect()
@@ -82,7 +88,7 @@ pub fn stage(core: &Core, name: Option<&str>) -> Result<(), CallError> {
     }
     let shown = path.display().to_string();
     let shown = shown.trim_end_matches('/');
-    let bytes = std::fs::read(&path).map_err(|error| {
+    let bytes = fs::read(&path).map_err(|error| {
         let why = if path.is_dir() {
             "Is a directory".to_owned()
         } else {
@@ -93,12 +99,7 @@ pub fn stage(core: &Core, name: Option<&str>) -> Result<(), CallError> {
         ))
     })?;
     let snapshot = decode(&bytes)?;
-    say(
-        Level::Info,
-        "qtp-api",
-        "SnapshotterImpl",
-        "Restoring snapshot.",
-    );
+    log_info("qtp-api", "SnapshotterImpl", "Restoring snapshot.");
     let state = State::from_snapshot(&snapshot);
     let mut staged = core.staged.borrow_mut();
     if staged.is_some() {
@@ -126,135 +127,79 @@ fn refusal(error: &TBinaryError) -> CallError {
             length: LENGTH_TOO_LONG,
             ..
         } => CallError::Http(StatusCode::INTERNAL_SERVER_ERROR),
-        _ => thrown("Failed to decode backup org.apache.thrift.transport.TTransportException"),
+        _ => thrown(TRUNCATED),
     }
 }
 
 /// For the real decoder, a field of an unknown type has no length: it continues right after the field's head.
 fn skip_unknown(bytes: &[u8]) -> Result<Struct, CallError> {
-    const HEAD: usize = 3;
     let mut snapshot = Struct::new();
     let mut rest = bytes;
     loop {
-        let Some((&kind, _)) = rest.split_first() else {
-            return Err(refusal(&TBinaryError::Truncated {
-                at: bytes.len(),
-                needed: 1,
-            }));
-        };
-        if kind == 0 {
-            return Ok(snapshot);
-        }
-        let Some((head, value)) = rest.split_at_checked(HEAD) else {
-            return Err(refusal(&TBinaryError::Truncated {
-                at: bytes.len(),
-                needed: HEAD,
-            }));
-        };
-        rest = value;
-        if let Some(kind) = TType::from_code(kind) {
-            let mut reader = Reader::new(value);
-            let value = reader.value(kind).map_err(|error| refusal(&error))?;
-            rest = rest.get(reader.offset()..).unwrap_or_default();
-            let id = head
-                .get(1..)
-                .and_then(|id| id.try_into().ok())
-                .map_or(0, i16::from_be_bytes);
-            snapshot.fields.push((id, value));
+        match rest {
+            [0, ..] => return Ok(snapshot),
+            [kind, high, low, after @ ..] => {
+                rest = after;
+                if let Some(kind) = TType::from_code(*kind) {
+                    let mut reader = Reader::new(after);
+                    let value = reader.value(kind).map_err(|error| refusal(&error))?;
+                    snapshot
+                        .fields
+                        .push((i16::from_be_bytes([*high, *low]), value));
+                    rest = after.get(reader.offset()..).unwrap_or_default();
+                }
+            }
+            _ => return Err(thrown(TRUNCATED)),
         }
     }
 }
 
-/// Calls a function with the staged state.
-pub fn staged<T>(core: &Core, look: impl FnOnce(&mut State) -> T) -> Result<T, CallError> {
-    core.staged
-        .borrow_mut()
-        .as_mut()
-        .map(look)
-        .ok_or_else(|| thrown("No backup loaded."))
-}
-
-/// Discards the staged backup.
-pub fn unload(core: &Core) {
-    *core.staged.borrow_mut() = None;
+/// Returns the staged state.
+pub fn staged(core: &Core) -> Result<RefMut<'_, State>, CallError> {
+    RefMut::filter_map(core.staged.borrow_mut(), Option::as_mut)
+        .map_err(|_| thrown("No backup loaded."))
 }
 
 /// Replaces the log's content by the staged state, and ends this scheduler.
 pub async fn commit(core: &Core) -> Result<(), CallError> {
-    let snapshot = staged(core, |state| {
-        (
-            state.to_snapshot(state.timestamp, BuildInfo::Restored),
-            state.tasks.len(),
-        )
-    });
-    let (snapshot, tasks) = snapshot?;
+    let snapshot =
+        staged(core).map(|state| state.to_snapshot(state.timestamp, BuildInfo::Restored))?;
     let _writing = core.write_lock.lock().await;
     core.ready()?;
-    deduplication(tasks);
+    deduplication(&snapshot);
     core.write_snapshot(&snapshot).await?;
     let thread = "qtp-api";
-    say(
-        Level::Info,
-        thread,
-        "Lifecycle",
-        "Shutting down application",
-    );
-    say(
-        Level::Info,
-        thread,
-        "ShutdownRegistry$ShutdownRegistryImpl",
-        "Executing 3 shutdown commands.",
-    );
-    let election = core.election.borrow().clone();
-    if let Some(election) = election {
+    log_shutdown(thread);
+    if let Some(election) = core.election.get() {
         election.leave().await;
     }
-    say(
-        Level::Info,
-        thread,
-        "ZooKeeper",
-        "Session: 0x1000015398f0042 closed",
-    );
+    log_info(thread, "ZooKeeper", "Session: 0x1000015398f0042 closed");
     let was_active = core.life.get() == Life::Active;
     core.live(thread, Life::Dead);
     if was_active {
         not_left(thread);
-        say(
-            Level::Info,
-            "BlockingDriverJoin",
-            "SchedulerLifecycle",
-            "Driver exited, terminating lifecycle.",
-        );
+        log_exit();
         core.live("BlockingDriverJoin", Life::Dead);
-        let text = "Shutdown already invoked, ignoring extra call.";
-        say(
-            Level::Info,
+        log_info(
             "BlockingDriverJoin",
             "SchedulerLifecycle",
-            text,
+            "Shutdown already invoked, ignoring extra call.",
         );
     }
     core.store(thread, Storage::Stopped);
-    say(
-        Level::Info,
+    log_info(
         "SlaManager STOPPING",
         "SlaManager",
         "Shutting down SlaManager async http client.",
     );
-    say(
-        Level::Info,
+    log_info(
         "CronLifecycle STOPPING",
         "CronLifecycle",
         "Shutting down Quartz cron scheduler.",
     );
     // Another scheduler already leads, but this one still answers that it does.
     tokio::time::sleep(LINGER).await;
-    say(
-        Level::Info,
-        "main",
-        "SchedulerMain",
-        "Stopping scheduler services.",
-    );
+    log_info("main", "SchedulerMain", "Stopping scheduler services.");
     core.end(End::Committed);
     Ok(())
 }
@@ -263,7 +208,7 @@ pub async fn commit(core: &Core) -> Result<(), CallError> {
 fn not_left(thread: &str) {
     let text = "Failed to leave leadership: org.apache.aurora.common.zookeeper.SingletonService$LeaveException: \
                 Failed to abdicate leadership of group at /aurora/scheduler";
-    say(Level::Warn, thread, "SchedulerLifecycle", text);
+    log_warn(thread, "SchedulerLifecycle", text);
     for place in [
         "scheduler.discovery.CuratorSingletonService$1$1.leave(CuratorSingletonService.java:172)",
         "scheduler.SchedulerLifecycle$6.accept(SchedulerLifecycle.java:285)",
@@ -276,8 +221,7 @@ fn not_left(thread: &str) {
         "Caused by: java.io.IOException: java.lang.IllegalStateException: instance must be started before calling this method",
     );
     bare("");
-    say(
-        Level::Info,
+    log_info(
         "main-EventThread",
         "ClientCnxn",
         "EventThread shut down for session: 0x1000015398f0042",
@@ -285,40 +229,29 @@ fn not_left(thread: &str) {
 }
 
 /// Logs the lines that the real scheduler logs about a snapshot.
-fn deduplication(tasks: usize) {
+fn deduplication(snapshot: &Struct) {
+    let tasks = items_of(snapshot, 4).len();
     let logger = "SnapshotDeduplicator$SnapshotDeduplicatorImpl";
-    let text = format!("Starting deduplication of a snapshot with {tasks} tasks.");
-    say(Level::Info, "qtp-api", logger, &text);
+    log_info(
+        "qtp-api",
+        logger,
+        &format!("Starting deduplication of a snapshot with {tasks} tasks."),
+    );
     // The practice log has no deduplication, so the ratio is 100.
-    let ratio = if tasks == 0 {
-        "NaN".to_owned()
-    } else {
-        "100".to_owned()
-    };
+    let ratio = if tasks == 0 { "NaN" } else { "100" };
     let text = format!(
         "Finished deduplicating snapshot. Deduplication ratio: {tasks}/{tasks} = {ratio}%."
     );
-    say(Level::Info, "qtp-api", logger, &text);
+    log_info("qtp-api", logger, &text);
 }
 
 /// Writes a snapshot into the log, and a backup if one is due or requested.
 pub async fn snapshot(core: &Core) -> Result<(), CallError> {
     let _writing = core.write_lock.lock().await;
     core.ready()?;
-    say(
-        Level::Info,
-        "SnapshotService",
-        "SnapshotService",
-        "Creating snapshot",
-    );
-    let (snapshot, tasks) = {
-        let state = core.state.borrow();
-        (
-            state.to_snapshot(core.now(), BuildInfo::Own),
-            state.tasks.len(),
-        )
-    };
-    deduplication(tasks);
+    log_info("SnapshotService", "SnapshotService", "Creating snapshot");
+    let snapshot = core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own);
+    deduplication(&snapshot);
     core.write_snapshot(&snapshot).await?;
     {
         let state = core.state.borrow();
@@ -330,11 +263,10 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
             state.tasks.len(),
             state.updates.len()
         );
-        say(Level::Info, "SnapshotService", "SnapshotService", &text);
+        log_info("SnapshotService", "SnapshotService", &text);
     }
     let interval = core.plan.wait(core.flags.time("backup_interval"));
-    let since = core.last_backup.get().unwrap_or(core.started).elapsed();
-    if since >= interval {
+    if core.last_backup.get().elapsed() >= interval {
         save(core, &snapshot);
     }
     Ok(())
@@ -343,36 +275,32 @@ pub async fn snapshot(core: &Core) -> Result<(), CallError> {
 /// Makes a backup of the state at once. A failure is only logged, as in the real one.
 pub fn backup_now(core: &Core) -> Result<(), CallError> {
     core.ready()?;
-    let snapshot = core.state.borrow().to_snapshot(core.now(), BuildInfo::Own);
+    let snapshot = core.state.borrow().to_snapshot(now_ms(), BuildInfo::Own);
     save(core, &snapshot);
     Ok(())
 }
 
 fn save(core: &Core, snapshot: &Struct) {
-    core.last_backup.set(Some(Instant::now()));
+    core.last_backup.set(Instant::now());
     // The name is in the zone of the host, to the minute. A second backup in the same minute replaces the first.
     let name = file_name(&jiff::Zoned::now());
     let temp = dir(core).join(format!("temp_{name}"));
-    let text = format!("Saving backup to {}", temp.display());
-    say(
-        Level::Info,
+    log_info(
         "qtp-api",
-        "StorageBackup$StorageBackupImpl",
-        &text,
+        BACKUP_LOGGER,
+        &format!("Saving backup to {}", temp.display()),
     );
-    let saved = has_space(&dir(core))
-        .and_then(|()| std::fs::write(&temp, encode_struct(snapshot)))
-        .and_then(|()| std::fs::rename(&temp, dir(core).join(&name)));
+    let saved = has_space(dir(core))
+        .and_then(|()| fs::write(&temp, encode_struct(snapshot)))
+        .and_then(|()| fs::rename(&temp, dir(core).join(&name)));
     match saved {
         Ok(()) => core.count("scheduler_backup_success", 1),
         Err(error) => {
             core.count("scheduler_backup_failed", 1);
-            let text = format!("Failed to prepare backup {name}: {error}");
-            say(
-                Level::Error,
+            log_error(
                 "qtp-api",
-                "StorageBackup$StorageBackupImpl",
-                &text,
+                BACKUP_LOGGER,
+                &format!("Failed to prepare backup {name}: {error}"),
             );
         }
     }
@@ -385,10 +313,8 @@ pub fn file_name(at: &jiff::Zoned) -> String {
 }
 
 fn prune(core: &Core) {
-    let mut names: Vec<String> = list(core)
-        .into_iter()
-        .filter(|name| name.starts_with("scheduler-backup-"))
-        .collect();
+    let mut names = list(core);
+    names.retain(|name| name.starts_with("scheduler-backup-"));
     names.sort();
     let keep = usize::try_from(core.flags.int("max_saved_backups")).unwrap_or(usize::MAX);
     let outdated = names.len().saturating_sub(keep);
@@ -405,14 +331,9 @@ fn prune(core: &Core) {
         old.len(),
         old.join(", ")
     );
-    say(
-        Level::Info,
-        "qtp-api",
-        "StorageBackup$StorageBackupImpl",
-        &text,
-    );
+    log_info("qtp-api", BACKUP_LOGGER, &text);
     for path in old {
         // The next backup tries to delete it again.
-        let _ = std::fs::remove_file(path);
+        let _ = fs::remove_file(path);
     }
 }

@@ -6,15 +6,17 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use logs::replog::{Action, ActionKind, Status};
 use serde::{Deserialize, Serialize};
 
-use crate::{error::PracticeError, replica_store::ReplicaStore};
-use logs::replog::{Action, ActionKind, Status};
-
-use super::log_output::{Level, mesos};
+use super::log_output::{mesos_error, mesos_info};
+use crate::{
+    error::{PracticeError, Result},
+    replica_store::{ReplicaStore, StoreError},
+};
 
 /// The content of an action that one replica sends to another.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Carried {
     /// Nothing.
@@ -28,7 +30,7 @@ pub enum Carried {
 }
 
 /// A performed action, as it travels between replicas.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Performed {
     pub position: u64,
     /// Under which proposal it was promised.
@@ -37,29 +39,26 @@ pub struct Performed {
     pub performed: u64,
     /// Whether it is decided.
     pub learned: bool,
-    /// Its content.
     pub carried: Carried,
 }
 
 /// Asks for a promise; without a position, for the whole log.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct PromiseRequest {
     pub proposal: u64,
     pub position: Option<u64>,
 }
 
 /// Asks for a write.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct WriteRequest {
     pub proposal: u64,
-    /// Where.
     pub position: u64,
-    /// What.
     pub carried: Carried,
 }
 
 /// How a replica answers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Vote {
     /// Yes.
@@ -71,7 +70,7 @@ pub enum Vote {
 }
 
 /// The answer to a promise or a write.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Answered {
     pub vote: Vote,
     /// The proposal that counts.
@@ -83,7 +82,7 @@ pub struct Answered {
 }
 
 /// The answer to a recover request.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Recovered {
     /// The replica's status.
     pub status: Status,
@@ -94,36 +93,33 @@ pub struct Recovered {
 }
 
 /// A replica on its store.
-#[derive(Debug)]
 pub struct Replica {
     store: ReplicaStore,
-    status: Status,
-    promised: u64,
+    pub status: Status,
+    /// The proposal that it promised for the whole log.
+    pub promised: u64,
     /// Learned or not, by position, of everything from `begin` on.
     known: BTreeMap<u64, bool>,
-    begin: u64,
+    pub begin: u64,
     end: u64,
-    /// Its own address, for the lines of its log.
-    pub own: String,
 }
 
 impl Replica {
     /// Opens the replica, and logs the same lines as a real one.
-    pub fn open(path: &Path) -> Result<Self, PracticeError> {
-        let (store, restored) = ReplicaStore::open(path).map_err(|error| PracticeError::Log {
-            doing: "opening",
-            path: path.to_owned(),
-            why: error.to_string(),
-        })?;
+    pub fn open(path: &Path) -> Result<Self> {
+        let (store, restored) =
+            ReplicaStore::open(path).map_err(|error| PracticeError::log("opening", path, error))?;
         let mut known = BTreeMap::new();
         for (action, _) in store.read(restored.begin..=restored.end) {
             known.insert(action.position, action.learned == Some(true));
         }
-        let text = format!(
-            "Replica recovered with log positions {} -> {} with {} holes and {} unlearned",
-            restored.begin, restored.end, restored.holes, restored.unlearned
+        mesos_info(
+            "replica.cpp:779",
+            &format!(
+                "Replica recovered with log positions {} -> {} with {} holes and {} unlearned",
+                restored.begin, restored.end, restored.holes, restored.unlearned
+            ),
         );
-        mesos(Level::Info, "replica.cpp:779", &text);
         Ok(Self {
             store,
             status: restored.status,
@@ -131,22 +127,7 @@ impl Replica {
             known,
             begin: restored.begin,
             end: restored.end,
-            own: String::new(),
         })
-    }
-
-    pub fn status(&self) -> Status {
-        self.status
-    }
-
-    /// Returns the proposal that it promised for the whole log.
-    pub fn promised(&self) -> u64 {
-        self.promised
-    }
-
-    /// First and last position.
-    pub fn range(&self) -> (u64, u64) {
-        (self.begin, self.end)
     }
 
     /// Returns whether the position still has to be learned. A truncated position does not.
@@ -157,8 +138,7 @@ impl Replica {
     /// Persists a status.
     pub fn set_status(&mut self, status: Status) -> Result<(), String> {
         self.metadata(status, self.promised)?;
-        mesos(
-            Level::Info,
+        mesos_info(
             "replica.cpp:323",
             &format!("Persisted replica status to {status}"),
         );
@@ -166,9 +146,7 @@ impl Replica {
     }
 
     fn metadata(&mut self, status: Status, promised: u64) -> Result<(), String> {
-        self.store
-            .set_metadata(status, promised)
-            .map_err(|error| writing(&error))?;
+        self.store.set_metadata(status, promised).map_err(writing)?;
         self.status = status;
         self.promised = promised;
         Ok(())
@@ -180,11 +158,11 @@ impl Replica {
 
     /// Answers a recover request.
     pub fn recover(&self, from: &str) -> Recovered {
-        let status = self.status();
+        let status = self.status;
         let text = format!(
             "Replica in {status} status received a broadcasted recover request from {from}"
         );
-        mesos(Level::Info, "replica.cpp:673", &text);
+        mesos_info("replica.cpp:673", &text);
         Recovered {
             status,
             begin: self.begin,
@@ -194,7 +172,7 @@ impl Replica {
 
     /// Answers a promise request.
     pub fn promise(&mut self, from: &str, ask: &PromiseRequest) -> Result<Answered, String> {
-        if self.status() != Status::Voting {
+        if self.status != Status::Voting {
             return Ok(self.ignore("promise", from));
         }
         match ask.position {
@@ -203,51 +181,47 @@ impl Replica {
         }
     }
 
-    fn ignore(&self, what: &str, from: &str) -> Answered {
-        let status = self.status();
-        let text =
-            format!("Replica ignoring {what} request from {from} as it is in {status} status");
-        mesos(Level::Info, "replica.cpp:355", &text);
+    fn answer(&self, vote: Vote, proposal: u64, action: Option<Performed>) -> Answered {
         Answered {
-            vote: Vote::Ignored,
-            proposal: 0,
+            vote,
+            proposal,
             end: self.end,
-            action: None,
+            action,
         }
+    }
+
+    fn deny(&self, promised: u64) -> Answered {
+        self.answer(Vote::Reject, promised, None)
+    }
+
+    fn ignore(&self, what: &str, from: &str) -> Answered {
+        let status = self.status;
+        mesos_info(
+            "replica.cpp:355",
+            &format!("Replica ignoring {what} request from {from} as it is in {status} status"),
+        );
+        self.answer(Vote::Ignored, 0, None)
     }
 
     fn promise_all(&mut self, from: &str, proposal: u64) -> Result<Answered, String> {
         let text = format!(
             "Replica received implicit promise request from {from} with proposal {proposal}"
         );
-        mesos(Level::Info, "replica.cpp:493", &text);
-        let promised = self.promised();
+        mesos_info("replica.cpp:493", &text);
+        let promised = self.promised;
         if proposal <= promised {
-            let text = format!("Replica denying promise request with proposal {proposal}");
-            mesos(Level::Info, "replica.cpp:511", &text);
+            mesos_info(
+                "replica.cpp:511",
+                &format!("Replica denying promise request with proposal {proposal}"),
+            );
             return Ok(self.deny(promised));
         }
         self.metadata(Status::Voting, proposal)?;
-        mesos(
-            Level::Info,
+        mesos_info(
             "replica.cpp:345",
             &format!("Persisted promised to {proposal}"),
         );
-        Ok(Answered {
-            vote: Vote::Accept,
-            proposal,
-            end: self.end,
-            action: None,
-        })
-    }
-
-    fn deny(&self, promised: u64) -> Answered {
-        Answered {
-            vote: Vote::Reject,
-            proposal: promised,
-            end: self.end,
-            action: None,
-        }
+        Ok(self.answer(Vote::Accept, proposal, None))
     }
 
     fn promise_one(
@@ -259,7 +233,7 @@ impl Replica {
         let text = format!(
             "Replica received explicit promise request from {from} for position {position} with proposal {proposal}"
         );
-        mesos(Level::Info, "replica.cpp:391", &text);
+        mesos_info("replica.cpp:391", &text);
         if position < self.begin {
             let promised = self.promised;
             let carried = Carried::Tombstone;
@@ -270,16 +244,11 @@ impl Replica {
                 learned: true,
                 carried,
             };
-            return Ok(Answered {
-                vote: Vote::Accept,
-                proposal,
-                end: self.end,
-                action: Some(gone),
-            });
+            return Ok(self.answer(Vote::Accept, proposal, Some(gone)));
         }
         let Some((action, bytes)) = self.at(position) else {
-            if proposal <= self.promised() {
-                return Ok(self.deny(self.promised()));
+            if proposal <= self.promised {
+                return Ok(self.deny(self.promised));
             }
             let promise = Action {
                 position,
@@ -289,12 +258,7 @@ impl Replica {
                 kind: None,
             };
             self.persist(&promise, &[])?;
-            return Ok(Answered {
-                vote: Vote::Accept,
-                proposal,
-                end: self.end,
-                action: None,
-            });
+            return Ok(self.answer(Vote::Accept, proposal, None));
         };
         if proposal <= action.promised {
             return Ok(self.deny(action.promised));
@@ -307,24 +271,21 @@ impl Replica {
             },
             &bytes,
         )?;
-        Ok(Answered {
-            vote: Vote::Accept,
-            proposal,
-            end: self.end,
-            action: performed,
-        })
+        Ok(self.answer(Vote::Accept, proposal, performed))
     }
 
     /// Answers a write request. There is no answer if the position is decided or truncated.
-    pub fn write(&mut self, from: &str, ask: &WriteRequest) -> Result<Option<Answered>, String> {
-        if self.status() != Status::Voting {
+    pub fn write(&mut self, from: &str, ask: WriteRequest) -> Result<Option<Answered>, String> {
+        if self.status != Status::Voting {
             return Ok(Some(self.ignore("write", from)));
         }
-        let text = format!(
-            "Replica received write request for position {} from {from}",
-            ask.position
+        mesos_info(
+            "replica.cpp:537",
+            &format!(
+                "Replica received write request for position {} from {from}",
+                ask.position
+            ),
         );
-        mesos(Level::Info, "replica.cpp:537", &text);
         if !self.misses(ask.position) {
             return Ok(None);
         }
@@ -332,36 +293,28 @@ impl Replica {
             .at(ask.position)
             .map_or(self.promised, |(action, _)| action.promised);
         if ask.proposal < promised {
-            return Ok(Some(Answered {
-                vote: Vote::Reject,
-                proposal: promised,
-                end: self.end,
-                action: None,
-            }));
+            return Ok(Some(self.deny(promised)));
         }
-        self.put(ask.position, promised, ask.proposal, false, &ask.carried)?;
-        Ok(Some(Answered {
-            vote: Vote::Accept,
-            proposal: ask.proposal,
-            end: self.end,
-            action: None,
-        }))
+        self.put(&Performed {
+            position: ask.position,
+            promised,
+            performed: ask.proposal,
+            learned: false,
+            carried: ask.carried,
+        })?;
+        Ok(Some(self.answer(Vote::Accept, ask.proposal, None)))
     }
 
     /// Stores a decided action in every status of this replica, and replaces an earlier value.
     pub fn learn(&mut self, from: &str, action: &Performed) -> Result<(), String> {
-        let text = format!(
-            "Replica received learned notice for position {} from {from}",
-            action.position
+        mesos_info(
+            "replica.cpp:691",
+            &format!(
+                "Replica received learned notice for position {} from {from}",
+                action.position
+            ),
         );
-        mesos(Level::Info, "replica.cpp:691", &text);
-        self.put(
-            action.position,
-            action.promised,
-            action.performed,
-            true,
-            &action.carried,
-        )?;
+        self.put(action)?;
         let begin = match action.carried {
             Carried::Truncate(to) => to,
             Carried::Tombstone => action.position.saturating_add(1),
@@ -374,41 +327,31 @@ impl Replica {
         Ok(())
     }
 
-    fn put(
-        &mut self,
-        position: u64,
-        promised: u64,
-        performed: u64,
-        learned: bool,
-        carried: &Carried,
-    ) -> Result<(), String> {
-        let bytes = match carried {
-            Carried::Append(digits) => unhex(digits).ok_or("an entry that is not hexadecimal")?,
-            Carried::Nop | Carried::Tombstone | Carried::Truncate(_) => Vec::new(),
-        };
-        let kind = match carried {
+    fn put(&mut self, action: &Performed) -> Result<(), String> {
+        let mut bytes = Vec::new();
+        let kind = match &action.carried {
             Carried::Nop => ActionKind::Nop { tombstone: false },
             Carried::Tombstone => ActionKind::Nop { tombstone: true },
-            Carried::Append(_) => ActionKind::Append {
-                len: bytes.len() as u64,
-            },
+            Carried::Append(digits) => {
+                bytes = unhex(digits).ok_or("an entry that is not hexadecimal")?;
+                ActionKind::Append {
+                    len: bytes.len() as u64,
+                }
+            }
             Carried::Truncate(to) => ActionKind::Truncate { to: *to },
         };
-        let learned = learned.then_some(true);
         let action = Action {
-            position,
-            promised,
-            performed: Some(performed),
-            learned,
+            position: action.position,
+            promised: action.promised,
+            performed: Some(action.performed),
+            learned: action.learned.then_some(true),
             kind: Some(kind),
         };
         self.persist(&action, &bytes)
     }
 
     fn persist(&mut self, action: &Action, bytes: &[u8]) -> Result<(), String> {
-        self.store
-            .write_action(action, bytes)
-            .map_err(|error| writing(&error))?;
+        self.store.write_action(action, bytes).map_err(writing)?;
         self.end = self.end.max(action.position);
         if action.position >= self.begin {
             self.known
@@ -421,8 +364,7 @@ impl Replica {
             None => return Ok(()),
         };
         let place = action.position;
-        mesos(
-            Level::Info,
+        mesos_info(
             "replica.cpp:712",
             &format!("Persisted action {kind} at position {place}"),
         );
@@ -430,13 +372,11 @@ impl Replica {
     }
 
     /// Returns the scheduler's entries from the first position on, in order.
-    pub fn entries(&self) -> Vec<(u64, Vec<u8>)> {
+    pub fn entries(&self) -> Vec<Vec<u8>> {
         let actions = self.store.read(self.begin..=self.end).into_iter();
         let appended =
             actions.filter(|(action, _)| matches!(action.kind, Some(ActionKind::Append { .. })));
-        appended
-            .map(|(action, bytes)| (action.position, bytes))
-            .collect()
+        appended.map(|(_, bytes)| bytes).collect()
     }
 }
 
@@ -456,23 +396,16 @@ fn performed(action: &Action, bytes: &[u8]) -> Option<Performed> {
     })
 }
 
-fn writing(error: &dyn std::fmt::Display) -> String {
-    mesos(
-        Level::Error,
-        "replica.cpp:318",
-        &format!("Error writing to log: {error}"),
-    );
+fn writing(error: StoreError) -> String {
+    mesos_error("replica.cpp:318", &format!("Error writing to log: {error}"));
     error.to_string()
 }
 
 /// Hexadecimal digits as bytes.
-pub fn unhex(digits: &str) -> Option<Vec<u8>> {
-    let pairs = digits.as_bytes().chunks(2);
-    pairs
-        .map(|pair| {
-            std::str::from_utf8(pair)
-                .ok()
-                .and_then(|pair| u8::from_str_radix(pair, 16).ok())
-        })
+fn unhex(digits: &str) -> Option<Vec<u8>> {
+    digits
+        .as_bytes()
+        .chunks(2)
+        .map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok())
         .collect()
 }

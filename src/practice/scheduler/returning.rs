@@ -13,7 +13,7 @@ use std::{
 use tempfile::TempDir;
 
 use super::{members::Members, native_log::NativeLog};
-use crate::{plan::PlannedScheduler, replica_store::Directory, web::Server};
+use crate::{plan::PlannedScheduler, replica_store::Directory, web::Task};
 use logs::replog::{Status, inspect};
 
 /// Tasks in the newest snapshot of the old replica, and of the backup that was restored without it.
@@ -27,7 +27,7 @@ struct Group {
     ports: Vec<u16>,
 }
 
-type Up = (Rc<NativeLog>, Server);
+type Up = (Rc<NativeLog>, Task);
 
 impl Group {
     fn of(names: [&str; 3]) -> Self {
@@ -88,7 +88,7 @@ impl Group {
             .iter()
             .map(|port| at(port).libprocess_at())
             .collect();
-        let members = Rc::new(Members::fixed(members));
+        let members = Rc::new(Members::Fixed(members));
         let (log, server) =
             NativeLog::open(&self.dirs[host - 1], &at(&self.ports[host - 1]), 2, members)
                 .await

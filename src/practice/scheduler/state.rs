@@ -4,9 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use aurora::value::{Map, Seq, Struct, TType, Value};
+use aurora::value::{Struct, Value};
 
-use super::entry::{replaced, without};
+use super::{
+    election::uuid,
+    thrift::{
+        field, i32_of, i64_of, items_of, list, replaced, set, string_map, struct_of, structs, text,
+    },
+};
 
 /// A job's key: role, environment, name.
 pub type JobKey = (String, String, String);
@@ -58,8 +63,15 @@ pub mod status {
     }
 }
 
+/// The numbers of `MaintenanceMode`.
+pub mod mode {
+    pub const NONE: i32 = 1;
+    pub const SCHEDULED: i32 = 2;
+    pub const DRAINING: i32 = 3;
+    pub const DRAINED: i32 = 4;
+}
+
 /// Build properties in a snapshot's metadata.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BuildInfo {
     /// The scheduler's own.
     Own,
@@ -68,7 +80,7 @@ pub enum BuildInfo {
 }
 
 /// Everything the scheduler stores.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Default, PartialEq)]
 pub struct State {
     /// The time of the snapshot from which this state began, in milliseconds since the epoch.
     pub timestamp: i64,
@@ -109,9 +121,7 @@ impl State {
             state.crons.insert(job_key(job.rec(9)), job.clone());
         }
         for quota in structs(snapshot, 8) {
-            state
-                .quotas
-                .insert(text(quota, 1), quota.rec(2).cloned().unwrap_or_default());
+            state.quotas.insert(text(quota, 1), struct_of(quota, 2));
         }
         state.updates = structs(snapshot, 10).cloned().collect();
         for request in structs(snapshot, 13) {
@@ -133,30 +143,22 @@ impl State {
                 ("GIT_TAG", "GIT_TAG"),
             ],
         };
-        let details = Map {
-            key: TType::String,
-            value: TType::String,
-            entries: details
-                .iter()
-                .map(|(key, value)| (Value::from(*key), Value::from(*value)))
-                .collect(),
-        };
+
         let mut meta = Struct::new();
         if let Some(id) = &self.framework_id {
             meta = meta.with(1, id.as_str());
         }
-        let meta = meta.with(8, Value::Map(details));
+        let meta = meta.with(8, string_map(details));
         let crons = self
             .crons
             .values()
-            .map(|job| Struct::new().with(3, job.clone()))
+            .map(|job| field(3, job.clone()))
             .collect();
         let quotas = self
             .quotas
             .iter()
-            .map(|(role, quota)| Struct::new().with(1, role.as_str()).with(2, quota.clone()));
-        Struct::new()
-            .with(1, timestamp)
+            .map(|(role, quota)| field(1, role.as_str()).with(2, quota.clone()));
+        field(1, timestamp)
             .with(3, set(self.hosts.values().cloned().collect()))
             .with(4, set(self.tasks.values().cloned().collect()))
             .with(5, set(crons))
@@ -186,19 +188,12 @@ impl State {
             }
             6 => structs(body, 1).for_each(|task| self.save_task(task)),
             7 => {
-                for id in body
-                    .get(1)
-                    .and_then(Value::as_items)
-                    .unwrap_or_default()
-                    .iter()
-                    .filter_map(Value::as_str)
-                {
+                for id in items_of(body, 1).iter().filter_map(Value::as_str) {
                     self.tasks.remove(id);
                 }
             }
             8 => {
-                self.quotas
-                    .insert(text(body, 1), body.rec(2).cloned().unwrap_or_default());
+                self.quotas.insert(text(body, 1), struct_of(body, 2));
             }
             9 => {
                 self.quotas.remove(&text(body, 1));
@@ -233,15 +228,10 @@ impl State {
 
     fn save_update(&mut self, body: &Struct) {
         let Some(update) = body.rec(1) else { return };
-        let none = Value::List(Seq {
-            elem: TType::Struct,
-            items: Vec::new(),
-        });
-        let details = Struct::new()
-            .with(1, update.clone())
-            .with(2, none.clone())
-            .with(3, none);
-        let stored = Struct::new().with(1, details);
+        let details = field(1, update.clone())
+            .with(2, list(Vec::new()))
+            .with(3, list(Vec::new()));
+        let stored = field(1, details);
         let key = update_key(&stored).cloned();
         self.updates
             .retain(|known| update_key(known) != key.as_ref());
@@ -260,10 +250,8 @@ impl State {
         else {
             return;
         };
-        let details = stored.rec(1).cloned().unwrap_or_default();
-        let mut events: Vec<Struct> = structs(&details, list_id).cloned().collect();
-        events.push(event.clone());
-        *stored = replaced(stored, 1, replaced(&details, list_id, list(events)).into());
+        let details = struct_of(stored, 1);
+        *stored = replaced(stored, 1, appended(&details, list_id, event.clone()));
     }
 
     /// Returns the keys and states of updates that are in progress or wait.
@@ -271,15 +259,34 @@ impl State {
         /// From `ROLLING_FORWARD` to `ROLL_BACK_PAUSED`, and those that wait for a pulse.
         const ACTIVE: [i32; 6] = [0, 1, 2, 3, 9, 10];
         let found = self.updates.iter().filter_map(|stored| {
-            let last = structs(stored.rec(1)?, 2)
-                .last()?
-                .get(1)
-                .and_then(Value::as_i32)?;
+            let last = i32_of(structs(stored.rec(1)?, 2).last()?, 1)?;
             ACTIVE
                 .contains(&last)
-                .then(|| Some((update_key(stored)?.clone(), last)))?
+                .then_some((update_key(stored)?.clone(), last))
         });
         found.collect()
+    }
+
+    /// Returns the tasks that have a process on this host.
+    pub fn tasks_on(&self, host: &str) -> impl Iterator<Item = &Struct> {
+        self.tasks.values().filter(move |task| {
+            on_agent(task)
+                && task
+                    .rec(1)
+                    .is_some_and(|assigned| text(assigned, 3) == host)
+        })
+    }
+
+    pub fn tasks_in(&self, status: i32) -> impl Iterator<Item = &Struct> {
+        self.tasks
+            .values()
+            .filter(move |task| task_status(task) == status)
+    }
+
+    pub fn hosts_in(&self, mode: i32) -> impl Iterator<Item = &Struct> {
+        self.hosts
+            .values()
+            .filter(move |host| host_mode(host) == mode)
     }
 
     fn save_task(&mut self, task: &Struct) {
@@ -287,10 +294,11 @@ impl State {
     }
 
     /// Returns the tasks that match a `TaskQuery`, without its offset and limit.
-    pub fn query(&self, query: &Struct) -> Vec<&Struct> {
+    pub fn query(&self, query: &Struct) -> Vec<Struct> {
         self.tasks
             .values()
             .filter(|task| matches_query(task, query))
+            .cloned()
             .collect()
     }
 }
@@ -298,36 +306,41 @@ impl State {
 /// Returns whether a task matches a `TaskQuery`: every given term must match. Blank roles and empty sets count as
 /// missing.
 fn matches_query(task: &Struct, query: &Struct) -> bool {
-    let (role, environment, name) = task_job(task);
-    let is = |id: i16, value: &str| {
-        query
-            .str(id)
-            .is_none_or(|wanted| wanted.is_empty() || wanted == value)
-    };
-    let among = |id: i16, fits: &dyn Fn(&Value) -> bool| {
-        let items = query.get(id).and_then(Value::as_items).unwrap_or_default();
-        items.is_empty() || items.iter().any(fits)
-    };
-    let status = task_status(task);
-    let assigned = task.rec(1).cloned().unwrap_or_default();
-    let own_id = task_id(task);
-    is(14, &role)
-        && query.rec(8).is_none_or(|owner| {
-            owner
-                .str(1)
-                .is_none_or(|wanted| wanted.is_empty() || wanted == role)
+    let job = task_job(task);
+    let assigned = struct_of(task, 1);
+    is_wanted(query, 14, &job.0)
+        && is_wanted(&struct_of(query, 8), 1, &job.0)
+        && is_wanted(query, 9, &job.1)
+        && is_wanted(query, 2, &job.2)
+        && is_among(query, 4, |id| id.as_str() == Some(&task_id(task)))
+        && is_among(query, 5, |status| {
+            status.as_i32() == Some(task_status(task))
         })
-        && is(9, &environment)
-        && is(2, &name)
-        && among(4, &|id| id.as_str() == Some(&own_id))
-        && among(5, &|wanted| wanted.as_i32() == Some(status))
-        && among(7, &|wanted| {
-            wanted.as_i32() == assigned.get(6).and_then(Value::as_i32)
+        && is_among(query, 7, |instance| {
+            instance.as_i32() == i32_of(&assigned, 6)
         })
-        && among(10, &|host| host.as_str() == assigned.str(3))
-        && among(11, &|key| {
-            job_key(key.as_struct()) == (role.clone(), environment.clone(), name.clone())
-        })
+        && is_among(query, 10, |host| host.as_str() == assigned.str(3))
+        && is_among(query, 11, |key| job_key(key.as_struct()) == job)
+}
+
+fn is_wanted(query: &Struct, id: i16, value: &str) -> bool {
+    query
+        .str(id)
+        .is_none_or(|wanted| wanted.is_empty() || wanted == value)
+}
+
+fn is_among(query: &Struct, id: i16, fits: impl Fn(&Value) -> bool) -> bool {
+    let wanted = items_of(query, id);
+    wanted.is_empty() || wanted.iter().any(fits)
+}
+
+/// Returns a struct with one more item in a list of structs.
+fn appended(from: &Struct, id: i16, item: Struct) -> Struct {
+    replaced(
+        from,
+        id,
+        list(structs(from, id).cloned().chain([item]).collect()),
+    )
 }
 
 /// The key of a stored update.
@@ -344,7 +357,7 @@ pub fn task_id(task: &Struct) -> String {
 
 /// A task's status.
 pub fn task_status(task: &Struct) -> i32 {
-    task.get(2).and_then(Value::as_i32).unwrap_or(0)
+    i32_of(task, 2).unwrap_or(0)
 }
 
 /// A task's configuration.
@@ -359,46 +372,99 @@ pub fn task_job(task: &Struct) -> JobKey {
 
 /// Returns a task with another status, and with an event for it.
 pub fn with_status(task: &Struct, status: i32, now: i64, message: Option<&str>) -> Struct {
-    let mut event = Struct::new().with(1, now).with(2, status);
+    let mut event = field(1, now).with(2, status);
     if let Some(message) = message {
         event = event.with(3, message);
     }
-    let mut events: Vec<Value> = task
-        .get(4)
-        .and_then(Value::as_items)
-        .unwrap_or_default()
-        .to_vec();
-    events.push(Value::Struct(event.with(4, super::HOSTNAME)));
-    let task = replaced(task, 2, Value::I32(status));
-    replaced(
-        &task,
+    appended(
+        &replaced(task, 2, status),
         4,
-        Value::List(Seq {
-            elem: TType::Struct,
-            items: events,
-        }),
+        event.with(4, super::HOSTNAME),
     )
 }
 
-/// Returns a task without its executor's data, as 0.22 lists it without configuration.
-pub fn without_data(task: &Struct) -> Struct {
-    let Some(assigned) = task.rec(1) else {
-        return task.clone();
-    };
-    let Some(config) = assigned.rec(4) else {
-        return task.clone();
-    };
-    let Some(executor) = config.rec(25) else {
-        return task.clone();
-    };
-    let config = replaced(config, 25, without(executor, 2).into());
-    replaced(task, 1, replaced(assigned, 4, config.into()).into())
+/// Returns a task without its executor's data, as 0.22 lists it without configuration; `None` if it has no executor.
+pub fn without_data(task: &Struct) -> Option<Struct> {
+    let config = task_config(task)?;
+    let mut executor = config.rec(25)?.clone();
+    executor.fields.retain(|(id, _)| *id != 2);
+    let assigned = replaced(task.rec(1)?, 4, replaced(config, 25, executor));
+    Some(replaced(task, 1, assigned))
+}
+
+pub fn is_active(task: &Struct) -> bool {
+    status::ACTIVE.contains(&task_status(task))
+}
+
+pub fn on_agent(task: &Struct) -> bool {
+    status::ON_AGENT.contains(&task_status(task))
+}
+
+pub fn task_instance(task: &Struct) -> i32 {
+    task.rec(1)
+        .and_then(|assigned| i32_of(assigned, 6))
+        .unwrap_or(0)
+}
+
+/// Creates a task without events from its `AssignedTask`.
+pub fn pending_task(assigned: Struct) -> Struct {
+    field(1, assigned)
+        .with(2, status::PENDING)
+        .with(3, 0)
+        .with(4, list(Vec::new()))
+}
+
+/// Creates a task of an instance, with a new id and without events.
+pub fn new_task((role, environment, name): &JobKey, instance: i32, config: Struct) -> Struct {
+    let id = format!("{role}-{environment}-{name}-{instance}-{}", uuid());
+    pending_task(field(1, id).with(4, config).with(6, instance))
+}
+
+/// Returns a task with a place on an agent.
+pub fn place(task: &Struct, host: &str, agent: &str) -> Struct {
+    let assigned = replaced(&struct_of(task, 1), 2, agent);
+    replaced(task, 1, replaced(&assigned, 3, host))
+}
+
+pub fn host_mode(host: &Struct) -> i32 {
+    i32_of(host, 3).unwrap_or(mode::NONE)
+}
+
+/// Returns `role/environment/name`.
+pub fn job_path((role, environment, name): &JobKey) -> String {
+    format!("{role}/{environment}/{name}")
+}
+
+/// Creates a set of `Resource` as 0.14 and later write it.
+pub fn resources(cpus: f64, ram_mb: i64, disk_mb: i64) -> Value {
+    set(vec![
+        field(2, ram_mb),
+        field(3, disk_mb),
+        field(1, Value::Double(cpus)),
+    ])
+}
+
+// Operations of the log, for `State::apply`.
+
+pub fn save_tasks(tasks: Vec<Struct>) -> Struct {
+    field(6, field(1, set(tasks)))
+}
+
+pub fn save_quota(role: &str, quota: Struct) -> Struct {
+    field(8, field(1, role).with(2, quota))
+}
+
+pub fn save_host(attributes: Struct) -> Struct {
+    field(10, field(1, attributes))
+}
+
+pub fn save_update_event(key: Struct, event: Struct) -> Struct {
+    field(15, field(1, event).with(3, key))
 }
 
 /// A `JobKey` struct.
 pub fn job_key_struct(key: &JobKey) -> Struct {
-    Struct::new()
-        .with(1, key.0.as_str())
+    field(1, key.0.as_str())
         .with(2, key.1.as_str())
         .with(3, key.2.as_str())
 }
@@ -407,39 +473,4 @@ pub fn job_key_struct(key: &JobKey) -> Struct {
 pub fn job_key(key: Option<&Struct>) -> JobKey {
     key.map(|key| (text(key, 1), text(key, 2), text(key, 3)))
         .unwrap_or_default()
-}
-
-/// A set of structs.
-pub fn set(items: Vec<Struct>) -> Value {
-    Value::Set(Seq {
-        elem: TType::Struct,
-        items: items.into_iter().map(Value::Struct).collect(),
-    })
-}
-
-/// A list of structs.
-pub fn list(items: Vec<Struct>) -> Value {
-    Value::List(Seq {
-        elem: TType::Struct,
-        items: items.into_iter().map(Value::Struct).collect(),
-    })
-}
-
-/// The structs in a set or list.
-pub fn structs(from: &Struct, id: i16) -> impl Iterator<Item = &Struct> {
-    from.get(id)
-        .and_then(Value::as_items)
-        .unwrap_or_default()
-        .iter()
-        .filter_map(Value::as_struct)
-}
-
-/// Returns a text field; blank if it is missing.
-pub fn text(from: &Struct, id: i16) -> String {
-    from.str(id).unwrap_or_default().to_owned()
-}
-
-/// Returns a number field; 0 if it is missing.
-pub fn i64_of(from: &Struct, id: i16) -> i64 {
-    from.get(id).and_then(Value::as_i64).unwrap_or(0)
 }

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::{
     core::{Core, Life, Storage},
-    state::{status, task_status},
+    election::Election,
+    state::status,
 };
+use crate::plan::now_ms;
 
 /// Counters that are exported from the beginning.
 const COUNTERS: [&str; 21] = [
@@ -36,120 +38,80 @@ const COUNTERS: [&str; 21] = [
 
 /// Everything that is exported at this moment, sorted.
 pub fn collect(core: &Core) -> BTreeMap<String, Value> {
-    let mut vars: BTreeMap<String, Value> = BTreeMap::new();
+    let mut vars = Vars::default();
     for name in COUNTERS {
-        vars.insert(name.to_owned(), Value::from(0));
+        vars.set(name, 0);
     }
     for (name, value) in core.counters.borrow().iter() {
-        vars.insert((*name).to_owned(), Value::from(*value));
+        vars.set(name, *value);
     }
     for life in Life::ALL {
-        let gauge = i32::from(core.life.get() == life);
-        vars.insert(
-            format!("scheduler_lifecycle_{}", life.name()),
-            Value::from(gauge),
+        vars.set(
+            &format!("scheduler_lifecycle_{}", life.name()),
+            i32::from(core.life.get() == life),
         );
     }
-    vars.insert(
-        "framework_registered".to_owned(),
-        Value::from(i32::from(core.registered.get())),
-    );
-    let connected = core
-        .election
-        .borrow()
-        .as_ref()
-        .is_some_and(|election| election.connected());
+    vars.set("framework_registered", i32::from(core.registered.get()));
+    let connected = core.election.get().is_some_and(Election::connected);
     for state in ["CONNECTED", "SUSPENDED", "RECONNECTED", "LOST", "READ_ONLY"] {
         let gauge = i32::from(connected && state == "CONNECTED");
-        vars.insert(format!("zk_connection_state_{state}"), Value::from(gauge));
-        vars.insert(
-            format!("zk_connection_state_{state}_counter"),
-            Value::from(gauge),
-        );
+        vars.set(&format!("zk_connection_state_{state}"), gauge);
+        vars.set(&format!("zk_connection_state_{state}_counter"), gauge);
     }
-    process(core, &mut vars);
-    stores(core, &mut vars);
-    vars
-}
-
-fn process(core: &Core, vars: &mut BTreeMap<String, Value>) {
-    let texts = [
-        ("build.build.version", super::VERSION.to_owned()),
-        (
-            "build.build.date",
-            "Fri, 18 Oct 2019 00:00:00 +0000".to_owned(),
-        ),
-        ("build.build.git.revision", "practice".to_owned()),
-        ("build.build.path", "/practice".to_owned()),
-        ("build.build.timestamp", "1571356800".to_owned()),
-        ("build.build.user.name", "firstlight".to_owned()),
-        ("jvm_prop_java.version", "1.8.0_292".to_owned()),
-        ("jvm_prop_os.name", "Linux".to_owned()),
-        ("jvm_prop_sun.java.command", core.command.clone()),
-        ("jvm_prop_user.name", core.plan.user.clone()),
-        ("jvm_prop_user.timezone", zone()),
-    ];
-    for (name, text) in texts {
-        vars.insert(name.to_owned(), Value::from(text));
+    let zone = jiff::tz::TimeZone::system();
+    for (name, text) in [
+        ("build.build.version", super::VERSION),
+        ("build.build.date", "Fri, 18 Oct 2019 00:00:00 +0000"),
+        ("build.build.git.revision", "practice"),
+        ("build.build.path", "/practice"),
+        ("build.build.timestamp", "1571356800"),
+        ("build.build.user.name", "firstlight"),
+        ("jvm_prop_java.version", "1.8.0_292"),
+        ("jvm_prop_os.name", "Linux"),
+        ("jvm_prop_sun.java.command", &core.command),
+        ("jvm_prop_user.name", &core.plan.user),
+        ("jvm_prop_user.timezone", zone.iana_name().unwrap_or("GMT")),
+    ] {
+        vars.set(name, text);
     }
-    vars.insert(
-        "jvm_uptime_secs".to_owned(),
-        Value::from(core.started.elapsed().as_secs()),
-    );
-    vars.insert("jvm_time_ms".to_owned(), Value::from(core.now()));
-}
-
-fn stores(core: &Core, vars: &mut BTreeMap<String, Value>) {
+    vars.set("jvm_uptime_secs", core.started.elapsed().as_secs());
+    vars.set("jvm_time_ms", now_ms());
     let state = core.state.borrow();
     if core.storage.get() == Storage::Ready {
-        let sizes = [
-            ("attribute", state.hosts.len()),
-            ("cron", state.crons.len()),
-            ("maintenance", state.maintenance.len()),
-            ("quota", state.quotas.len()),
-            ("update", state.updates.len()),
-        ];
-        for (name, size) in sizes {
-            vars.insert(format!("mem_storage_{name}_size"), Value::from(size));
-        }
+        vars.set("mem_storage_attribute_size", state.hosts.len());
+        vars.set("mem_storage_cron_size", state.crons.len());
+        vars.set("mem_storage_maintenance_size", state.maintenance.len());
+        vars.set("mem_storage_quota_size", state.quotas.len());
+        vars.set("mem_storage_update_size", state.updates.len());
     }
     // Counts of tasks are exported by a service that runs only when ACTIVE.
     if core.life.get() == Life::Active {
         for (number, name) in status::NAMES {
-            let count = state
-                .tasks
-                .values()
-                .filter(|task| task_status(task) == number)
-                .count();
-            vars.insert(format!("task_store_{name}"), Value::from(count));
+            vars.set(
+                &format!("task_store_{name}"),
+                state.tasks_in(number).count(),
+            );
         }
     }
+    vars.0
 }
 
-fn zone() -> String {
-    jiff::tz::TimeZone::system()
-        .iana_name()
-        .unwrap_or("GMT")
-        .to_owned()
+#[derive(Default)]
+struct Vars(BTreeMap<String, Value>);
+
+impl Vars {
+    fn set(&mut self, name: &str, value: impl Into<Value>) {
+        self.0.insert(name.to_owned(), value.into());
+    }
 }
 
 /// `name value` lines.
 pub fn lines(core: &Core) -> String {
     collect(core)
         .into_iter()
-        .fold(String::new(), |mut text, (name, value)| {
-            text.push_str(&name);
-            text.push(' ');
-            match value {
-                Value::String(value) => text.push_str(&value),
-                other => text.push_str(&other.to_string()),
-            }
-            text.push('\n');
-            text
+        .map(|(name, value)| match value {
+            Value::String(text) => format!("{name} {text}\n"),
+            number => format!("{name} {number}\n"),
         })
-}
-
-/// One JSON object.
-pub fn object(core: &Core) -> Value {
-    Value::Object(Map::from_iter(collect(core)))
+        .collect()
 }
