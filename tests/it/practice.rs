@@ -406,16 +406,15 @@ fn the_master_is_found_again_after_zookeeper_was_away() {
     }
     let up = up(Scenario::Healthy, 1, true);
     let leader = up.leader();
-    let file = up.cluster.layout().zookeeper().join("zoo.cfg");
-    let send = |signal: &str| {
-        let sent = std::process::Command::new("pkill")
-            .args([signal, "-f", &file.display().to_string()])
-            .status();
-        assert!(sent.unwrap().success(), "{signal}");
-    };
-    send("-STOP");
+    let processes = up.cluster.status().processes;
+    let (_, pid) = processes
+        .iter()
+        .find(|(name, _)| name == "zookeeper")
+        .unwrap();
+    let pid = rustix::process::Pid::from_raw(*pid).unwrap();
+    rustix::process::kill_process(pid, rustix::process::Signal::STOP).unwrap();
     std::thread::sleep(SESSION_ENDS);
-    send("-CONT");
+    rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
     up.serve(&leader, Verb::Stop);
     up.serve(&leader, Verb::Start);
     assert_eq!(up.leader(), leader);
