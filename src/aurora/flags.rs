@@ -53,6 +53,10 @@ impl Flags {
         Self::parse_args(line.split_whitespace())
     }
 
+    pub(crate) fn of_words(words: &[String]) -> Self {
+        Self::parse_args(words.iter().map(String::as_str))
+    }
+
     /// Reads separate arguments.
     pub fn parse_args<'a>(args: impl IntoIterator<Item = &'a str>) -> Self {
         let mut flags: Vec<Flag> = Vec::new();
@@ -72,7 +76,7 @@ impl Flags {
                     dashes: u8::try_from(dashes).unwrap_or(u8::MAX),
                 });
             } else {
-                if let (true, Some(last)) = (open, flags.last_mut()) {
+                if open && let Some(last) = flags.last_mut() {
                     last.value = Some(arg.to_owned());
                 }
                 open = false;

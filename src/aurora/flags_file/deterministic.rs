@@ -6,14 +6,15 @@
 
 use std::collections::BTreeSet;
 
+use super::tokens::{is_name, split_name};
+
 /// Characters whose effect depends on more than the text, or needs a full parser.
 const OPEN: &str = "`*?[]~<>|&;()!";
 
 /// Returns whether a shell always gets the same result from these lines, on every host. `settings` is the path and the
 /// text of the file that a start script reads.
 pub(super) fn is_deterministic(text: &str, settings: Option<(&str, &str)>) -> bool {
-    let mut known = BTreeSet::new();
-    reads(text, settings, &mut known)
+    reads(text, settings, &mut BTreeSet::new())
 }
 
 fn reads(text: &str, settings: Option<(&str, &str)>, known: &mut BTreeSet<String>) -> bool {
@@ -58,25 +59,11 @@ fn name_of(word: &str) -> Option<String> {
     is_name(name).then(|| name.to_owned())
 }
 
-fn is_name(name: &str) -> bool {
-    name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
-        && name.bytes().all(in_name)
-}
-
-fn in_name(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || byte == b'_'
-}
-
 /// Returns whether a line only uses variables that were set before.
 fn uses_only_known(line: &str, known: &BTreeSet<String>) -> bool {
     line.split('$').skip(1).all(|rest| {
         let braced = rest.strip_prefix('{');
-        let rest = braced.unwrap_or(rest);
-        let end = rest
-            .bytes()
-            .position(|byte| !in_name(byte))
-            .unwrap_or(rest.len());
-        let (name, after) = rest.split_at(end);
+        let (name, after) = split_name(braced.unwrap_or(rest));
         known.contains(name) && (braced.is_none() || after.starts_with('}'))
     })
 }

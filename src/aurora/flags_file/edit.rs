@@ -5,9 +5,10 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use super::{
-    ARRAY, EXTRA, Edited, FLAG_VARIABLES, FlagsFile, FlagsFileError, diff,
+    ARRAY, EXTRA, Edited, FlagsFile, FlagsFileError, cannot_edit, diff,
     form::Form,
-    tokens::{Quote, Region, WrittenFlag, is_blank, words},
+    tokens::{Quote, Region, WrittenFlag, is_blank, part, words},
+    variable_for,
 };
 
 impl FlagsFile {
@@ -40,8 +41,8 @@ impl FlagsFile {
                 _ => false,
             });
         if !all_set || unset.iter().any(|flag| !file.values(flag).is_empty()) {
-            return Err(FlagsFileError::Unsafe(
-                "the shell does not read changed values from there".to_owned(),
+            return Err(cannot_edit(
+                "the shell does not read changed values from there",
             ));
         }
         Ok(self.with_text(file.text))
@@ -58,19 +59,22 @@ impl FlagsFile {
 
     /// Returns this file with another text.
     pub(super) fn with_text(&self, text: String) -> Edited {
-        let bytes = if self.bytewise {
-            // Inserted text is ASCII.
-            text.chars()
-                .map(|c| u8::try_from(u32::from(c)).unwrap_or(b'?'))
-                .collect()
-        } else {
-            text.clone().into_bytes()
-        };
         Edited {
             diff: diff(&self.text, &text),
-            bytes,
+            bytes: self.encoded(&text),
             text,
         }
+    }
+
+    /// Returns a text in the encoding of this file.
+    pub(super) fn encoded(&self, text: &str) -> Vec<u8> {
+        if !self.bytewise {
+            return text.into();
+        }
+        // Inserted text is ASCII.
+        text.chars()
+            .map(|c| u8::try_from(c).unwrap_or(b'?'))
+            .collect()
     }
 
     fn with_replaced(&self, span: Range<usize>, with: &str) -> Result<Self, FlagsFileError> {
@@ -79,23 +83,36 @@ impl FlagsFile {
         let regions = self.form.regions(&text)?;
         Ok(Self {
             text,
-            bytewise: self.bytewise,
-            form: self.form,
             regions,
-            by_sh: self.by_sh,
+            ..*self
         })
     }
 
-    fn single_flag(&self, flag: &str) -> Result<Option<(Region, WrittenFlag)>, FlagsFileError> {
+    fn with_inserted(&self, at: usize, new: &str) -> Result<Self, FlagsFileError> {
+        self.with_replaced(at..at, new)
+    }
+
+    /// Adds an assignment at the end of the file.
+    fn with_assignment(&self, variable: &str, value: &str) -> Result<Self, FlagsFileError> {
+        let line = format!("{}{variable}=\"{value}\"\n", self.line_end());
+        self.with_inserted(self.text.len(), &line)
+    }
+
+    fn single_flag(&self, flag: &str) -> Result<Option<(&Region, WrittenFlag)>, FlagsFileError> {
         let mut found = self
             .given()
             .into_iter()
             .filter(|(_, given)| given.name == flag);
-        let first = found.next().map(|(region, given)| (region.clone(), given));
+        let first = found.next();
         if found.next().is_some() || first.is_some() && self.variable_region(flag).is_some() {
             return Err(FlagsFileError::Twice(flag.to_owned()));
         }
-        Ok(first)
+        match first {
+            Some((region, _)) if region.quote == Quote::Pieces => {
+                Err(FlagsFileError::Pieces(region.name.clone()))
+            }
+            _ => Ok(first),
+        }
     }
 
     fn with(self, flag: &str, value: &str) -> Result<Self, FlagsFileError> {
@@ -115,10 +132,7 @@ impl FlagsFile {
             value.to_owned()
         };
         let word = format!("-{flag}={value}");
-        if let Some((region, given)) = self.single_flag(flag)? {
-            if region.quote == Quote::Pieces {
-                return Err(FlagsFileError::Pieces(region.name));
-            }
+        if let Some((_, given)) = self.single_flag(flag)? {
             let same = self.text.get(given.span.clone()) == Some(word.as_str());
             return if same {
                 Ok(self)
@@ -126,30 +140,29 @@ impl FlagsFile {
                 self.with_replaced(given.span, &word)
             };
         }
-        if let Some((variable, _)) = FLAG_VARIABLES.iter().find(|(_, carried)| *carried == flag)
+        if let Some(variable) = variable_for(flag)
             && (self.form == Form::Variables || self.variable_region(flag).is_some())
         {
             return self.with_variable(variable, &value);
         }
-        if let Some(variable) = self.unresolved_variable() {
-            return Err(FlagsFileError::Elsewhere {
-                flag: flag.to_owned(),
-                variable,
-            });
-        }
+        self.check_not_elsewhere(flag)?;
         self.with_word(&word)
     }
 
+    /// Refuses a flag that may be in a variable from another file.
+    fn check_not_elsewhere(&self, flag: &str) -> Result<(), FlagsFileError> {
+        match self.unresolved_variable() {
+            Some(variable) => Err(FlagsFileError::Elsewhere {
+                flag: flag.to_owned(),
+                variable,
+            }),
+            None => Ok(()),
+        }
+    }
+
     fn with_variable(self, variable: &str, value: &str) -> Result<Self, FlagsFileError> {
-        let Some(region) = self
-            .regions
-            .iter()
-            .rev()
-            .find(|region| region.name == variable)
-        else {
-            let end = self.text.len();
-            let line = format!("{}{variable}=\"{value}\"\n", self.line_end());
-            return self.with_replaced(end..end, &line);
+        let Some(region) = self.assignment(variable) else {
+            return self.with_assignment(variable, value);
         };
         if self.text.get(region.inner.clone()) == Some(value) {
             return Ok(self);
@@ -161,7 +174,7 @@ impl FlagsFile {
         self.with_replaced(span, &with)
     }
 
-    fn line_end(&self) -> &'static str {
+    pub(super) fn line_end(&self) -> &'static str {
         if self.text.is_empty() || self.text.ends_with('\n') {
             ""
         } else {
@@ -180,39 +193,24 @@ impl FlagsFile {
                         .last()
                 });
         }
-        let regions: Vec<&Region> = self.regions.iter().rev().collect();
-        let arrays: Vec<&Region> = regions
-            .iter()
-            .copied()
-            .filter(|region| region.quote == Quote::Array)
-            .collect();
-        regions
-            .iter()
-            .find(|region| region.name == EXTRA || region.quote == Quote::File)
-            .or_else(|| arrays.iter().find(|region| region.name == ARRAY))
-            .or_else(|| arrays.iter().find(|region| region.has_flags(&self.text)))
-            .or_else(|| regions.iter().find(|region| region.has_flags(&self.text)))
-            .copied()
+        let all = self.regions.iter();
+        let arrays = all.clone().filter(|region| region.quote == Quote::Array);
+        all.clone()
+            .rfind(|region| region.name == EXTRA || region.quote == Quote::File)
+            .or_else(|| arrays.clone().rfind(|region| region.name == ARRAY))
+            .or_else(|| arrays.clone().rfind(|region| region.has_flags(&self.text)))
+            .or_else(|| all.clone().rfind(|region| region.has_flags(&self.text)))
     }
 
     /// Adds a flag that the file does not have yet.
     fn with_word(self, word: &str) -> Result<Self, FlagsFileError> {
         let Some(region) = self.place_for_new_flag().cloned() else {
             if self.form == Form::Environment {
-                return Err(FlagsFileError::Unsafe(
-                    "none of its variables contains flags".to_owned(),
-                ));
+                return Err(cannot_edit("none of its variables contains flags"));
             }
-            let end = self.text.len();
-            let line = format!("{}{EXTRA}=\"{word}\"\n", self.line_end());
-            return self.with_replaced(end..end, &line);
+            return self.with_assignment(EXTRA, word);
         };
-        let inner = self
-            .text
-            .get(region.inner.clone())
-            .unwrap_or_default()
-            .to_owned();
-        let end = region.inner.end;
+        let inner = region.content(&self.text);
         match region.quote {
             Quote::Pieces => Err(FlagsFileError::Pieces(region.name)),
             Quote::None if inner.is_empty() => {
@@ -225,7 +223,7 @@ impl FlagsFile {
                 } else {
                     " "
                 };
-                self.with_replaced(end..end, &format!("{gap}{word}"))
+                self.with_inserted(region.inner.end, &format!("{gap}{word}"))
             }
             Quote::Array | Quote::File => self.with_word_in_list(&region, word),
             Quote::Command | Quote::Unit => self.with_word_in_command(&region, word),
@@ -235,29 +233,20 @@ impl FlagsFile {
     /// Adds a flag to a command: on a new line if the last word has its own line.
     fn with_word_in_command(self, region: &Region, word: &str) -> Result<Self, FlagsFileError> {
         let Some(last) = words(&self.text, region).pop() else {
-            return Err(FlagsFileError::Unsafe("its command is empty".to_owned()));
+            return Err(cannot_edit("its command is empty"));
         };
-        let before = self
-            .text
-            .get(region.inner.start..last.span.start)
-            .unwrap_or_default();
-        let indent = before
-            .rfind('\n')
-            .map(|at| before.get(at + 1..).unwrap_or_default());
-        let gap = match indent {
-            Some(indent) if is_blank(indent) => {
-                format!(" \\\n{indent}")
-            }
-            Some(_) | None => " ".to_owned(),
+        let before = part(&self.text, region.inner.start..last.span.start);
+        let gap = match before.rsplit_once('\n') {
+            Some((_, indent)) if is_blank(indent) => format!(" \\\n{indent}"),
+            _ => " ".to_owned(),
         };
-        let end = last.span.end;
-        self.with_replaced(end..end, &format!("{gap}{word}"))
+        self.with_inserted(last.span.end, &format!("{gap}{word}"))
     }
 
     /// Adds a flag to a list of words: on a new line if each word has its own line, otherwise after the last word.
     fn with_word_in_list(self, region: &Region, word: &str) -> Result<Self, FlagsFileError> {
         let listed = words(&self.text, region);
-        let inner = self.text.get(region.inner.clone()).unwrap_or_default();
+        let inner = region.content(&self.text);
         let Some(last) = listed.last() else {
             let start = region.inner.start;
             let rest = if region.quote == Quote::File {
@@ -265,48 +254,35 @@ impl FlagsFile {
             } else {
                 " "
             };
-            return self.with_replaced(start..start, &format!("{word}{rest}"));
+            return self.with_inserted(start, &format!("{word}{rest}"));
         };
-        let line_start = self
-            .text
-            .get(..last.span.start)
-            .and_then(|before| before.rfind('\n'))
+        let line_start = part(&self.text, ..last.span.start)
+            .rfind('\n')
             .map_or(0, |at| at + 1);
-        let indent = self
-            .text
-            .get(line_start..last.span.start)
-            .unwrap_or_default();
+        let indent = part(&self.text, line_start..last.span.start);
         let own_line = is_blank(indent) && line_start >= region.inner.start;
         let many_lines =
             inner.trim().contains('\n') || listed.len() == 1 && region.quote == Quote::File;
         let end = last.span.end;
         if own_line && many_lines || region.quote == Quote::File && listed.len() == 1 {
-            let rest = self.text.get(end..region.inner.end).unwrap_or_default();
+            let rest = part(&self.text, end..region.inner.end);
             let after = rest.find('\n').map_or(region.inner.end, |at| end + at);
-            let continues = self
-                .text
-                .get(..after)
-                .is_some_and(|before| before.ends_with('\\'));
+            let continues = part(&self.text, ..after).ends_with('\\');
             if continues && region.quote == Quote::File {
-                return Err(FlagsFileError::Unsafe(
-                    "its last line ends with a backslash".to_owned(),
-                ));
+                return Err(cannot_edit("its last line ends with a backslash"));
             }
             let line = format!("\n{indent}{word}");
-            return self.with_replaced(after..after, &line);
+            return self.with_inserted(after, &line);
         }
-        self.with_replaced(end..end, &format!(" {word}"))
+        self.with_inserted(end, &format!(" {word}"))
     }
 
     fn without(self, flag: &str) -> Result<Self, FlagsFileError> {
         if let Some((region, given)) = self.single_flag(flag)? {
-            if region.quote == Quote::Pieces {
-                return Err(FlagsFileError::Pieces(region.name));
-            }
             let span = if region.quote.is_command() {
-                self.command_word_with_space(&region, &given.span)?
+                self.command_word_with_space(region, &given.span)?
             } else {
-                self.word_with_space(&region, &given.span)
+                self.word_with_space(region, &given.span)
             };
             return self.with_replaced(span, "");
         }
@@ -315,13 +291,7 @@ impl FlagsFile {
             .map(|region| region.statement.clone())
         {
             Some(statement) => self.with_replaced(statement, "")?.without(flag),
-            None => match self.unresolved_variable() {
-                Some(variable) => Err(FlagsFileError::Elsewhere {
-                    flag: flag.to_owned(),
-                    variable,
-                }),
-                None => Ok(self),
-            },
+            None => self.check_not_elsewhere(flag).map(|()| self),
         }
     }
 
@@ -336,15 +306,12 @@ impl FlagsFile {
             .rev()
             .find(|word| word.span.end <= span.start);
         let start = before.map_or(region.inner.start, |word| word.span.end);
-        let gap = self.text.get(start..span.start).unwrap_or_default();
+        let gap = part(&self.text, start..span.start);
         if gap.chars().all(|c| c.is_whitespace() || c == '\\') {
             return Ok(start..span.end);
         }
         // There is a comment after it. It stays, so the line before it must still have a continuation.
-        let after = self
-            .text
-            .get(span.end..region.inner.end)
-            .unwrap_or_default();
+        let after = part(&self.text, span.end..region.inner.end);
         let line = gap.rfind('\n').map(|at| start + at + 1);
         match (
             line,
@@ -353,22 +320,14 @@ impl FlagsFile {
                 .or_else(|| after.strip_prefix("\\\n")),
         ) {
             (Some(line), Some(rest)) => Ok(line..region.inner.end - rest.len()),
-            _ => Err(FlagsFileError::Unsafe(
-                "a comment comes before the last flag".to_owned(),
-            )),
+            _ => Err(cannot_edit("a comment comes before the last flag")),
         }
     }
 
     /// Returns a word with its surroundings: its whole line if it is alone there, otherwise the space before it.
     fn word_with_space(&self, region: &Region, span: &Range<usize>) -> Range<usize> {
-        let before = self
-            .text
-            .get(region.inner.start..span.start)
-            .unwrap_or_default();
-        let after = self
-            .text
-            .get(span.end..region.inner.end)
-            .unwrap_or_default();
+        let before = part(&self.text, region.inner.start..span.start);
+        let after = part(&self.text, span.end..region.inner.end);
         let line = match before.rfind('\n') {
             Some(at) => Some(region.inner.start + at + 1),
             None if region.quote == Quote::File => Some(0),
@@ -376,7 +335,7 @@ impl FlagsFile {
         };
         let next = after.find('\n').map(|at| span.end + at + 1);
         if let (Some(start), Some(end)) = (line, next)
-            && is_blank(self.text.get(start..span.start).unwrap_or_default())
+            && is_blank(part(&self.text, start..span.start))
             && is_blank(after.split('\n').next().unwrap_or_default())
         {
             return start..end;

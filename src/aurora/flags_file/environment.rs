@@ -3,7 +3,7 @@
 //! Its rules are in systemd.exec(5). It is not a program, so the text alone decides. A value continues to the end of
 //! its line, spaces included, where a shell would run the second word as a command.
 
-use super::tokens::{Quote, Region, is_name};
+use super::tokens::{Quote, Region, is_name, part};
 
 /// Returns the values of its variables. If one is set twice, the last value counts.
 pub(super) fn regions(text: &str) -> Vec<Region> {
@@ -25,7 +25,7 @@ pub(super) fn regions(text: &str) -> Vec<Region> {
 
 /// Returns the end of a line, including its continuation lines.
 fn line_end(text: &str, from: usize, goes_on: bool) -> usize {
-    let rest = text.get(from..).unwrap_or_default();
+    let rest = part(text, from..);
     rest.match_indices('\n')
         .map(|(at, _)| at)
         .find(|at| !goes_on || !rest.get(..*at).is_some_and(|line| line.ends_with('\\')))

@@ -7,11 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::{
-    ARRAY, EXTRA, Edited, FLAG_VARIABLES, FlagsFile, FlagsFileError,
+    ARRAY, EXTRA, Edited, FLAG_VARIABLES, FlagsFile, FlagsFileError, cannot_edit,
     deterministic::is_deterministic,
     form::Form,
-    job,
-    tokens::{Region, scheduler_arguments, words},
+    job, runs_without_flags,
+    tokens::{Region, is_for_java, scheduler_arguments, texts, words},
+    variable_for,
 };
 use crate::flags::{Flag, Flags};
 
@@ -57,7 +58,7 @@ impl Question {
 }
 
 /// The flags that a scheduler gets.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Handed {
     pub flags: Flags,
     /// The words of the command line, or of the variable that holds most of them.
@@ -80,7 +81,6 @@ struct List {
 }
 
 /// A variable with its final value.
-#[derive(Debug, Clone)]
 struct Setting {
     name: String,
     is_array: bool,
@@ -91,10 +91,8 @@ struct Setting {
 impl Setting {
     /// Returns whether it contains flags of a scheduler. Java options look similar.
     fn holds_flags(&self) -> bool {
-        let name = self.name.to_ascii_uppercase();
-        !name.contains("JAVA")
-            && !name.contains("JVM")
-            && Flags::parse_args(self.words.iter().map(String::as_str))
+        !is_for_java(&self.name)
+            && Flags::of_words(&self.words)
                 .flags
                 .iter()
                 .any(|flag| flag.dashes == 1 && !flag.name.starts_with(['X', 'D']))
@@ -199,14 +197,15 @@ impl Handed {
         let mut found = Vec::new();
         let mut rest = self.words.iter().peekable();
         while let Some(word) = rest.next() {
-            let flag = Flags::parse_args([word.as_str()]).flags.pop();
-            if flag
-                .as_ref()
-                .is_none_or(|flag| !set.contains_key(&flag.name) && !unset.contains(&flag.name))
+            match flag_in(word)
+                .filter(|flag| set.contains_key(&flag.name) || unset.contains(&flag.name))
             {
-                found.push(word.clone());
-            } else if flag.is_some_and(|flag| flag.value.is_none()) {
-                rest.next_if(|next| Flags::parse_args([next.as_str()]).flags.is_empty());
+                None => found.push(word.clone()),
+                // The next word may be its value.
+                Some(flag) if flag.value.is_none() => {
+                    rest.next_if(|next| flag_in(next).is_none());
+                }
+                Some(_) => {}
             }
         }
         let carriers = self.list.as_ref().is_some_and(|list| list.carriers);
@@ -216,6 +215,15 @@ impl Handed {
         found.extend(new.map(|(name, value)| format!("-{name}={}", value.as_ref())));
         found
     }
+}
+
+fn flag_in(word: &str) -> Option<Flag> {
+    Flags::parse_args([word]).flags.pop()
+}
+
+/// Shortens a problematic line.
+fn shown(line: &str) -> String {
+    line.chars().take(SHOWN_CHARS).collect()
 }
 
 /// Returns the flags that are neither set nor removed.
@@ -235,7 +243,7 @@ fn loose_words(words: &[String]) -> Vec<&str> {
     let mut takes_value = false;
     let mut found = Vec::new();
     for word in words {
-        match Flags::parse_args([word.as_str()]).flags.pop() {
+        match flag_in(word) {
             Some(flag) => takes_value = flag.value.is_none(),
             None if takes_value => takes_value = false,
             None => found.push(word.as_str()),
@@ -247,14 +255,6 @@ fn loose_words(words: &[String]) -> Vec<&str> {
 /// Returns whether a variable of the Debian package contains a flag.
 fn is_flag_variable(variable: &str) -> bool {
     FLAG_VARIABLES.iter().any(|(known, _)| *known == variable)
-}
-
-/// Returns the variable of the Debian package that contains a flag.
-fn variable_for(flag: &str) -> Option<&'static str> {
-    FLAG_VARIABLES
-        .iter()
-        .find(|(_, carried)| *carried == flag)
-        .map(|(variable, _)| *variable)
 }
 
 /// Returns whether a line of an init script expects the argument `start`.
@@ -269,9 +269,9 @@ impl FlagsFile {
     /// Returns the program that finds out the scheduler's flags on the host; `None` if the text is enough.
     pub fn question(&self, path: &str) -> Option<Question> {
         let (wanted, input) = match self.form {
-            Form::Variables | Form::Array => ("set", self.with_text(self.text.clone()).bytes),
-            Form::Script => ("started", self.with_text(self.text.clone()).bytes),
-            Form::Job => ("started", self.with_text(job::as_script(&self.text)).bytes),
+            Form::Variables | Form::Array => ("set", self.encoded(&self.text)),
+            Form::Script => ("started", self.encoded(&self.text)),
+            Form::Job => ("started", self.encoded(&job::as_script(&self.text))),
             _ => return None,
         };
         let mut argv: Vec<String> = SURROUNDINGS
@@ -301,10 +301,7 @@ impl FlagsFile {
         if self.form != Form::Environment {
             return Ok(Handed {
                 flags: self.flags(),
-                words: Vec::new(),
-                list: None,
-                unset: None,
-                variables: Vec::new(),
+                ..Handed::default()
             });
         }
         let settings: Vec<Setting> = self.regions.iter().map(|one| self.setting(one)).collect();
@@ -340,14 +337,14 @@ impl FlagsFile {
             ended,
         } = Answer::read(said);
         if let Some(what) = foreign {
-            let what: String = what.chars().take(SHOWN_CHARS).collect();
+            let what = shown(&what);
             let why = format!(
                 "/bin/sh reads it, which is not bash on this host, and reads this differently: `{what}`"
             );
             return Err(FlagsFileError::Untold(why));
         }
         if let Some(command) = unknown {
-            let command: String = command.chars().take(SHOWN_CHARS).collect();
+            let command = shown(&command);
             let why = if command.starts_with('-') {
                 format!(
                     "a shell would run `{command}` as a command: put quotes around the whole value, which systemd also accepts, or \
@@ -390,7 +387,7 @@ impl FlagsFile {
                 )))
             }
         };
-        let found = found.map(|found| Handed { unset, ..found })?;
+        let found = Handed { unset, ..found? };
         if let Some(word) = found.words.iter().find(|word| word.starts_with('@')) {
             let why = format!(
                 "the scheduler reads more flags from {}",
@@ -410,7 +407,7 @@ impl FlagsFile {
             .chain(values)
             .find(|word| word.contains(TYPESET))
         {
-            let word: String = word.chars().take(SHOWN_CHARS).collect();
+            let word = shown(word);
             let why = format!(
                 "`{word}` has typographic quotes or spaces, which a shell reads as a part of the value: replace them by \
                  ordinary ones"
@@ -484,7 +481,7 @@ impl FlagsFile {
         }
         let found = lists.first().copied();
         let words = found.map(|list| list.words.clone()).unwrap_or_default();
-        let given = Flags::parse_args(words.iter().map(String::as_str));
+        let given = Flags::of_words(&words);
         let mut flags: Vec<Flag> = FLAG_VARIABLES
             .iter()
             .filter_map(|(variable, flag)| {
@@ -541,7 +538,7 @@ impl FlagsFile {
         unset: &[String],
     ) -> Result<Edited, FlagsFileError> {
         if !self.form.is_read_by_a_shell() {
-            return Err(FlagsFileError::Unsafe("no shell reads it".to_owned()));
+            return Err(cannot_edit("no shell reads it"));
         }
         let new = handed.words_with(set, unset);
         if let Some(variable) = &handed.unset {
@@ -556,10 +553,7 @@ impl FlagsFile {
         let Some(list) = &handed.list else {
             return self.with_arguments(&all);
         };
-        let mut text = self.text.clone();
-        if !text.is_empty() && !text.ends_with('\n') {
-            text.push('\n');
-        }
+        let mut text = self.text.clone() + self.line_end();
         if list.carriers {
             for (flag, value) in set {
                 if let Some(variable) = variable_for(flag) {
@@ -583,23 +577,14 @@ impl FlagsFile {
 
     /// Returns a file whose command has these arguments after the scheduler's name.
     fn with_arguments(&self, arguments: &[String]) -> Result<Edited, FlagsFileError> {
-        let commands: Vec<_> = self
-            .regions
-            .iter()
-            .filter(|region| region.quote.is_command())
-            .collect();
+        let commands: Vec<_> = self.commands().collect();
         let [command] = commands.as_slice() else {
-            return Err(FlagsFileError::Unsafe(
-                "its command is not on a separate line".to_owned(),
-            ));
+            return Err(cannot_edit("its command is not on a separate line"));
         };
         let written = words(&self.text, command);
-        let texts: Vec<&str> = written.iter().map(|word| word.text.as_str()).collect();
-        let from = first_argument(&texts);
+        let from = first_argument(&texts(&written));
         let (Some(from), Some(last)) = (from, written.last()) else {
-            return Err(FlagsFileError::Unsafe(
-                "its command does not name the scheduler".to_owned(),
-            ));
+            return Err(cannot_edit("its command does not name the scheduler"));
         };
         let start = written
             .get(from)
@@ -623,7 +608,7 @@ fn first_argument(words: &[&str]) -> Option<usize> {
 fn quoted(word: &str) -> Result<String, FlagsFileError> {
     shlex::try_quote(word)
         .map(std::borrow::Cow::into_owned)
-        .map_err(|_| FlagsFileError::Unsafe("a word cannot be quoted".to_owned()))
+        .map_err(|_| cannot_edit("a word cannot be quoted"))
 }
 
 fn from_command(line: &[String]) -> Result<Handed, FlagsFileError> {
@@ -634,23 +619,19 @@ fn from_command(line: &[String]) -> Result<Handed, FlagsFileError> {
         .skip(from.unwrap_or(line.len()))
         .cloned()
         .collect();
-    let flags = Flags::parse_args(words.iter().map(String::as_str));
+    let flags = Flags::of_words(&words);
     if flags.flags.is_empty() {
-        let start: Vec<&str> = texts.into_iter().take(3).collect();
-        let why = format!("it runs {:?} without any flags", start.join(" "));
-        return Err(FlagsFileError::NotHere(why));
+        return Err(FlagsFileError::NotHere(runs_without_flags(&texts)));
     }
     Ok(Handed {
         flags,
         words,
-        list: None,
-        unset: None,
-        variables: Vec::new(),
+        ..Handed::default()
     })
 }
 
 /// The program's output.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Answer {
     started: Option<Vec<String>>,
     settings: Vec<Setting>,

@@ -4,7 +4,10 @@ use std::ops::Range;
 
 use super::{
     FlagsFileError,
-    tokens::{Quote, Region, assignment, is_name, names_scheduler, quoting, shell_word_end, words},
+    tokens::{
+        Quote, Region, assignment, is_name, names_scheduler, next_line, part, quoting,
+        shell_word_end, words,
+    },
 };
 
 /// Stanzas that only a job file has.
@@ -20,35 +23,59 @@ pub(super) fn looks_like(text: &str) -> bool {
     })
 }
 
-/// Returns the places of flags in a job: the command of `exec` or of the main `script`, and variables.
-pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
+/// A stanza that matters for the flags.
+enum Stanza {
+    /// The lines of the main `script`.
+    Script(Range<usize>),
+    /// `exec`, with its command and its whole lines.
+    Exec {
+        command: Range<usize>,
+        lines: Range<usize>,
+    },
+    /// `NAME=VALUE` after `env`.
+    Env(Range<usize>),
+}
+
+fn stanzas(text: &str) -> Vec<Stanza> {
     let mut found = Vec::new();
     let mut at = 0;
     while at < text.len() {
-        let line_end = line_end(text, at);
-        let line = text.get(at..line_end).unwrap_or_default().trim_end();
+        let mut next = next_line(text, at);
+        let line = part(text, at..next).trim_end();
         let trimmed = line.trim_start();
-        let indent = line.len() - trimmed.len();
-        at = if trimmed == "script" {
-            let end = script_end(text, line_end);
-            found.extend(in_shell(text, line_end..end));
-            line_end_or(text, end)
-        } else if trimmed.ends_with(" script") && !trimmed.starts_with(['#', 'e']) {
+        let start = at + line.len() - trimmed.len();
+        if trimmed == "script" || trimmed.ends_with(" script") && !trimmed.starts_with(['#', 'e']) {
+            let end = script_end(text, next);
             // `pre-start script` and its like run before or after the service itself.
-            line_end_or(text, script_end(text, line_end))
+            if trimmed == "script" {
+                found.push(Stanza::Script(next..end));
+            }
+            next = next_line(text, end);
         } else if trimmed.starts_with("exec ") {
-            let from = at + indent + "exec ".len();
+            let from = start + "exec ".len();
             let end = command_end(text.as_bytes(), from, text.len());
-            found.push(Region::of(from..end, Quote::Command));
-            line_end_or(text, end)
-        } else {
-            found.extend(
-                trimmed
-                    .strip_prefix("env ")
-                    .and_then(|_| variable(text, at + indent + "env ".len())),
-            );
-            line_end
-        };
+            next = next_line(text, end);
+            found.push(Stanza::Exec {
+                command: from..end,
+                lines: at..next,
+            });
+        } else if trimmed.starts_with("env ") {
+            found.push(Stanza::Env(start + "env ".len()..at + line.len()));
+        }
+        at = next;
+    }
+    found
+}
+
+/// Returns the places of flags in a job: the command of `exec` or of the main `script`, and variables.
+pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
+    let mut found = Vec::new();
+    for stanza in stanzas(text) {
+        match stanza {
+            Stanza::Script(lines) => found.extend(in_shell(text, lines)),
+            Stanza::Exec { command, .. } => found.push(Region::of(command, Quote::Command)),
+            Stanza::Env(statement) => found.extend(variable(text, statement)),
+        }
     }
     one_command(text, found)
 }
@@ -56,27 +83,13 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
 /// Converts a job to a start script that does the same.
 pub(super) fn as_script(text: &str) -> String {
     let mut script = String::new();
-    let mut at = 0;
-    while at < text.len() {
-        let line_end = line_end(text, at);
-        let line = text.get(at..line_end).unwrap_or_default().trim();
-        let to = if line == "script" || line.ends_with(" script") && !line.starts_with(['#', 'e']) {
-            let end = script_end(text, line_end);
-            if line == "script" {
-                script.push_str(text.get(line_end..end).unwrap_or_default());
+    for stanza in stanzas(text) {
+        match stanza {
+            Stanza::Script(lines) | Stanza::Exec { lines, .. } => {
+                script.push_str(part(text, lines));
             }
-            line_end_or(text, end)
-        } else if line.starts_with("exec ") {
-            let end = line_end_or(text, command_end(text.as_bytes(), at, text.len()));
-            script.push_str(text.get(at..end).unwrap_or_default());
-            end
-        } else {
-            if let Some(variable) = line.strip_prefix("env ") {
-                script.extend(["export ", variable, "\n"]);
-            }
-            line_end
-        };
-        at = to.max(at + 1);
+            Stanza::Env(statement) => script.extend(["export ", part(text, statement), "\n"]),
+        }
     }
     script
 }
@@ -102,24 +115,10 @@ fn one_command(text: &str, mut found: Vec<Region>) -> Result<Vec<Region>, FlagsF
     Ok(found)
 }
 
-fn line_end(text: &str, from: usize) -> usize {
-    text.get(from..)
-        .and_then(|rest| rest.find('\n'))
-        .map_or(text.len(), |at| from + at + 1)
-}
-
-fn line_end_or(text: &str, at: usize) -> usize {
-    if at >= text.len() {
-        text.len()
-    } else {
-        line_end(text, at)
-    }
-}
-
 /// Returns the start of the line `end script`.
 fn script_end(text: &str, from: usize) -> usize {
     let mut at = from;
-    for line in text.get(from..).unwrap_or_default().split_inclusive('\n') {
+    for line in part(text, from..).split_inclusive('\n') {
         if line.trim() == "end script" {
             return at;
         }
@@ -133,7 +132,7 @@ fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
     let mut found = Vec::new();
     let mut at = lines.start;
     while at < lines.end {
-        let end = line_end(text, at);
+        let end = next_line(text, at);
         if let Some(region) =
             assignment(text, at).filter(|region| region.statement.end <= lines.end)
         {
@@ -141,7 +140,7 @@ fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
             found.push(region);
             continue;
         }
-        let line = text.get(at..end).unwrap_or_default();
+        let line = part(text, at..end);
         let trimmed = line.trim_start();
         if trimmed.is_empty() || trimmed.starts_with('#') {
             at = end;
@@ -157,7 +156,7 @@ fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
         if starts_it {
             found.push(region);
         }
-        at = line_end_or(text, command_end).min(lines.end).max(at + 1);
+        at = next_line(text, command_end).min(lines.end).max(at + 1);
     }
     found
 }
@@ -199,22 +198,18 @@ fn command_end(bytes: &[u8], from: usize, limit: usize) -> usize {
 }
 
 /// Reads `NAME=VALUE` in an `env` stanza.
-fn variable(text: &str, from: usize) -> Option<Region> {
-    let line = text.get(from..line_end(text, from))?.trim_end();
-    let (name, value) = line.split_once('=').filter(|(name, _)| is_name(name))?;
-    let start = from + name.len() + 1;
-    let (inner, quote) = quoting(text.as_bytes(), start, start + value.len());
-    let quote = if quote == Quote::None {
-        Quote::Pieces
-    } else {
-        quote
-    };
-    let statement = from..start + value.len();
+fn variable(text: &str, statement: Range<usize>) -> Option<Region> {
+    let (name, _) = text
+        .get(statement.clone())?
+        .split_once('=')
+        .filter(|(name, _)| is_name(name))?;
+    let value = statement.start + name.len() + 1..statement.end;
+    let (inner, quote) = quoting(text.as_bytes(), value.start, value.end);
     Some(Region {
         name: name.to_owned(),
         statement,
-        value: start..start + value.len(),
+        value,
         inner,
-        quote,
+        quote: quote.without_shell(),
     })
 }

@@ -32,7 +32,7 @@ mod unit;
 use similar::TextDiff;
 use thiserror::Error;
 
-use self::tokens::{Quote, Region, WrittenFlag, scheduler_arguments, words};
+use self::tokens::{Quote, Region, WrittenFlag, scheduler_arguments, split_name, texts, words};
 pub use self::{form::Form, start_script::StartScript};
 use crate::flags::{Flag, Flags};
 
@@ -103,6 +103,10 @@ pub enum FlagsFileError {
     /// The flag is both set and unset.
     #[error("-{0} cannot be both set and removed")]
     Both(String),
+}
+
+fn cannot_edit(why: &str) -> FlagsFileError {
+    FlagsFileError::Unsafe(why.to_owned())
 }
 
 /// A flags file.
@@ -221,30 +225,30 @@ impl FlagsFile {
         if !files.is_empty() {
             return format!("its variables come from {}", files.join(", "));
         }
-        let command = self.regions.iter().find(|region| region.quote.is_command());
-        command.map_or_else(
-            || "it does not start a program".to_owned(),
-            |region| {
-                let all = words(&self.text, region);
-                let line: Vec<&str> = all.iter().map(|word| word.text.as_str()).take(3).collect();
-                format!("it runs {:?} without any flags", line.join(" "))
-            },
-        )
+        match self.commands().next() {
+            Some(command) => runs_without_flags(&texts(&words(&self.text, command))),
+            None => "it does not start a program".to_owned(),
+        }
+    }
+
+    fn commands(&self) -> impl Iterator<Item = &Region> {
+        self.regions
+            .iter()
+            .filter(|region| region.quote.is_command())
+    }
+
+    /// Returns the last assignment of a variable.
+    fn assignment(&self, variable: &str) -> Option<&Region> {
+        self.regions.iter().rfind(|region| region.name == variable)
     }
 
     /// Returns the regions that count. If the file has the command, these are the ones that the command uses.
     fn used_regions(&self) -> impl Iterator<Item = &Region> {
-        let commands: Vec<&Region> = self
-            .regions
-            .iter()
-            .filter(|region| region.quote.is_command())
-            .collect();
-        let used: Option<Vec<String>> = (!commands.is_empty()).then(|| {
-            let all = commands.iter().flat_map(|region| words(&self.text, region));
-            all.filter_map(|word| variable(&word.text)).collect()
-        });
+        let has_no_command = self.commands().next().is_none();
+        let words = self.commands().flat_map(|region| words(&self.text, region));
+        let used: Vec<String> = words.filter_map(|word| variable(&word.text)).collect();
         self.regions.iter().filter(move |region| {
-            region.name.is_empty() || used.as_ref().is_none_or(|used| used.contains(&region.name))
+            has_no_command || region.name.is_empty() || used.contains(&region.name)
         })
     }
 
@@ -254,40 +258,23 @@ impl FlagsFile {
         if self.form.is_read_by_a_shell() {
             return None;
         }
-        let commands = self
-            .regions
-            .iter()
-            .filter(|region| region.quote.is_command());
-        let named = commands.flat_map(|region| {
+        self.commands().find_map(|region| {
             let all = words(&self.text, region);
-            let texts: Vec<&str> = all.iter().map(|word| word.text.as_str()).collect();
+            let texts = texts(&all);
             let from = scheduler_arguments(&texts).unwrap_or(0);
-            all.into_iter()
+            texts
+                .into_iter()
                 .skip(from)
-                .filter_map(|word| variable(&word.text))
-                .collect::<Vec<_>>()
-        });
-        named
-            .into_iter()
-            .find(|name| !self.regions.iter().any(|region| region.name == *name))
+                .filter_map(variable)
+                .find(|name| self.assignment(name).is_none())
+        })
     }
 
     /// Returns the values of a flag according to the text. A scheduler only starts if there is at most one.
     pub fn values(&self, flag: &str) -> Vec<String> {
-        let given = self
-            .given()
-            .into_iter()
-            .filter(|(_, given)| given.name == flag);
-        let given = given.map(|(_, given)| given.value.unwrap_or_default());
-        let carried = self.variable_region(flag).map(|region| {
-            self.text
-                .get(region.inner.clone())
-                .unwrap_or_default()
-                .to_owned()
-        });
-        given
-            .chain(carried)
-            .map(|value| self.expanded(&value))
+        let all = self.flags().flags.into_iter();
+        all.filter(|given| given.name == flag)
+            .map(|given| given.value.unwrap_or_default())
             .collect()
     }
 
@@ -298,8 +285,7 @@ impl FlagsFile {
             Flag::new(&given.name, value)
         });
         let carried = FLAG_VARIABLES.iter().filter_map(|(_, name)| {
-            let region = self.variable_region(name)?;
-            let value = self.text.get(region.inner.clone()).unwrap_or_default();
+            let value = self.variable_region(name)?.content(&self.text);
             Some(Flag::new(name, Some(self.expanded(value))))
         });
         Flags {
@@ -310,12 +296,9 @@ impl FlagsFile {
     fn given(&self) -> Vec<(&Region, WrittenFlag)> {
         let mut found = Vec::new();
         for region in self.used_regions() {
-            found.extend(
-                region
-                    .flags(&self.text)
-                    .into_iter()
-                    .map(|flag| (region, flag)),
-            );
+            for flag in region.flags(&self.text) {
+                found.push((region, flag));
+            }
         }
         found
     }
@@ -325,13 +308,10 @@ impl FlagsFile {
         if !matches!(self.form, Form::Variables | Form::Environment) {
             return None;
         }
-        let (variable, _) = FLAG_VARIABLES
-            .iter()
-            .find(|(_, carried)| *carried == flag)?;
+        let variable = variable_for(flag)?;
         self.regions
             .iter()
-            .rev()
-            .find(|region| region.name == *variable && region.quote != Quote::Array)
+            .rfind(|region| region.name == variable && region.quote != Quote::Array)
     }
 
     /// Returns a value in which the variables of this file are resolved.
@@ -348,9 +328,7 @@ impl FlagsFile {
     }
 
     fn variable_value(&self, name: &str) -> Option<&str> {
-        let mut last_first = self.regions.iter().rev();
-        let region = last_first.find(|region| region.name == name)?;
-        self.text.get(region.inner.clone())
+        self.text.get(self.assignment(name)?.inner.clone())
     }
 
     fn expanded_once(&self, value: &str) -> String {
@@ -361,10 +339,7 @@ impl FlagsFile {
             let braced = after
                 .strip_prefix('{')
                 .and_then(|inner| inner.split_once('}'));
-            let end = after
-                .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
-                .unwrap_or(after.len());
-            let (name, then) = braced.unwrap_or_else(|| after.split_at(end));
+            let (name, then) = braced.unwrap_or_else(|| split_name(after));
             match self
                 .variable_value(name)
                 .filter(|_| out.len() <= EXPANDED_BYTES_MAX)
@@ -382,6 +357,20 @@ impl FlagsFile {
         out.push_str(rest);
         out
     }
+}
+
+/// Returns the variable of the Debian package that contains a flag.
+fn variable_for(flag: &str) -> Option<&'static str> {
+    let (variable, _) = FLAG_VARIABLES
+        .iter()
+        .find(|(_, carried)| *carried == flag)?;
+    Some(variable)
+}
+
+/// Describes a command that has no flags, by its first words.
+fn runs_without_flags(command: &[&str]) -> String {
+    let start = command.get(..3).unwrap_or(command).join(" ");
+    format!("it runs {start:?} without any flags")
 }
 
 /// Returns a unified diff. Empty if the texts are equal.

@@ -1,7 +1,7 @@
 //! Finds the parts of a file that contain flags, and splits them into words by the rules of the program that reads the
 //! file.
 
-use std::ops::Range;
+use std::{ops::Range, slice::SliceIndex};
 
 /// Programs that start another program. Flags after them belong to them, until the scheduler is named.
 const STARTERS: [&str; 14] = [
@@ -41,6 +41,15 @@ pub(super) enum Quote {
 }
 
 impl Quote {
+    /// For files without a shell: a value without quotes is one word, so another word cannot be added.
+    pub(super) fn without_shell(self) -> Self {
+        if self == Self::None {
+            Self::Pieces
+        } else {
+            self
+        }
+    }
+
     /// A command, whose first words name the program.
     pub(super) fn is_command(self) -> bool {
         matches!(self, Self::Command | Self::Unit)
@@ -70,18 +79,17 @@ impl Region {
         }
     }
 
-    /// Returns true for Java options, which look like flags of the scheduler.
-    fn is_for_java(&self) -> bool {
-        let name = self.name.to_ascii_uppercase();
-        name.contains("JAVA") || name.contains("JVM")
+    /// Returns the text of the value, without its quotes.
+    pub(super) fn content<'t>(&self, text: &'t str) -> &'t str {
+        part(text, self.inner.clone())
     }
 
     pub(super) fn flags(&self, text: &str) -> Vec<WrittenFlag> {
-        if self.is_for_java() {
+        if is_for_java(&self.name) {
             return Vec::new();
         }
         let words = words(text, self);
-        let texts: Vec<&str> = words.iter().map(|word| word.text.as_str()).collect();
+        let texts = texts(&words);
         let from = if self.quote.is_command() {
             scheduler_arguments(&texts)
         } else {
@@ -96,19 +104,39 @@ impl Region {
     }
 }
 
-#[derive(Debug, Clone)]
 pub(super) struct Word {
     pub span: Range<usize>,
     pub text: String,
 }
 
 /// A flag with its place.
-#[derive(Debug, Clone)]
 pub(super) struct WrittenFlag {
     pub name: String,
     /// Its value; `None` if it has none.
     pub value: Option<String>,
     pub span: Range<usize>,
+}
+
+/// Returns a part of a text; empty if the range is not in it.
+pub(super) fn part(text: &str, range: impl SliceIndex<str, Output = str>) -> &str {
+    text.get(range).unwrap_or_default()
+}
+
+/// Returns the start of the next line, or the end of the text.
+pub(super) fn next_line(text: &str, from: usize) -> usize {
+    part(text, from..)
+        .find('\n')
+        .map_or(text.len(), |at| from + at + 1)
+}
+
+pub(super) fn texts(words: &[Word]) -> Vec<&str> {
+    words.iter().map(|word| word.text.as_str()).collect()
+}
+
+/// Returns true for a variable with Java options, which look like flags of the scheduler.
+pub(super) fn is_for_java(variable: &str) -> bool {
+    let name = variable.to_ascii_uppercase();
+    name.contains("JAVA") || name.contains("JVM")
 }
 
 /// Returns the last part of a path.
@@ -205,25 +233,33 @@ pub(super) fn words(text: &str, region: &Region) -> Vec<Word> {
                 .position(|byte| *byte == b'\n')
                 .map_or(limit, |next| at + next);
         } else {
-            let end = match region.quote {
-                Quote::Array | Quote::File | Quote::Command => shell_word_end(bytes, at, limit),
-                Quote::Unit => unit_word_end(bytes, at, limit),
-                _ => plain_word_end(bytes, at, limit),
-            };
-            let raw = text.get(at..end).unwrap_or_default();
-            let text = match region.quote {
-                Quote::Array | Quote::File | Quote::Command => unquoted(raw),
-                Quote::Unit => unit_unquoted(raw),
-                _ => raw.to_owned(),
-            };
-            found.push(Word {
-                span: at..end,
-                text,
-            });
-            at = end;
+            let word = word_at(text, at..limit, region.quote);
+            at = word.span.end;
+            found.push(word);
         }
     }
     found
+}
+
+/// Reads the first word in a range.
+fn word_at(text: &str, Range { start, end: limit }: Range<usize>, quote: Quote) -> Word {
+    let bytes = text.as_bytes();
+    let (end, unquote): (usize, fn(&str) -> String) = match quote {
+        Quote::Array | Quote::File | Quote::Command => {
+            (shell_word_end(bytes, start, limit), unquoted)
+        }
+        Quote::Unit => (unit_word_end(bytes, start, limit), unit_unquoted),
+        _ => (
+            (start..limit)
+                .find(|at| bytes.get(*at).is_some_and(u8::is_ascii_whitespace))
+                .unwrap_or(limit),
+            str::to_owned,
+        ),
+    };
+    Word {
+        span: start..end,
+        text: unquote(part(text, start..end)),
+    }
 }
 
 fn line_is_blank_before(bytes: &[u8], at: usize) -> bool {
@@ -231,13 +267,6 @@ fn line_is_blank_before(bytes: &[u8], at: usize) -> bool {
     before
         .take_while(|byte| **byte != b'\n')
         .all(u8::is_ascii_whitespace)
-}
-
-fn plain_word_end(bytes: &[u8], from: usize, limit: usize) -> usize {
-    let rest = bytes.get(from..limit).unwrap_or_default();
-    rest.iter()
-        .position(u8::is_ascii_whitespace)
-        .map_or(limit, |at| from + at)
 }
 
 /// Returns the end of a shell word: the first white space, `;` or `)` outside of quotes, commands and variables.
@@ -301,7 +330,7 @@ fn unquoted(raw: &str) -> String {
 }
 
 /// Returns a word as systemd reads it: without quotes, with its escapes and doubled `%` and `$` resolved.
-pub(super) fn unit_unquoted(raw: &str) -> String {
+fn unit_unquoted(raw: &str) -> String {
     let mut out = String::with_capacity(raw.len());
     let mut rest = raw.chars().peekable();
     let mut quote = None;
@@ -310,8 +339,7 @@ pub(super) fn unit_unquoted(raw: &str) -> String {
             (Some(open), _) if open == c => quote = None,
             (None, '"' | '\'') => quote = Some(c),
             (_, '\\') => match rest.next() {
-                Some('s') => out.push(' '),
-                Some('\n') => out.push(' '),
+                Some('s' | '\n') => out.push(' '),
                 Some(other @ ('\\' | '"' | '\'')) => out.push(other),
                 Some(other) => out.extend(['\\', other]),
                 None => out.push('\\'),
@@ -331,8 +359,7 @@ pub(super) fn assignments(text: &str) -> Vec<Region> {
     let mut found = Vec::new();
     let mut at = 0;
     while at < text.len() {
-        let rest = text.get(at..).unwrap_or_default();
-        let line_end = rest.find('\n').map_or(text.len(), |end| at + end + 1);
+        let line_end = next_line(text, at);
         match assignment(text, at) {
             Some(region) => {
                 at = region.statement.end.max(line_end.min(at + 1));
@@ -377,10 +404,7 @@ pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
         let (inner, quote) = quoting(bytes, from, end);
         (from..end, inner, quote)
     };
-    let end = text
-        .get(value.end..)
-        .and_then(|rest| rest.find('\n'))
-        .map_or(text.len(), |at| value.end + at + 1);
+    let end = next_line(text, value.end);
     Some(Region {
         name: bare.to_owned(),
         statement: start..end,
@@ -414,8 +438,15 @@ pub(super) fn is_blank(text: &str) -> bool {
 }
 
 pub(super) fn is_name(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-        && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') && split_name(text).1.is_empty()
+}
+
+/// Splits a text after the first characters that can be in a variable's name.
+pub(super) fn split_name(text: &str) -> (&str, &str) {
+    text.split_at(
+        text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+            .unwrap_or(text.len()),
+    )
 }
 
 /// Returns the position of the `)` that ends an array.

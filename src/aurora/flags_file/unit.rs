@@ -3,15 +3,17 @@
 //! This follows systemd.service(5) and systemd.syntax(7): sections, lines that continue after a backslash, comments
 //! between them, and an empty `ExecStart=`, which deletes the commands before it.
 
+use std::ops::Range;
+
 use super::{
-    FlagsFileError,
-    tokens::{Quote, Region, is_name, unit_word_end},
+    FlagsFileError, cannot_edit,
+    tokens::{Quote, Region, is_name, part, quoting, unit_word_end, words},
 };
 
 /// A setting: its name, and the place of its value.
 struct Setting {
     name: String,
-    value: std::ops::Range<usize>,
+    value: Range<usize>,
 }
 
 /// Returns whether a text has the sections of a unit file.
@@ -25,11 +27,7 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
     let mut commands: Vec<Region> = Vec::new();
     let mut variables: Vec<Region> = Vec::new();
     for setting in settings(text) {
-        let empty = text
-            .get(setting.value.clone())
-            .unwrap_or_default()
-            .trim()
-            .is_empty();
+        let empty = part(text, setting.value.clone()).trim().is_empty();
         match setting.name.as_str() {
             "ExecStart" if empty => commands.clear(),
             "ExecStart" => commands.push(Region::of(setting.value, Quote::Unit)),
@@ -44,15 +42,11 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
         }
     }
     let several = commands.len() > 1
-        || commands.iter().any(|region| {
-            super::tokens::words(text, region)
-                .iter()
-                .any(|word| word.text == ";")
-        });
+        || commands
+            .iter()
+            .any(|region| words(text, region).iter().any(|word| word.text == ";"));
     if several {
-        return Err(FlagsFileError::Unsafe(
-            "it starts several commands".to_owned(),
-        ));
+        return Err(cannot_edit("it starts several commands"));
     }
     variables.append(&mut commands);
     Ok(variables)
@@ -64,7 +58,7 @@ pub(super) fn environment_files(text: &str) -> Vec<String> {
         .into_iter()
         .filter(|setting| setting.name == "EnvironmentFile")
         .map(|setting| {
-            let path = text.get(setting.value).unwrap_or_default();
+            let path = part(text, setting.value);
             path.trim().trim_start_matches('-').to_owned()
         })
         .filter(|path| !path.is_empty())
@@ -78,7 +72,7 @@ fn settings(text: &str) -> Vec<Setting> {
     let mut at = 0;
     while at < text.len() {
         let end = setting_end(text, at);
-        let whole = text.get(at..end).unwrap_or_default();
+        let whole = part(text, at..end);
         let trimmed = whole.trim();
         if trimmed.starts_with(['#', ';']) {
             // A comment ends with its line, even after a backslash.
@@ -106,7 +100,7 @@ fn settings(text: &str) -> Vec<Setting> {
 fn setting_end(text: &str, from: usize) -> usize {
     let mut at = from;
     let mut goes_on = false;
-    for line in text.get(from..).unwrap_or_default().split_inclusive('\n') {
+    for line in part(text, from..).split_inclusive('\n') {
         let bare = line.trim_end_matches(['\n', '\r']);
         let comment = goes_on && bare.trim_start().starts_with(['#', ';']);
         at += line.len();
@@ -121,12 +115,12 @@ fn setting_end(text: &str, from: usize) -> usize {
 }
 
 /// Returns the variables that one `Environment=` sets.
-fn variables_in(text: &str, value: &std::ops::Range<usize>) -> Vec<Region> {
+fn variables_in(text: &str, value: &Range<usize>) -> Vec<Region> {
     let list = Region::of(value.clone(), Quote::Unit);
     let bytes = text.as_bytes();
     let mut found = Vec::new();
-    for word in super::tokens::words(text, &list) {
-        let raw = text.get(word.span.clone()).unwrap_or_default();
+    for word in words(text, &list) {
+        let raw = part(text, word.span.clone());
         let quoted = raw
             .strip_prefix(['"', '\''])
             .and_then(|rest| rest.strip_suffix(['"', '\'']));
@@ -135,27 +129,19 @@ fn variables_in(text: &str, value: &std::ops::Range<usize>) -> Vec<Region> {
             continue;
         };
         let from = word.span.start + offset + name.len() + 1;
-        let (inner, quote) = match (quoted, inner) {
-            (Some(_), inner) if inner.contains(['"', '\'', '\\']) => {
+        let (inner, quote) = match quoted {
+            Some(_) if inner.contains(['"', '\'', '\\']) => {
                 (from..from + inner.len(), Quote::Pieces)
             }
-            (Some(_), inner) => (from..from + inner.len(), Quote::Whole),
-            (None, _) => {
-                super::tokens::quoting(bytes, from, unit_word_end(bytes, from, word.span.end))
-            }
-        };
-        // A value without quotes is one word, so another word cannot be added.
-        let quote = if quote == Quote::None {
-            Quote::Pieces
-        } else {
-            quote
+            Some(_) => (from..from + inner.len(), Quote::Whole),
+            None => quoting(bytes, from, unit_word_end(bytes, from, word.span.end)),
         };
         found.push(Region {
             name: name.to_owned(),
             statement: word.span.clone(),
             value: word.span,
             inner,
-            quote,
+            quote: quote.without_shell(),
         });
     }
     found
