@@ -154,24 +154,19 @@ pub fn read(call: &AdminCall, ran: &AdminRan) -> Result<AdminReply, AdminError> 
             response.code
         )));
     }
-    let below = lines.get(at + 1..).unwrap_or_default();
-    // A refusal has no list below it.
-    let done = response.code == ResponseCode::Ok;
-    let names = if done && *call == AdminCall::ListBackups {
-        names(&ran.out)?
-    } else {
-        Vec::new()
-    };
-    let tasks = if done && *call == AdminCall::PrintTasks {
-        tasks(below)?
-    } else {
-        Vec::new()
-    };
-    Ok(AdminReply {
+    let mut reply = AdminReply {
         response,
-        names,
-        tasks,
-    })
+        names: Vec::new(),
+        tasks: Vec::new(),
+    };
+    match call {
+        // A refusal has no list below it.
+        _ if code != 0 => {}
+        AdminCall::ListBackups => reply.names = names(&ran.out)?,
+        AdminCall::PrintTasks => reply.tasks = tasks(lines.get(at + 1..).unwrap_or_default())?,
+        _ => {}
+    }
+    Ok(reply)
 }
 
 /// The result line and where it ends.
@@ -206,16 +201,13 @@ fn result_line(lines: &[&str]) -> Option<(usize, Response)> {
 }
 
 fn response_code(name: &str) -> Option<ResponseCode> {
-    Some(match name {
-        "INVALID_REQUEST" => ResponseCode::InvalidRequest,
-        "OK" => ResponseCode::Ok,
-        "ERROR" => ResponseCode::Error,
-        "WARNING" => ResponseCode::Warning,
-        "AUTH_FAILED" => ResponseCode::AuthFailed,
-        "LOCK_ERROR" | "JOB_UPDATING_ERROR" => ResponseCode::LockError,
-        "ERROR_TRANSIENT" => ResponseCode::ErrorTransient,
-        _ => return None,
-    })
+    if name == "JOB_UPDATING_ERROR" {
+        return Some(ResponseCode::LockError);
+    }
+    ResponseCode::ALL
+        .iter()
+        .copied()
+        .find(|code| code.name() == name)
 }
 
 /// `<n> available backups:` and as many names, all on standard output.
@@ -271,7 +263,7 @@ fn task(row: &str) -> Option<ScheduledTask> {
     let status = ScheduleStatus::ALL
         .iter()
         .copied()
-        .find(|known| known.to_string() == *status)?;
+        .find(|known| known.name() == *status)?;
     let instance_id = shard.parse().ok()?;
     let key = environment_of(id, role, job, instance_id)
         .map(|environment| JobKey::new(role, environment, job));

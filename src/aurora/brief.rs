@@ -4,7 +4,7 @@
 //! same view can be made from a whole [`ScheduledTask`]. It only has the parts of the configuration that show the
 //! owner and the size.
 
-use super::types::{ScheduleStatus, ScheduledTask};
+use super::types::{ScheduleStatus, ScheduledTask, TaskConfig};
 
 /// The important fields of a task.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -24,16 +24,12 @@ pub struct TaskBrief<'a> {
     pub host: Option<&'a str>,
     /// Agent, once assigned.
     pub agent_id: Option<&'a str>,
-    /// The task that it replaced.
-    pub ancestor_id: Option<&'a str>,
     /// The contact, as the job's owner wrote it.
     pub contact_email: Option<&'a str>,
     /// The user who created the job.
     pub user: Option<&'a str>,
     /// True for a task that should run permanently.
     pub is_service: bool,
-    /// Name of the tier, or of its predecessor in older releases.
-    pub tier: Option<&'a str>,
     /// Cores.
     pub cpus: Option<f64>,
     /// Memory in MiB.
@@ -49,24 +45,8 @@ impl<'a> TaskBrief<'a> {
     pub fn of(task: &'a ScheduledTask) -> Self {
         let assigned = &task.assigned_task;
         let config = assigned.task.as_ref();
-        let (mut role, mut environment, mut name) = ("", "", "");
-        if let Some(config) = config {
-            if let Some(job) = &config.job {
-                (role, environment, name) = (&job.role, &job.environment, &job.name);
-            } else if let (Some(owner), Some(of), Some(called)) = (
-                config
-                    .owner
-                    .as_ref()
-                    .and_then(|owner| owner.role.as_deref()),
-                &config.environment,
-                &config.job_name,
-            ) {
-                (role, environment, name) = (owner, of, called);
-            }
-        }
-        let (cpus, ram_mb, disk_mb) = config
-            .map(super::types::TaskConfig::resources_flat)
-            .unwrap_or_default();
+        let (role, environment, name) = config.and_then(TaskConfig::job_parts).unwrap_or_default();
+        let (cpus, ram_mb, disk_mb) = config.map(TaskConfig::resources_flat).unwrap_or_default();
         Self {
             id: &assigned.task_id,
             role,
@@ -76,11 +56,9 @@ impl<'a> TaskBrief<'a> {
             status: task.status,
             host: assigned.slave_host.as_deref(),
             agent_id: assigned.slave_id.as_deref(),
-            ancestor_id: task.ancestor_id.as_deref(),
             contact_email: config.and_then(|config| config.contact_email.as_deref()),
             user: config.and_then(|config| config.owner.as_ref()?.user.as_deref()),
             is_service: config.and_then(|config| config.is_service).unwrap_or(false),
-            tier: config.and_then(|config| config.tier.as_deref()),
             cpus,
             ram_mb,
             disk_mb,
@@ -106,6 +84,13 @@ impl<'a> TaskBrief<'a> {
 pub(crate) fn job_name(role: &str, environment: &str, name: &str) -> String {
     match (role, environment, name) {
         ("", "", "") => String::new(),
-        _ => format!("{role}/{environment}/{name}"),
+        _ => [role, environment, name].join("/"),
     }
+}
+
+/// Splits `role/environment/name`.
+pub(crate) fn job_parts(job: &str) -> (&str, &str, &str) {
+    let (role, rest) = job.split_once('/').unwrap_or((job, ""));
+    let (environment, name) = rest.split_once('/').unwrap_or((rest, ""));
+    (role, environment, name)
 }

@@ -230,22 +230,21 @@ fn text_of(
 }
 
 fn port_of(keys: &Map<String, Value>, name: &str) -> Result<u16, ClustersError> {
-    let port = match keys.get("zk_port") {
-        None | Some(Value::Null) => return Ok(ZK_PORT),
-        Some(Value::Number(number)) => number.as_u64(),
-        Some(Value::String(text)) if text.trim().is_empty() => return Ok(ZK_PORT),
-        Some(Value::String(text)) => text.trim().parse().ok(),
-        Some(_) => None,
+    let value = keys.get("zk_port").unwrap_or(&Value::Null);
+    let port = match value {
+        Value::Null => return Ok(ZK_PORT),
+        Value::String(text) if text.trim().is_empty() => return Ok(ZK_PORT),
+        Value::String(text) => text.trim().parse().ok(),
+        other => other.as_u64(),
     };
     let port = port
         .and_then(|port| u16::try_from(port).ok())
         .filter(|port| *port != 0);
     port.ok_or_else(|| {
-        let value = keys.get("zk_port").cloned().unwrap_or_default();
         wrong(
             name,
             "zk_port",
-            &value,
+            value,
             "a port must be a number from 1 to 65535",
         )
     })

@@ -36,7 +36,7 @@ impl From<Stop> for TBinaryError {
 pub(crate) type Skimmed<T> = Result<T, Stop>;
 
 /// Reads from the start of `rest`.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Cursor<'a> {
     rest: &'a [u8],
     /// The number of available bytes at the start.
@@ -49,7 +49,7 @@ pub(crate) struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    pub(crate) fn new(bytes: &'a [u8], base: u64) -> Self {
+    pub fn new(bytes: &'a [u8], base: u64) -> Self {
         let base = usize::try_from(base).unwrap_or(usize::MAX);
         Self {
             rest: bytes,
@@ -61,41 +61,28 @@ impl<'a> Cursor<'a> {
     }
 
     /// As [`Self::new`], but skipped texts are not checked.
-    pub(crate) const fn unjudged(mut self) -> Self {
+    pub const fn unjudged(mut self) -> Self {
         self.judges = false;
         self
     }
 
-    /// Reads something if it is there. Otherwise the position stays the same.
-    pub(crate) fn if_there<T>(
-        &mut self,
-        read: impl FnOnce(&mut Self) -> Skimmed<Option<T>>,
-    ) -> Skimmed<Option<T>> {
-        let before = self.rest;
-        let found = read(self)?;
-        if found.is_none() {
-            self.rest = before;
-        }
-        Ok(found)
-    }
-
     /// Returns the number of bytes that were read.
-    pub(crate) const fn used(&self) -> usize {
+    pub const fn used(&self) -> usize {
         self.length - self.rest.len()
     }
 
     /// Returns the available bytes that were not read.
-    pub(crate) const fn left(&self) -> usize {
+    pub const fn left(&self) -> usize {
         self.rest.len()
     }
 
     /// Returns the offset of the next byte in the stream.
-    pub(crate) const fn at(&self) -> usize {
+    pub const fn at(&self) -> usize {
         self.base.saturating_add(self.used())
     }
 
     /// Returns the number of texts so far that are not UTF-8.
-    pub(crate) const fn not_utf8(&self) -> u64 {
+    pub const fn not_utf8(&self) -> u64 {
         self.not_utf8
     }
 
@@ -119,33 +106,33 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline]
-    pub(crate) fn u8(&mut self) -> Skimmed<u8> {
+    pub fn u8(&mut self) -> Skimmed<u8> {
         self.array().map(u8::from_be_bytes)
     }
 
     #[inline]
-    pub(crate) fn i16(&mut self) -> Skimmed<i16> {
+    pub fn i16(&mut self) -> Skimmed<i16> {
         self.array().map(i16::from_be_bytes)
     }
 
     #[inline]
-    pub(crate) fn i32(&mut self) -> Skimmed<i32> {
+    pub fn i32(&mut self) -> Skimmed<i32> {
         self.array().map(i32::from_be_bytes)
     }
 
     #[inline]
-    pub(crate) fn i64(&mut self) -> Skimmed<i64> {
+    pub fn i64(&mut self) -> Skimmed<i64> {
         self.array().map(i64::from_be_bytes)
     }
 
     #[inline]
-    pub(crate) fn f64(&mut self) -> Skimmed<f64> {
+    pub fn f64(&mut self) -> Skimmed<f64> {
         self.array().map(f64::from_be_bytes)
     }
 
     /// Head of the next field, or `None` at the end of the struct.
     #[inline]
-    pub(crate) fn field(&mut self) -> Skimmed<Option<(i16, TType)>> {
+    pub fn field(&mut self) -> Skimmed<Option<(i16, TType)>> {
         if let Some(([code, high, low], rest)) = self.rest.split_first_chunk::<3>()
             && let Some(ttype) = TType::from_code(*code)
         {
@@ -172,7 +159,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads the length of the next value.
     #[inline]
-    pub(crate) fn length(&mut self) -> Skimmed<usize> {
+    pub fn length(&mut self) -> Skimmed<usize> {
         let length = self.i32()?;
         self.counted(length)
     }
@@ -193,7 +180,7 @@ impl<'a> Cursor<'a> {
 
     /// Head of a list or set: type and number of the elements. An empty one may have no type.
     #[inline]
-    pub(crate) fn seq_head(&mut self) -> Skimmed<(TType, usize)> {
+    pub fn seq_head(&mut self) -> Skimmed<(TType, usize)> {
         let [code, count @ ..] = self.array::<5>()?;
         let count = i32::from_be_bytes(count);
         let elem = self.elem_type(code, count)?;
@@ -209,7 +196,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Head of a map: types and number of the pairs.
-    pub(crate) fn map_head(&mut self) -> Skimmed<(TType, TType, usize)> {
+    pub fn map_head(&mut self) -> Skimmed<(TType, TType, usize)> {
         let [key, value, count @ ..] = self.array::<6>()?;
         let count = i32::from_be_bytes(count);
         let (key, value) = (self.elem_type(key, count)?, self.elem_type(value, count)?);
@@ -218,7 +205,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads this many bytes.
     #[inline]
-    pub(crate) fn take(&mut self, count: usize) -> Skimmed<&'a [u8]> {
+    pub fn take(&mut self, count: usize) -> Skimmed<&'a [u8]> {
         match self.rest.split_at_checked(count) {
             Some((bytes, rest)) => {
                 self.rest = rest;
@@ -230,21 +217,21 @@ impl<'a> Cursor<'a> {
 
     /// Reads bytes with their length before them.
     #[inline]
-    pub(crate) fn bytes(&mut self) -> Skimmed<&'a [u8]> {
+    pub fn bytes(&mut self) -> Skimmed<&'a [u8]> {
         let length = self.length()?;
         self.take(length)
     }
 
     /// Reads a text. Returns `None` if it is not UTF-8.
     #[inline]
-    pub(crate) fn text(&mut self) -> Skimmed<Option<&'a str>> {
+    pub fn text(&mut self) -> Skimmed<Option<&'a str>> {
         let text = std::str::from_utf8(self.bytes()?).ok();
         self.not_utf8 += u64::from(text.is_none());
         Ok(text)
     }
 
     #[inline]
-    pub(crate) fn skip_text(&mut self) -> Skimmed<()> {
+    pub fn skip_text(&mut self) -> Skimmed<()> {
         let bytes = self.bytes()?;
         if self.judges && !bytes.is_ascii() && std::str::from_utf8(bytes).is_err() {
             self.not_utf8 += 1;
@@ -254,18 +241,13 @@ impl<'a> Cursor<'a> {
 
     #[inline]
     fn skip_bytes(&mut self, count: usize) -> Skimmed<()> {
-        match self.rest.get(count..) {
-            Some(rest) => {
-                self.rest = rest;
-                Ok(())
-            }
-            None => Err(self.short(count)),
-        }
+        self.take(count)?;
+        Ok(())
     }
 
     /// Skips a value. `depth` is that of its container.
     #[inline]
-    pub(crate) fn skip(&mut self, ttype: TType, depth: usize) -> Skimmed<()> {
+    pub fn skip(&mut self, ttype: TType, depth: usize) -> Skimmed<()> {
         match ttype {
             TType::Bool | TType::Byte => self.skip_bytes(1),
             TType::I16 => self.skip_bytes(2),
@@ -291,7 +273,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads the bytes of a struct at that depth, with its closing byte.
-    pub(crate) fn of_struct(&mut self, depth: usize) -> Skimmed<&'a [u8]> {
+    pub fn of_struct(&mut self, depth: usize) -> Skimmed<&'a [u8]> {
         let before = self.rest;
         self.skip_struct(depth)?;
         Ok(before
@@ -300,7 +282,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Skips the rest of a struct.
-    pub(crate) fn skip_struct(&mut self, depth: usize) -> Skimmed<()> {
+    pub fn skip_struct(&mut self, depth: usize) -> Skimmed<()> {
         self.check_depth(depth)?;
         while let Some((_, ttype)) = self.field()? {
             self.skip(ttype, depth)?;
@@ -309,7 +291,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Skips elements.
-    pub(crate) fn skip_items(&mut self, elem: TType, count: usize, depth: usize) -> Skimmed<()> {
+    pub fn skip_items(&mut self, elem: TType, count: usize, depth: usize) -> Skimmed<()> {
         match elem {
             TType::Bool | TType::Byte | TType::I16 | TType::I32 | TType::I64 | TType::Double => {
                 self.skip_bytes(count.saturating_mul(elem.size_min()))
@@ -318,7 +300,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    pub(crate) fn check_depth(&self, depth: usize) -> Skimmed<()> {
+    pub fn check_depth(&self, depth: usize) -> Skimmed<()> {
         if depth > DEPTH_MAX {
             Err(Stop::Bad(TBinaryError::TooDeep { at: self.at() }))
         } else {

@@ -8,16 +8,17 @@ use std::ops::RangeInclusive;
 use thiserror::Error;
 
 use super::{
-    flags::{
-        Flags, MasterAddress, MasterAddressError, TimeAmount, TimeAmountError, parse_data_bytes,
-    },
-    version::AuroraVersion,
+    flags::{Flags, MasterAddress, TimeAmount, parse_data_bytes},
+    version::{AuroraVersion, since},
 };
 
-/// The first release that reads its flags with `JCommander`. It needs a value for each boolean, `true` or `false` in
-/// any case. It accepts words from a list in any case, and an option that is a list more than once. Earlier releases
+/// Whether a release has a flag. It does not start with one that it does not have.
+pub use super::version::Support as FlagSupport;
+
+/// The releases that read their flags with `JCommander`. They need a value for each boolean, `true` or `false` in
+/// any case. They accept words from a list in any case, and an option that is a list more than once. Earlier releases
 /// accept any text for a boolean, and everything except `true` means no.
-const JCOMMANDER: u16 = 19;
+const JCOMMANDER: RangeInclusive<u16> = since(19);
 
 /// Options that are lists.
 const LISTS: [&str; 13] = [
@@ -37,8 +38,8 @@ const LISTS: [&str; 13] = [
 ];
 
 /// The kinds of values.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ValueKind {
+#[derive(Clone, Copy, PartialEq)]
+enum ValueKind {
     /// An amount of time.
     Time,
     /// An amount of data.
@@ -51,8 +52,6 @@ pub enum ValueKind {
     Endpoints,
     /// A path in ZooKeeper.
     Path,
-    /// A file or directory.
-    File,
     /// A file or directory in a directory that another flag names.
     FileBelow,
     /// The address of the Mesos master.
@@ -65,147 +64,73 @@ pub enum ValueKind {
     Text,
 }
 
-/// A known flag.
-#[derive(Debug, Clone, Copy)]
-pub struct KnownFlag {
-    name: &'static str,
-    /// The kind of its value.
-    pub value: ValueKind,
-    releases: (u16, u16),
-}
+const ANY: RangeInclusive<u16> = since(0);
 
-const ANY: (u16, u16) = (0, u16::MAX);
-
-const fn flag(name: &'static str, value: ValueKind, releases: (u16, u16)) -> KnownFlag {
-    KnownFlag {
-        name,
-        value,
-        releases,
-    }
-}
-
-const fn since(minor: u16) -> (u16, u16) {
-    (minor, u16::MAX)
-}
-
-/// The flags that matter in a recovery, or that were added or removed in a release, with the releases that have them.
-const TABLE: &[KnownFlag] = &[
-    flag("http_port", ValueKind::Number, ANY),
-    flag("ip", ValueKind::Text, since(14)),
-    flag("hostname", ValueKind::Text, since(7)),
-    flag("cluster_name", ValueKind::Text, ANY),
-    flag("zk_endpoints", ValueKind::Endpoints, ANY),
-    flag("zk_in_proc", ValueKind::Boolean, ANY),
-    flag("zk_chroot_path", ValueKind::Path, ANY),
-    flag("zk_digest_credentials", ValueKind::Credentials, ANY),
-    flag("zk_session_timeout", ValueKind::Time, ANY),
-    flag("zk_connection_timeout", ValueKind::Time, since(19)),
-    flag("zk_use_curator", ValueKind::Boolean, (14, 18)),
-    flag("serverset_path", ValueKind::Path, ANY),
-    flag("serverset_endpoint_name", ValueKind::Text, since(17)),
-    flag("mesos_master_address", ValueKind::Master, ANY),
-    flag("max_registration_delay", ValueKind::Time, ANY),
-    flag("max_leading_duration", ValueKind::Time, ANY),
-    flag("framework_failover_timeout", ValueKind::Time, ANY),
-    flag("framework_name", ValueKind::Text, since(14)),
-    flag("native_log_quorum_size", ValueKind::Number, ANY),
-    flag("native_log_file_path", ValueKind::FileBelow, ANY),
-    flag("native_log_zk_group_path", ValueKind::Path, ANY),
-    flag("native_log_election_timeout", ValueKind::Time, ANY),
-    flag("native_log_election_retries", ValueKind::Number, ANY),
-    flag("native_log_read_timeout", ValueKind::Time, ANY),
-    flag("native_log_write_timeout", ValueKind::Time, ANY),
-    flag("dlog_snapshot_interval", ValueKind::Time, ANY),
-    flag("dlog_max_entry_size", ValueKind::Data, ANY),
-    flag("dlog_shutdown_grace_period", ValueKind::Time, (0, 19)),
-    flag("deflate_snapshots", ValueKind::Boolean, (0, 11)),
-    flag("deduplicate_snapshots", ValueKind::Boolean, (6, 11)),
-    flag("backup_dir", ValueKind::File, ANY),
-    flag("backup_interval", ValueKind::Time, ANY),
-    flag("max_saved_backups", ValueKind::Number, ANY),
-    flag("gc_executor_path", ValueKind::Text, (0, 8)),
-    flag("executor_gc_interval", ValueKind::Time, (0, 8)),
-    flag("reconciliation_initial_delay", ValueKind::Time, since(9)),
-    flag(
-        "reconciliation_explicit_interval",
-        ValueKind::Time,
-        since(9),
-    ),
-    flag(
-        "reconciliation_implicit_interval",
-        ValueKind::Time,
-        since(9),
-    ),
-    flag("reconciliation_schedule_spread", ValueKind::Time, since(9)),
-    flag(
-        "reconciliation_explicit_batch_size",
-        ValueKind::Number,
-        since(14),
-    ),
-    flag(
-        "reconciliation_explicit_batch_interval",
-        ValueKind::Time,
-        since(14),
-    ),
-    flag("transient_task_state_timeout", ValueKind::Time, ANY),
-    flag("use_beta_db_task_store", ValueKind::Boolean, (9, 18)),
-    flag("snapshot_hydrate_stores", ValueKind::Text, (17, 18)),
-    flag(
-        "http_authentication_mechanism",
-        ValueKind::OneOf(&["NONE", "BASIC", "NEGOTIATE"]),
-        since(8),
-    ),
-    flag("shiro_ini_path", ValueKind::Text, since(8)),
-    flag("shiro_realm_modules", ValueKind::Text, since(8)),
-    flag("shiro_after_auth_filter", ValueKind::Text, since(12)),
-    flag("auth_module", ValueKind::Text, (0, 9)),
-    flag("user_capabilities", ValueKind::Text, (0, 9)),
-    flag("framework_authentication_file", ValueKind::File, ANY),
-    flag(
-        "mesos_driver",
-        ValueKind::OneOf(&["SCHEDULER_DRIVER", "V0_DRIVER", "V1_DRIVER"]),
-        since(18),
-    ),
-    flag("vlog", ValueKind::Text, (0, 11)),
-    flag("logtostderr", ValueKind::Boolean, (0, 11)),
-    flag("vmodule", ValueKind::Text, (0, 11)),
-];
-
-/// Returns the rules of a flag; `None` if it is not in the table.
-pub fn known_flag(name: &str) -> Option<&'static KnownFlag> {
-    TABLE.iter().find(|flag| flag.name == name)
-}
-
-/// Whether a release has a flag.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FlagSupport {
-    /// The release has it.
-    Yes,
-    /// The release does not have it, and does not start with it.
-    No,
-    /// The release or the flag is unknown.
-    Unknown,
+/// Returns the kind of a flag's value, and the releases that have the flag. This table has the flags that matter in a
+/// recovery, or that were added or removed in a release.
+fn rules(name: &str) -> Option<(ValueKind, RangeInclusive<u16>)> {
+    Some(match name {
+        "http_port"
+        | "native_log_quorum_size"
+        | "native_log_election_retries"
+        | "max_saved_backups" => (ValueKind::Number, ANY),
+        "reconciliation_explicit_batch_size" => (ValueKind::Number, since(14)),
+        "ip" | "framework_name" => (ValueKind::Text, since(14)),
+        "hostname" => (ValueKind::Text, since(7)),
+        "cluster_name" | "backup_dir" | "framework_authentication_file" => (ValueKind::Text, ANY),
+        "serverset_endpoint_name" => (ValueKind::Text, since(17)),
+        "gc_executor_path" => (ValueKind::Text, 0..=8),
+        "snapshot_hydrate_stores" => (ValueKind::Text, 17..=18),
+        "shiro_ini_path" | "shiro_realm_modules" => (ValueKind::Text, since(8)),
+        "shiro_after_auth_filter" => (ValueKind::Text, since(12)),
+        "auth_module" | "user_capabilities" => (ValueKind::Text, 0..=9),
+        "vlog" | "vmodule" => (ValueKind::Text, 0..=11),
+        "zk_endpoints" => (ValueKind::Endpoints, ANY),
+        "zk_in_proc" => (ValueKind::Boolean, ANY),
+        "zk_use_curator" => (ValueKind::Boolean, 14..=18),
+        "deflate_snapshots" | "logtostderr" => (ValueKind::Boolean, 0..=11),
+        "deduplicate_snapshots" => (ValueKind::Boolean, 6..=11),
+        "use_beta_db_task_store" => (ValueKind::Boolean, 9..=18),
+        "zk_chroot_path" | "serverset_path" | "native_log_zk_group_path" => (ValueKind::Path, ANY),
+        "zk_digest_credentials" => (ValueKind::Credentials, ANY),
+        "zk_session_timeout"
+        | "max_registration_delay"
+        | "max_leading_duration"
+        | "framework_failover_timeout"
+        | "native_log_election_timeout"
+        | "native_log_read_timeout"
+        | "native_log_write_timeout"
+        | "dlog_snapshot_interval"
+        | "backup_interval"
+        | "transient_task_state_timeout" => (ValueKind::Time, ANY),
+        "zk_connection_timeout" => (ValueKind::Time, since(19)),
+        "dlog_shutdown_grace_period" => (ValueKind::Time, 0..=19),
+        "executor_gc_interval" => (ValueKind::Time, 0..=8),
+        "reconciliation_initial_delay"
+        | "reconciliation_explicit_interval"
+        | "reconciliation_implicit_interval"
+        | "reconciliation_schedule_spread" => (ValueKind::Time, since(9)),
+        "reconciliation_explicit_batch_interval" => (ValueKind::Time, since(14)),
+        "mesos_master_address" => (ValueKind::Master, ANY),
+        "native_log_file_path" => (ValueKind::FileBelow, ANY),
+        "dlog_max_entry_size" => (ValueKind::Data, ANY),
+        "http_authentication_mechanism" => {
+            (ValueKind::OneOf(&["NONE", "BASIC", "NEGOTIATE"]), since(8))
+        }
+        "mesos_driver" => (
+            ValueKind::OneOf(&["SCHEDULER_DRIVER", "V0_DRIVER", "V1_DRIVER"]),
+            since(18),
+        ),
+        _ => return None,
+    })
 }
 
 /// Returns whether this release has this flag.
 pub fn knows(version: &AuroraVersion, name: &str) -> FlagSupport {
-    let Some(flag) = known_flag(name) else {
-        return FlagSupport::Unknown;
-    };
-    let (from, to) = flag.releases;
-    if flag.releases == ANY {
-        return FlagSupport::Yes;
-    }
-    if version.is_unknown() {
-        return FlagSupport::Unknown;
-    }
-    let own: RangeInclusive<u16> = version.range();
-    if from <= *own.start() && *own.end() <= to {
-        FlagSupport::Yes
-    } else if *own.end() < from || *own.start() > to {
-        FlagSupport::No
-    } else {
-        FlagSupport::Unknown
+    match rules(name) {
+        None => FlagSupport::Unknown,
+        Some((_, releases)) if releases == ANY => FlagSupport::Yes,
+        Some((_, releases)) => version.is_among(releases),
     }
 }
 
@@ -223,33 +148,12 @@ pub enum BadFlag {
     /// The flag is given more than once.
     #[error("-{0} is given more than once, and a scheduler does not start with that")]
     Twice(String),
-    /// The value is not a time.
-    #[error("-{name}={value}: {error}")]
-    Time {
-        /// The flag.
-        name: String,
-        value: String,
-        /// The reason.
-        error: TimeAmountError,
-    },
-    /// The value is not a master's address.
-    #[error("-{name}={value}: {error}")]
-    Master {
-        /// The flag.
-        name: String,
-        /// Its value, without credentials.
-        value: String,
-        /// The reason.
-        error: MasterAddressError,
-    },
-    /// The flag does not accept the value.
-    #[error("-{name}={value}: it takes {takes}")]
+    /// The flag does not accept the value, which is shown without credentials.
+    #[error("-{name}={value}: {why}")]
     Value {
-        /// The flag.
         name: String,
         value: String,
-        /// The values that it accepts.
-        takes: &'static str,
+        why: String,
     },
 }
 
@@ -262,69 +166,52 @@ pub fn check_value(
     name: &str,
     value: Option<&str>,
 ) -> Result<(), BadFlag> {
-    let (kind, bare_ok) = match (
-        known_flag(name),
-        name.strip_prefix("no_").and_then(known_flag),
-    ) {
-        (Some(flag), _) => (flag.value, flag.value == ValueKind::Boolean),
-        // Up to 0.18, `-no_x` means that `x` is false.
-        (
-            None,
-            Some(KnownFlag {
-                value: ValueKind::Boolean,
-                ..
-            }),
-        ) => (ValueKind::Boolean, true),
-        (None, _) => return Ok(()),
+    // Up to 0.18, `-no_x` means that `x` is false.
+    let negated = name
+        .strip_prefix("no_")
+        .and_then(rules)
+        .filter(|(kind, _)| *kind == ValueKind::Boolean);
+    let Some((kind, _)) = rules(name).or(negated) else {
+        return Ok(());
     };
-    let Some(text) = value else {
-        let takes = match (bare_ok, reads_with_jcommander(version) == Some(true)) {
-            (true, false) => return Ok(()),
-            (true, true) => "true or false, which is required from 0.19 on",
-            (false, _) => "a value",
-        };
-        return Err(BadFlag::Value {
-            name: name.to_owned(),
-            value: String::new(),
-            takes,
-        });
+    let text = value.unwrap_or_default();
+    let why = match (kind, value) {
+        (ValueKind::Time, Some(_)) => TimeAmount::parse(text).err().map(|why| why.to_string()),
+        (ValueKind::Master, Some(_)) => MasterAddress::parse(text).err().map(|why| why.to_string()),
+        _ => takes_instead(version, kind, value).map(|takes| format!("it takes {takes}")),
     };
-    let name = name.to_owned();
-    match kind {
-        ValueKind::Time => TimeAmount::parse(text)
-            .map(drop)
-            .map_err(|error| BadFlag::Time {
-                name,
-                value: text.to_owned(),
-                error,
-            }),
-        ValueKind::Master => MasterAddress::parse(text).map(drop).map_err(|error| {
-            let value = text
-                .rsplit_once('@')
-                .map_or_else(|| text.to_owned(), |(_, rest)| format!("zk://…@{rest}"));
-            BadFlag::Master { name, value, error }
-        }),
-        _ => match takes_instead(version, kind, text) {
-            None => Ok(()),
-            Some(takes) => Err(BadFlag::Value {
-                name,
-                value: match kind {
-                    ValueKind::Credentials => "…".to_owned(),
-                    _ => text.to_owned(),
-                },
-                takes,
-            }),
-        },
-    }
+    let Some(why) = why else { return Ok(()) };
+    let value = match (kind, text.rsplit_once('@')) {
+        (ValueKind::Credentials, _) if value.is_some() => "…".to_owned(),
+        (ValueKind::Master, Some((_, rest))) => format!("zk://…@{rest}"),
+        _ => text.to_owned(),
+    };
+    Err(BadFlag::Value {
+        name: name.to_owned(),
+        value,
+        why,
+    })
 }
 
-/// Returns what a flag of this kind takes, if that does not include this text.
-fn takes_instead(version: &AuroraVersion, kind: ValueKind, text: &str) -> Option<&'static str> {
+/// Returns what a flag of this kind takes, if that does not include this value.
+fn takes_instead(
+    version: &AuroraVersion,
+    kind: ValueKind,
+    value: Option<&str>,
+) -> Option<&'static str> {
+    let jcommander = version.is_among(JCOMMANDER);
+    let Some(text) = value else {
+        return match kind {
+            ValueKind::Boolean => (jcommander == FlagSupport::Yes)
+                .then_some("true or false, which is required from 0.19 on"),
+            _ => Some("a value"),
+        };
+    };
     let (fits, takes) = match kind {
         ValueKind::Data => (parse_data_bytes(text).is_some(), "an amount such as 512KB"),
         ValueKind::Number => (text.parse::<i64>().is_ok(), "a whole number"),
         ValueKind::Boolean => (
-            is_boolean(text) || reads_with_jcommander(version) != Some(true),
+            is_boolean(text) || jcommander != FlagSupport::Yes,
             "true or false",
         ),
         ValueKind::Path => (text.starts_with('/'), "a path that begins with /"),
@@ -338,31 +225,17 @@ fn takes_instead(version: &AuroraVersion, kind: ValueKind, text: &str) -> Option
         ),
         ValueKind::Credentials => (text.contains(':'), "user:password"),
         ValueKind::OneOf(words) => (
-            words.contains(&text) || takes_any_case(version, words, text),
+            words.contains(&text)
+                || jcommander.may() && words.contains(&text.to_ascii_uppercase().as_str()),
             "one of the words in its help",
         ),
-        ValueKind::Time | ValueKind::Master | ValueKind::File | ValueKind::Text => return None,
+        ValueKind::Time | ValueKind::Master | ValueKind::Text => return None,
     };
     (!fits).then_some(takes)
 }
 
-/// `None` if the release is not known precisely enough.
-fn reads_with_jcommander(version: &AuroraVersion) -> Option<bool> {
-    let own = (!version.is_unknown()).then(|| version.range())?;
-    match (*own.start() >= JCOMMANDER, *own.end() < JCOMMANDER) {
-        (true, _) => Some(true),
-        (_, true) => Some(false),
-        (false, false) => None,
-    }
-}
-
 fn is_boolean(text: &str) -> bool {
     text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false")
-}
-
-fn takes_any_case(version: &AuroraVersion, words: &[&str], text: &str) -> bool {
-    reads_with_jcommander(version) != Some(false)
-        && words.contains(&text.to_ascii_uppercase().as_str())
 }
 
 fn is_endpoint(text: &str) -> bool {
@@ -372,7 +245,7 @@ fn is_endpoint(text: &str) -> bool {
 
 /// Checks a whole command line: names, repetitions, values. It skips values with an unresolved variable.
 pub fn check(version: &AuroraVersion, flags: &Flags) -> Vec<BadFlag> {
-    let lists_may_repeat = reads_with_jcommander(version) != Some(false);
+    let lists_may_repeat = version.is_among(JCOMMANDER).may();
     let twice = flags
         .duplicates()
         .into_iter()

@@ -163,12 +163,11 @@ pub struct Znode {
 impl Znode {
     /// The sequence number at the end of the name.
     pub fn sequence(&self) -> Option<u64> {
-        let digits = self.name.len()
-            - self
-                .name
-                .trim_end_matches(|c: char| c.is_ascii_digit())
-                .len();
-        self.name.get(self.name.len() - digits..)?.parse().ok()
+        self.name
+            .rsplit(|c: char| !c.is_ascii_digit())
+            .next()?
+            .parse()
+            .ok()
     }
 
     /// Creates a node whose data were not read.
@@ -228,6 +227,11 @@ pub fn ballots(nodes: &[Znode]) -> Vec<&Znode> {
     let mut ballots: Vec<_> = nodes.iter().filter(|node| node.is_ballot()).collect();
     ballots.sort_by_key(|node| node.sequence());
     ballots
+}
+
+/// Returns the advertisements.
+pub(crate) fn members(nodes: &[Znode]) -> Vec<&Znode> {
+    nodes.iter().filter(|node| node.is_member()).collect()
 }
 
 /// Returns the leading election node of each library that has one.
@@ -337,8 +341,7 @@ pub enum Advertised {
 
 /// Reads the nodes of a serverset.
 pub fn advertised(nodes: &[Znode], endpoint_name: &str) -> Advertised {
-    let members: Vec<_> = nodes.iter().filter(|node| node.is_member()).collect();
-    match members.as_slice() {
+    match members(nodes).as_slice() {
         [] => {
             let names = ballots(nodes)
                 .into_iter()
@@ -358,8 +361,7 @@ pub fn advertised(nodes: &[Znode], endpoint_name: &str) -> Advertised {
 
 /// Finds the leader by advertisement. A leader that is isolated from Mesos is not advertised either.
 pub fn by_members(nodes: &[Znode], roster: &Roster, endpoint_name: &str) -> Sight {
-    let members: Vec<_> = nodes.iter().filter(|node| node.is_member()).collect();
-    match members.as_slice() {
+    match members(nodes).as_slice() {
         [] => Sight::Nobody,
         [node] => match usable_member(node, endpoint_name) {
             Ok(member) => roster.sight_of(&member.host, Some(member.port)),
@@ -405,12 +407,9 @@ pub fn agreement(sights: &[(Source, Sight)]) -> Agreement {
     {
         return disagreement(sights);
     }
-    let mut named = sights.iter().filter_map(|(_, sight)| {
-        if let Sight::Leader(host) = sight {
-            Some(host)
-        } else {
-            None
-        }
+    let mut named = sights.iter().filter_map(|(_, sight)| match sight {
+        Sight::Leader(host) => Some(host),
+        _ => None,
     });
     if let Some(first) = named.next() {
         // Only a registered leader is advertised, and a log may already be deleted by the rotation.

@@ -6,7 +6,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::leader::{Member, Roster, Sight, Znode, ballot_host, by_ballots, by_members, leading};
+use super::leader::{
+    Member, Roster, Sight, Znode, ballot_host, by_ballots, by_members, leading, members,
+};
 use text::units::Stamp;
 
 /// The largest number of spans. Older ones are deleted and counted.
@@ -53,6 +55,10 @@ pub enum LeaderStanding {
 }
 
 impl LeaderStanding {
+    fn is_unknown(&self) -> bool {
+        matches!(self, Self::Unknown(_))
+    }
+
     /// Describes the state for a story.
     pub fn words(&self) -> String {
         match self {
@@ -73,9 +79,8 @@ impl LeaderStanding {
             Self::Advertised(name) => format!("{name} leads"),
             Self::Elected(name) => format!("{name} elected, not serving"),
             Self::Nobody => "nobody".to_owned(),
-            Self::Several(names) => format!("several at once: {}", names.join(", ")),
-            Self::Unclear(why) => format!("unclear: {why}"),
             Self::Unknown(why) => format!("unknown: {why}"),
+            Self::Several(_) | Self::Unclear(_) => self.words(),
         }
     }
 }
@@ -131,7 +136,13 @@ impl History {
             Sighting::Blind(why) => {
                 self.blind = true;
                 let from = self.spans.back().map_or(at, |span| span.to);
-                self.push(LeaderStanding::Unknown(why.clone()), None, from, true, at);
+                self.push(Span {
+                    standing: LeaderStanding::Unknown(why.clone()),
+                    leading: None,
+                    from,
+                    began: true,
+                    to: at,
+                });
             }
             Sighting::Missing => {
                 self.last = None;
@@ -149,17 +160,12 @@ impl History {
     }
 
     fn see(&mut self, nodes: &[Znode], at: Stamp) {
-        let node = leading(nodes).first().map(|node| node.name.clone());
-        let node = node.or_else(|| {
-            nodes
-                .iter()
-                .find(|node| node.is_member())
-                .map(|node| node.name.clone())
-        });
-        let first = self
-            .spans
-            .iter()
-            .all(|span| matches!(span.standing, LeaderStanding::Unknown(_)));
+        let node = leading(nodes)
+            .into_iter()
+            .chain(members(nodes))
+            .next()
+            .map(|node| node.name.clone());
+        let first = self.spans.iter().all(|span| span.standing.is_unknown());
         if node.is_some() && node != self.leading {
             if !first {
                 self.elections = self.elections.saturating_add(1);
@@ -168,50 +174,34 @@ impl History {
         }
         let began = !(first || self.blind);
         self.blind = false;
-        self.push(
-            standing(nodes, &self.roster, &self.endpoint),
-            node,
-            at,
+        self.push(Span {
+            standing: standing(nodes, &self.roster, &self.endpoint),
+            leading: node,
+            from: at,
             began,
-            at,
-        );
+            to: at,
+        });
     }
 
-    fn push(
-        &mut self,
-        standing: LeaderStanding,
-        leading: Option<String>,
-        from: Stamp,
-        began: bool,
-        to: Stamp,
-    ) {
-        if let Some(span) = self.spans.back_mut() {
-            let both_blind = matches!(
-                (&span.standing, &standing),
-                (LeaderStanding::Unknown(_), LeaderStanding::Unknown(_))
-            );
-            if both_blind || (span.standing == standing && span.leading == leading) {
-                span.standing = standing;
-                span.to = to;
+    fn push(&mut self, new: Span) {
+        if let Some(last) = self.spans.back_mut() {
+            let both_blind = last.standing.is_unknown() && new.standing.is_unknown();
+            if both_blind || (last.standing == new.standing && last.leading == new.leading) {
+                last.standing = new.standing;
+                last.to = new.to;
                 return;
             }
             // The state lasted until the next different reading, not only until the last equal one. Before a gap, this
             // is unknown.
-            if began && !matches!(standing, LeaderStanding::Unknown(_)) {
-                span.to = from;
+            if new.began && !new.standing.is_unknown() {
+                last.to = new.from;
             }
         }
         if self.spans.len() >= SPANS_MAX {
             self.spans.pop_front();
             self.dropped += 1;
         }
-        self.spans.push_back(Span {
-            standing,
-            leading,
-            from,
-            began,
-            to,
-        });
+        self.spans.push_back(new);
     }
 
     /// Counts created and deleted nodes that no reading saw. If the path was created again, the time before is
@@ -264,10 +254,7 @@ impl History {
 
     /// Returns how long ZooKeeper did not answer, in milliseconds.
     pub fn blind_ms(&self) -> u64 {
-        let blind = self
-            .spans
-            .iter()
-            .filter(|span| matches!(span.standing, LeaderStanding::Unknown(_)));
+        let blind = self.spans.iter().filter(|span| span.standing.is_unknown());
         blind
             .map(|span| span.to.mono_ms.saturating_sub(span.from.mono_ms))
             .sum()
@@ -319,8 +306,7 @@ fn short(name: &str) -> String {
 
 /// Returns the state that these nodes show. Names that the roster does not know stay unchanged.
 pub fn standing(nodes: &[Znode], roster: &Roster, endpoint: &str) -> LeaderStanding {
-    let members: Vec<&Znode> = nodes.iter().filter(|node| node.is_member()).collect();
-    match members.as_slice() {
+    match members(nodes).as_slice() {
         [] => elected(nodes, roster),
         [node] => match (
             by_members(nodes, roster, endpoint),
@@ -333,7 +319,7 @@ pub fn standing(nodes: &[Znode], roster: &Roster, endpoint: &str) -> LeaderStand
                 LeaderStanding::Advertised(address(&member))
             }
             (Sight::Unknown(why), _) => LeaderStanding::Unclear(why),
-            (Sight::Nobody | Sight::Several(_) | Sight::Stranger(_), _) => LeaderStanding::Nobody,
+            _ => LeaderStanding::Nobody,
         },
         several => {
             let names = several

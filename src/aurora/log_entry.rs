@@ -9,13 +9,13 @@
 //!
 //! Mesos's actions and positions, LevelDB, and the application of operations to a state are in other places.
 
-use super::schema::{SetOf, Thrift, thrift_struct};
+use super::schema::{SetOf, Thrift, seq_of, thrift_struct};
 use super::tbinary::{self, TBinaryError};
 use super::types::{
     DeduplicatedScheduledTask, DeduplicatedSnapshot, HostAttributes, HostMaintenanceRequest,
     JobConfiguration, JobKey, ResourceAggregate, ScheduledTask, Snapshot, TaskConfig,
 };
-use super::value::{Seq, Struct, Value};
+use super::value::{Struct, Value};
 use flate2::Compression;
 use flate2::read::{ZlibDecoder, ZlibEncoder};
 use md5::{Digest, Md5};
@@ -226,30 +226,24 @@ impl Op {
 
     /// Writes the union.
     pub fn to_struct(&self) -> Struct {
+        let fields = Struct::new();
         let fields = match self {
             Self::SaveFrameworkId(text)
             | Self::RemoveQuota(text)
-            | Self::RemoveHostMaintenanceRequest(text) => Struct::new().with(1, text.as_str()),
-            Self::SaveCronJob(job) => Struct::new().with(2, job.to_struct()),
-            Self::RemoveJob(key) => Struct::new().with(2, key.to_struct()),
-            Self::SaveTasks(tasks) => Struct::new().with(1, set_of(tasks)),
-            Self::RemoveTasks(ids) => Struct::new().with(1, set_of(ids)),
-            Self::SaveQuota { role, quota } => Struct::new()
-                .with(1, role.as_str())
-                .with(2, quota.to_struct()),
-            Self::SaveHostAttributes(host) => Struct::new().with(1, host.to_struct()),
-            Self::SaveHostMaintenanceRequest(request) => Struct::new().with(1, request.to_struct()),
+            | Self::RemoveHostMaintenanceRequest(text) => fields.with(1, text.as_str()),
+            Self::SaveCronJob(job) => fields.with(2, job.to_struct()),
+            Self::RemoveJob(key) => fields.with(2, key.to_struct()),
+            Self::SaveTasks(tasks) => fields.with(1, Value::Set(seq_of(tasks))),
+            Self::RemoveTasks(ids) => fields.with(1, Value::Set(seq_of(ids))),
+            Self::SaveQuota { role, quota } => {
+                fields.with(1, role.as_str()).with(2, quota.to_struct())
+            }
+            Self::SaveHostAttributes(host) => fields.with(1, host.to_struct()),
+            Self::SaveHostMaintenanceRequest(request) => fields.with(1, request.to_struct()),
             Self::Other { fields, .. } => fields.clone(),
         };
         Struct::new().with(self.id(), fields)
     }
-}
-
-fn set_of<T: Thrift>(items: &[T]) -> Value {
-    Value::Set(Seq {
-        elem: T::TTYPE,
-        items: items.iter().map(T::to_value).collect(),
-    })
 }
 
 impl Transaction {
@@ -276,10 +270,7 @@ impl Transaction {
 impl LogEntry {
     /// Decodes one entry without changing it: a frame stays a frame, and a deflated entry stays deflated.
     pub fn decode(bytes: &[u8]) -> Result<Self, LogEntryError> {
-        Self::from_union(tbinary::decode_struct(bytes)?)
-    }
-
-    fn from_union(mut union: Struct) -> Result<Self, LogEntryError> {
+        let mut union = tbinary::decode_struct(bytes)?;
         if union.fields.len() != 1 {
             return Err(LogEntryError::UnknownKind(
                 union.fields.get(1).map(|(id, _)| *id),
@@ -307,15 +298,15 @@ impl LogEntry {
 
     /// Encodes the entry, even if it becomes too long for one position; see [`split_into_frames`].
     pub fn encode(&self) -> Vec<u8> {
-        let union = match self {
-            Self::Snapshot(snapshot) => Struct::new().with(1, snapshot.to_struct()),
-            Self::Transaction(transaction) => Struct::new().with(2, transaction.to_struct()),
-            Self::Noop => Struct::new().with(3, Value::Bool(true)),
-            Self::Frame(frame) => Struct::new().with(4, frame.to_union()),
-            Self::Deflated(data) => Struct::new().with(5, Value::Binary(data.clone())),
-            Self::Deduplicated(snapshot) => Struct::new().with(6, snapshot.to_struct()),
+        let (id, value) = match self {
+            Self::Snapshot(snapshot) => (1, snapshot.to_value()),
+            Self::Transaction(transaction) => (2, transaction.to_value()),
+            Self::Noop => (3, Value::Bool(true)),
+            Self::Frame(frame) => (4, frame.to_union().into()),
+            Self::Deflated(data) => (5, Value::Binary(data.clone())),
+            Self::Deduplicated(snapshot) => (6, snapshot.to_value()),
         };
-        tbinary::encode_struct(&union)
+        tbinary::encode_struct(&Struct::new().with(id, value))
     }
 
     /// Encodes and deflates the entry.
@@ -381,20 +372,14 @@ impl Frame {
     }
 
     fn to_union(&self) -> Struct {
-        match self {
+        let (id, fields, bytes) = match self {
             Self::Header {
                 chunk_count,
                 checksum,
-            } => Struct::new().with(
-                1,
-                Struct::new()
-                    .with(1, *chunk_count)
-                    .with(2, Value::Binary(checksum.clone())),
-            ),
-            Self::Chunk(data) => {
-                Struct::new().with(2, Struct::new().with(2, Value::Binary(data.clone())))
-            }
-        }
+            } => (1, Struct::new().with(1, *chunk_count), checksum),
+            Self::Chunk(data) => (2, Struct::new(), data),
+        };
+        Struct::new().with(id, fields.with(2, Value::Binary(bytes.clone())))
     }
 }
 
@@ -532,12 +517,12 @@ impl Reassembler {
 
     /// Adds the next payload. After an error the open frames are lost, and the next payload begins a new set.
     pub fn push(&mut self, payload: &[u8]) -> Result<Step, LogEntryError> {
-        match LogEntry::decode(payload) {
-            Ok(LogEntry::Frame(Frame::Chunk(data))) => self.chunk(&data),
-            Ok(LogEntry::Frame(Frame::Header {
+        match LogEntry::decode(payload).inspect_err(|_| self.open = None)? {
+            LogEntry::Frame(Frame::Chunk(data)) => self.chunk(&data),
+            LogEntry::Frame(Frame::Header {
                 chunk_count,
                 checksum,
-            })) => {
+            }) => {
                 let skipped = self.finish();
                 self.open = Some(OpenFrames {
                     required: chunk_count,
@@ -550,14 +535,10 @@ impl Reassembler {
                     skipped,
                 })
             }
-            Ok(entry) => Ok(Step {
+            entry => Ok(Step {
                 entry: Some(entry),
                 skipped: self.finish(),
             }),
-            Err(error) => {
-                self.open = None;
-                Err(error)
-            }
         }
     }
 

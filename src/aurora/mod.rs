@@ -21,6 +21,7 @@ pub mod schema;
 pub mod secret;
 pub mod selection;
 pub mod snapshot;
+mod tasks;
 pub mod tbinary;
 pub mod tjson;
 pub mod types;

@@ -55,6 +55,7 @@ macro_rules! scalar {
             fn from_value(value: Value) -> Result<Self, Value> {
                 if let Value::$variant(inner) = value { Ok(inner) } else { Err(value) }
             }
+
             fn to_value(&self) -> Value {
                 Value::$variant(self.clone())
             }
@@ -82,10 +83,7 @@ impl<T: Thrift> Thrift for Vec<T> {
     }
 
     fn to_value(&self) -> Value {
-        Value::List(Seq {
-            elem: T::TTYPE,
-            items: self.iter().map(T::to_value).collect(),
-        })
+        Value::List(seq_of(self))
     }
 }
 
@@ -136,10 +134,14 @@ impl<T: Thrift> Thrift for SetOf<T> {
     }
 
     fn to_value(&self) -> Value {
-        Value::Set(Seq {
-            elem: T::TTYPE,
-            items: self.0.iter().map(T::to_value).collect(),
-        })
+        Value::Set(seq_of(self))
+    }
+}
+
+pub(crate) fn seq_of<T: Thrift>(items: &[T]) -> Seq {
+    Seq {
+        elem: T::TTYPE,
+        items: items.iter().map(T::to_value).collect(),
     }
 }
 
@@ -151,7 +153,6 @@ fn items<T: Thrift>(seq: Seq) -> Result<Vec<T>, Seq> {
     if seq.elem != T::TTYPE {
         return Err(seq);
     }
-    let elem = seq.elem;
     let mut done: Vec<T> = Vec::with_capacity(seq.items.len());
     let mut rest = seq.items.into_iter();
     while let Some(item) = rest.next() {
@@ -161,17 +162,20 @@ fn items<T: Thrift>(seq: Seq) -> Result<Vec<T>, Seq> {
                 let items = done
                     .iter()
                     .map(T::to_value)
-                    .chain(std::iter::once(item))
+                    .chain([item])
                     .chain(rest)
                     .collect();
-                return Err(Seq { elem, items });
+                return Err(Seq {
+                    elem: T::TTYPE,
+                    items,
+                });
             }
         }
     }
     Ok(done)
 }
 
-impl<K: Thrift + Ord + Clone, V: Thrift + Clone> Thrift for BTreeMap<K, V> {
+impl<K: Thrift + Ord, V: Thrift> Thrift for BTreeMap<K, V> {
     const TTYPE: TType = TType::Map;
 
     fn from_value(value: Value) -> Result<Self, Value> {

@@ -54,58 +54,29 @@ pub enum Selection {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Term {
     /// One of these ids.
-    Id(Vec<Pattern>),
+    Id(Vec<String>),
     /// One of these roles.
-    Role(Vec<Pattern>),
+    Role(Vec<String>),
     /// One of these environments.
-    Environment(Vec<Pattern>),
+    Environment(Vec<String>),
     /// One of these jobs: `role/environment/name`, or the name alone.
-    Job(Vec<Pattern>),
+    Job(Vec<String>),
     /// One of these instances, in ranges from first to last.
     Instance(Vec<(i32, i32)>),
     /// One of these states.
     Status(Vec<ScheduleStatus>),
-    /// One of these hosts.
-    Host(Vec<Pattern>),
+    /// One of these hosts, in lower case.
+    Host(Vec<String>),
 }
 
-/// A text, or its beginning.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Pattern {
-    text: String,
-    begins: bool,
-}
-
-impl Pattern {
-    fn of(text: &str) -> Self {
-        match text.strip_suffix('*') {
-            Some(start) => Self {
-                text: start.to_owned(),
-                begins: true,
-            },
-            None => Self {
-                text: text.to_owned(),
-                begins: false,
-            },
-        }
-    }
-
-    fn fits(&self, value: &str) -> bool {
-        if self.begins {
-            value.starts_with(&self.text)
-        } else {
-            value == self.text
-        }
-    }
-
-    fn fits_any_case(&self, value: &str) -> bool {
-        let (text, value) = (self.text.to_ascii_lowercase(), value.to_ascii_lowercase());
-        if self.begins {
-            value.starts_with(&text)
-        } else {
-            value == text
-        }
-    }
+/// Returns whether a value is one of the patterns, or begins like one that ends in `*`.
+fn fits_any(patterns: &[String], value: &str) -> bool {
+    patterns
+        .iter()
+        .any(|pattern| match pattern.strip_suffix('*') {
+            Some(start) => value.starts_with(start),
+            None => value == pattern,
+        })
 }
 
 impl Selection {
@@ -150,29 +121,19 @@ impl Selection {
 
 fn term(word: &str) -> Result<Term, SelectionError> {
     let (name, value) = word.split_once('=').unwrap_or((word, ""));
-    let values: Vec<&str> = value.split(',').filter(|one| !one.is_empty()).collect();
-    if values.is_empty() {
+    let values = value.split(',').filter(|one| !one.is_empty());
+    let patterns: Vec<String> = values.clone().map(str::to_owned).collect();
+    if patterns.is_empty() {
         return Err(SelectionError::NoValue(name.to_owned()));
     }
-    let patterns = values.iter().map(|value| Pattern::of(value)).collect();
     Ok(match name {
         "id" => Term::Id(patterns),
         "role" => Term::Role(patterns),
         "env" | "environment" => Term::Environment(patterns),
         "job" | "name" => Term::Job(patterns),
-        "host" => Term::Host(patterns),
-        "instance" => Term::Instance(
-            values
-                .iter()
-                .map(|value| range(value))
-                .collect::<Result<_, _>>()?,
-        ),
-        "status" => Term::Status(
-            values
-                .iter()
-                .map(|value| status(value))
-                .collect::<Result<_, _>>()?,
-        ),
+        "host" => Term::Host(values.map(str::to_ascii_lowercase).collect()),
+        "instance" => Term::Instance(values.map(range).collect::<Result<_, _>>()?),
+        "status" => Term::Status(values.map(status).collect::<Result<_, _>>()?),
         other => return Err(SelectionError::NoSuchTerm(other.to_owned())),
     })
 }
@@ -186,18 +147,9 @@ fn range(value: &str) -> Result<(i32, i32), SelectionError> {
 }
 
 fn status(value: &str) -> Result<ScheduleStatus, SelectionError> {
-    let all = [ScheduleStatus::Init]
-        .iter()
-        .chain(ScheduleStatus::ACTIVE)
-        .chain(ScheduleStatus::TERMINAL);
-    let found = all
-        .copied()
-        .find(|status| status.to_string().eq_ignore_ascii_case(value));
+    let mut all = ScheduleStatus::ALL.iter().copied();
+    let found = all.find(|status| status.name().eq_ignore_ascii_case(value));
     found.ok_or_else(|| SelectionError::NoSuchStatus(value.to_owned()))
-}
-
-fn fits_any(patterns: &[Pattern], value: &str) -> bool {
-    patterns.iter().any(|pattern| pattern.fits(value))
 }
 
 impl Term {
@@ -221,7 +173,7 @@ impl Term {
             Self::Status(states) => states.contains(&task.status),
             Self::Host(patterns) => {
                 let host = task.assigned_task.slave_host.as_deref();
-                host.is_some_and(|host| patterns.iter().any(|pattern| pattern.fits_any_case(host)))
+                host.is_some_and(|host| fits_any(patterns, &host.to_ascii_lowercase()))
             }
         }
     }

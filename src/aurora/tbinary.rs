@@ -291,6 +291,12 @@ pub fn encode_struct(fields: &Struct) -> Vec<u8> {
     out
 }
 
+pub(crate) fn encode_value(value: &Value) -> Vec<u8> {
+    let mut out = Vec::new();
+    put_value(&mut out, value);
+    out
+}
+
 /// Encodes a message in the strict form.
 pub fn encode_message(message: &Message) -> Vec<u8> {
     let mut out = Vec::new();
@@ -304,23 +310,18 @@ pub fn encode_message(message: &Message) -> Vec<u8> {
 /// Appends a struct with its closing byte.
 pub fn put_struct(out: &mut Vec<u8>, fields: &Struct) {
     for (id, value) in &fields.fields {
-        put_field_head(out, *id, value.ttype());
+        out.push(value.ttype().code());
+        out.extend(id.to_be_bytes());
         put_value(out, value);
     }
     out.push(0);
-}
-
-/// Appends the head of a field.
-pub fn put_field_head(out: &mut Vec<u8>, id: i16, ttype: TType) {
-    out.push(ttype.code());
-    out.extend(id.to_be_bytes());
 }
 
 fn put_value(out: &mut Vec<u8>, value: &Value) {
     match value {
         Value::Bool(yes) => out.push(u8::from(*yes)),
         Value::Byte(number) => out.extend(number.to_be_bytes()),
-        Value::Double(number) => out.extend(number.to_bits().to_be_bytes()),
+        Value::Double(number) => out.extend(number.to_be_bytes()),
         Value::I16(number) => out.extend(number.to_be_bytes()),
         Value::I32(number) => out.extend(number.to_be_bytes()),
         Value::I64(number) => out.extend(number.to_be_bytes()),

@@ -17,8 +17,8 @@ use base64::{
     Engine as _, alphabet,
     engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig},
 };
-use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
-use std::fmt;
+use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use std::{fmt, io::Write as _};
 use thiserror::Error;
 
 /// The largest number of elements for which memory is reserved before they are read.
@@ -56,22 +56,12 @@ pub enum TJsonEncodeError {
 pub fn decode_message(bytes: &[u8]) -> Result<Message, TJsonError> {
     let mut reader = serde_json::Deserializer::from_slice(bytes);
     let message = reader
-        .deserialize_message()
+        .deserialize_seq(MessageVisitor)
         .and_then(|message| reader.end().map(|()| message));
     message.map_err(|error| TJsonError {
         not_json: error.is_syntax() || error.is_eof(),
         what: error.to_string(),
     })
-}
-
-trait DeserializeMessage {
-    fn deserialize_message(&mut self) -> Result<Message, serde_json::Error>;
-}
-
-impl<'de, R: serde_json::de::Read<'de>> DeserializeMessage for serde_json::Deserializer<R> {
-    fn deserialize_message(&mut self) -> Result<Message, serde_json::Error> {
-        de::Deserializer::deserialize_seq(self, MessageVisitor)
-    }
 }
 
 struct MessageVisitor;
@@ -86,21 +76,19 @@ impl<'de> Visitor<'de> for MessageVisitor {
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Message, A::Error> {
         let version: i64 = next(&mut seq, "version")?;
         if version != VERSION {
-            return Err(de::Error::custom(format_args!(
-                "unknown protocol version {version}"
-            )));
+            return fail(format_args!("unknown protocol version {version}"));
         }
         let name: String = next(&mut seq, "name")?;
         if name.len() > NAME_BYTES_MAX {
-            return Err(de::Error::custom("a method name that is too long"));
+            return fail("a method name that is too long");
         }
         let kind: u8 = next(&mut seq, "kind")?;
         let kind = MessageKind::from_code(kind)
             .ok_or_else(|| de::Error::custom(format_args!("unknown message type {kind}")))?;
         let seqid: i32 = next(&mut seq, "sequence number")?;
-        let body = seq
-            .next_element_seed(StructSeed { depth: 1 })?
-            .ok_or_else(|| de::Error::custom("no body"))?;
+        let Some(Value::Struct(body)) = seq.next_element_seed(Typed::new(TType::Struct, 0))? else {
+            return fail("no body");
+        };
         end(&mut seq)?;
         Ok(Message {
             name,
@@ -109,6 +97,10 @@ impl<'de> Visitor<'de> for MessageVisitor {
             body,
         })
     }
+}
+
+fn fail<T, E: de::Error>(why: impl fmt::Display) -> Result<T, E> {
+    Err(E::custom(why))
 }
 
 fn next<'de, A: SeqAccess<'de>, T: de::Deserialize<'de>>(
@@ -122,17 +114,7 @@ fn next<'de, A: SeqAccess<'de>, T: de::Deserialize<'de>>(
 fn end<'de, A: SeqAccess<'de>>(seq: &mut A) -> Result<(), A::Error> {
     match seq.next_element::<de::IgnoredAny>()? {
         None => Ok(()),
-        Some(_) => Err(de::Error::custom("more elements than announced")),
-    }
-}
-
-fn check_depth<E: de::Error>(depth: usize) -> Result<(), E> {
-    if depth > DEPTH_MAX {
-        Err(E::custom(format_args!(
-            "nested deeper than {DEPTH_MAX} levels"
-        )))
-    } else {
-        Ok(())
+        Some(_) => fail("more elements than announced"),
     }
 }
 
@@ -140,21 +122,56 @@ fn tag<E: de::Error>(tag: &str) -> Result<TType, E> {
     TType::from_tag(tag).ok_or_else(|| E::custom(format_args!("unknown type tag {tag:?}")))
 }
 
-/// An object from field ids to tagged values.
-struct StructSeed {
+/// A value whose type is known.
+#[derive(Clone, Copy)]
+struct Typed {
+    ttype: TType,
+    /// The depth of its container.
     depth: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for StructSeed {
-    type Value = Struct;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, d: D) -> Result<Struct, D::Error> {
-        check_depth(self.depth)?;
-        d.deserialize_map(self)
+impl Typed {
+    const fn new(ttype: TType, depth: usize) -> Self {
+        Self { ttype, depth }
     }
 }
 
-impl<'de> Visitor<'de> for StructSeed {
+impl<'de> DeserializeSeed<'de> for Typed {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, d: D) -> Result<Value, D::Error> {
+        let depth = self.depth + 1;
+        match self.ttype {
+            TType::Struct | TType::List | TType::Set | TType::Map if depth > DEPTH_MAX => {
+                fail(format_args!("nested deeper than {DEPTH_MAX} levels"))
+            }
+            TType::Struct => d
+                .deserialize_map(StructVisitor { depth })
+                .map(Value::Struct),
+            TType::List => d.deserialize_seq(SeqVisitor { depth }).map(Value::List),
+            TType::Set => d.deserialize_seq(SeqVisitor { depth }).map(Value::Set),
+            TType::Map => d.deserialize_seq(MapVisitor { depth }).map(Value::Map),
+            ttype => d.deserialize_any(ScalarVisitor { ttype }),
+        }
+    }
+}
+
+/// Reads a JSON object with this visitor.
+struct Object<V>(V);
+
+impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for Object<V> {
+    type Value = V::Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, d: D) -> Result<V::Value, D::Error> {
+        d.deserialize_map(self.0)
+    }
+}
+
+struct StructVisitor {
+    depth: usize,
+}
+
+impl<'de> Visitor<'de> for StructVisitor {
     type Value = Struct;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -164,29 +181,24 @@ impl<'de> Visitor<'de> for StructSeed {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Struct, A::Error> {
         let mut fields = Vec::new();
         while let Some(key) = map.next_key::<String>()? {
-            let id: i16 = key
-                .parse()
-                .map_err(|_| de::Error::custom(format_args!("field id {key:?} is not a number")))?;
-            fields.push((id, map.next_value_seed(TaggedSeed { depth: self.depth })?));
+            let Ok(id) = key.parse() else {
+                return fail(format_args!("field id {key:?} is not a number"));
+            };
+            fields.push((
+                id,
+                map.next_value_seed(Object(FieldVisitor { depth: self.depth }))?,
+            ));
         }
         Ok(Struct { fields })
     }
 }
 
 /// `{"tag":value}`.
-struct TaggedSeed {
+struct FieldVisitor {
     depth: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for TaggedSeed {
-    type Value = Value;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, d: D) -> Result<Value, D::Error> {
-        d.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for TaggedSeed {
+impl<'de> Visitor<'de> for FieldVisitor {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -194,37 +206,13 @@ impl<'de> Visitor<'de> for TaggedSeed {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
-        let key: String = map
-            .next_key()?
-            .ok_or_else(|| de::Error::custom("a field without a type tag"))?;
-        let value = map.next_value_seed(ValueSeed {
-            ttype: tag(&key)?,
-            depth: self.depth,
-        })?;
+        let Some(key) = map.next_key::<String>()? else {
+            return fail("a field without a type tag");
+        };
+        let value = map.next_value_seed(Typed::new(tag(&key)?, self.depth))?;
         match map.next_key::<de::IgnoredAny>()? {
             None => Ok(value),
-            Some(_) => Err(de::Error::custom("a field with two type tags")),
-        }
-    }
-}
-
-/// A value whose type is known.
-struct ValueSeed {
-    ttype: TType,
-    depth: usize,
-}
-
-impl<'de> DeserializeSeed<'de> for ValueSeed {
-    type Value = Value;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, d: D) -> Result<Value, D::Error> {
-        let depth = self.depth + 1;
-        match self.ttype {
-            TType::Struct => StructSeed { depth }.deserialize(d).map(Value::Struct),
-            TType::List => SeqSeed { depth }.deserialize(d).map(Value::List),
-            TType::Set => SeqSeed { depth }.deserialize(d).map(Value::Set),
-            TType::Map => MapSeed { depth }.deserialize(d).map(Value::Map),
-            _ => d.deserialize_any(ScalarVisitor { ttype: self.ttype }),
+            Some(_) => fail("a field with two type tags"),
         }
     }
 }
@@ -246,12 +234,7 @@ impl ScalarVisitor {
             TType::I32 => i32::try_from(number).ok().map(Value::I32),
             TType::I64 => Some(Value::I64(number)),
             TType::Double => Some(Value::Double(number as f64)),
-            _ => {
-                return Err(E::custom(format_args!(
-                    "a number where {:?} is declared",
-                    self.ttype
-                )));
-            }
+            other => return fail(format_args!("a number where {other:?} is declared")),
         };
         value.ok_or_else(|| E::custom(format_args!("{number} does not fit {:?}", self.ttype)))
     }
@@ -280,9 +263,7 @@ impl Visitor<'_> for ScalarVisitor {
     fn visit_f64<E: de::Error>(self, number: f64) -> Result<Value, E> {
         match self.ttype {
             TType::Double => Ok(Value::Double(number)),
-            other => Err(E::custom(format_args!(
-                "a fraction where {other:?} is declared"
-            ))),
+            other => fail(format_args!("a fraction where {other:?} is declared")),
         }
     }
 
@@ -296,26 +277,17 @@ impl Visitor<'_> for ScalarVisitor {
             (TType::Double, "NaN") => Ok(Value::Double(f64::NAN)),
             (TType::Double, "Infinity") => Ok(Value::Double(f64::INFINITY)),
             (TType::Double, "-Infinity") => Ok(Value::Double(f64::NEG_INFINITY)),
-            (other, _) => Err(E::custom(format_args!("text where {other:?} is declared"))),
+            (other, _) => fail(format_args!("text where {other:?} is declared")),
         }
     }
 }
 
 /// `["tag",count,..]`.
-struct SeqSeed {
+struct SeqVisitor {
     depth: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for SeqSeed {
-    type Value = Seq;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, d: D) -> Result<Seq, D::Error> {
-        check_depth(self.depth)?;
-        d.deserialize_seq(self)
-    }
-}
-
-impl<'de> Visitor<'de> for SeqSeed {
+impl<'de> Visitor<'de> for SeqVisitor {
     type Value = Seq;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -327,10 +299,7 @@ impl<'de> Visitor<'de> for SeqSeed {
         let count: u32 = next(&mut seq, "count")?;
         let mut items = Vec::with_capacity((count as usize).min(RESERVE_MAX));
         for _ in 0..count {
-            let item = seq.next_element_seed(ValueSeed {
-                ttype: elem,
-                depth: self.depth,
-            })?;
+            let item = seq.next_element_seed(Typed::new(elem, self.depth))?;
             items.push(item.ok_or_else(|| de::Error::custom("fewer elements than announced"))?);
         }
         end(&mut seq)?;
@@ -339,20 +308,11 @@ impl<'de> Visitor<'de> for SeqSeed {
 }
 
 /// `["ktag","vtag",count,{..}]`.
-struct MapSeed {
+struct MapVisitor {
     depth: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for MapSeed {
-    type Value = Map;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, d: D) -> Result<Map, D::Error> {
-        check_depth(self.depth)?;
-        d.deserialize_seq(self)
-    }
-}
-
-impl<'de> Visitor<'de> for MapSeed {
+impl<'de> Visitor<'de> for MapVisitor {
     type Value = Map;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -364,18 +324,17 @@ impl<'de> Visitor<'de> for MapSeed {
         let value = tag(&next::<_, String>(&mut seq, "value type")?)?;
         let count: u32 = next(&mut seq, "count")?;
         let entries = seq
-            .next_element_seed(EntriesSeed {
+            .next_element_seed(Object(EntriesVisitor {
                 key,
-                value,
-                depth: self.depth,
-            })?
+                value: Typed::new(value, self.depth),
+            }))?
             .ok_or_else(|| de::Error::custom("a map without its object"))?;
         end(&mut seq)?;
         if entries.len() != count as usize {
-            return Err(de::Error::custom(format_args!(
+            return fail(format_args!(
                 "a map of {} entries that announces {count}",
                 entries.len()
-            )));
+            ));
         }
         Ok(Map {
             key,
@@ -385,21 +344,12 @@ impl<'de> Visitor<'de> for MapSeed {
     }
 }
 
-struct EntriesSeed {
+struct EntriesVisitor {
     key: TType,
-    value: TType,
-    depth: usize,
+    value: Typed,
 }
 
-impl<'de> DeserializeSeed<'de> for EntriesSeed {
-    type Value = Vec<(Value, Value)>;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, d: D) -> Result<Self::Value, D::Error> {
-        d.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for EntriesSeed {
+impl<'de> Visitor<'de> for EntriesVisitor {
     type Value = Vec<(Value, Value)>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -410,13 +360,7 @@ impl<'de> Visitor<'de> for EntriesSeed {
         let mut entries = Vec::new();
         while let Some(text) = map.next_key::<String>()? {
             let key = key_value(self.key, text)?;
-            entries.push((
-                key,
-                map.next_value_seed(ValueSeed {
-                    ttype: self.value,
-                    depth: self.depth,
-                })?,
-            ));
+            entries.push((key, map.next_value_seed(self.value)?));
         }
         Ok(entries)
     }
@@ -432,21 +376,28 @@ fn key_value<E: de::Error>(ttype: TType, text: String) -> Result<Value, E> {
         },
         TType::Bool | TType::Byte | TType::I16 | TType::I32 | TType::I64 => match text.parse() {
             Ok(number) => scalar.integer(number),
-            Err(_) => Err(E::custom(format_args!("map key {text:?} is not a number"))),
+            Err(_) => fail(format_args!("map key {text:?} is not a number")),
         },
-        _ => Err(E::custom("a map key that is not a scalar")),
+        _ => fail("a map key that is not a scalar"),
     }
 }
 
 /// Encodes a message.
 pub fn encode_message(message: &Message) -> Result<Vec<u8>, TJsonEncodeError> {
-    let mut out = Vec::new();
-    out.extend_from_slice(b"[1,");
+    let mut out = b"[1,".to_vec();
     put_text(&mut out, &message.name);
-    out.extend_from_slice(format!(",{},{},", message.kind as u8, message.seqid).as_bytes());
+    put(
+        &mut out,
+        format_args!(",{},{},", message.kind as u8, message.seqid),
+    );
     put_struct(&mut out, &message.body)?;
     out.push(b']');
     Ok(out)
+}
+
+fn put(out: &mut Vec<u8>, what: impl fmt::Display) {
+    // Writing to memory cannot fail.
+    let _ = write!(out, "{what}");
 }
 
 fn put_struct(out: &mut Vec<u8>, fields: &Struct) -> Result<(), TJsonEncodeError> {
@@ -455,7 +406,7 @@ fn put_struct(out: &mut Vec<u8>, fields: &Struct) -> Result<(), TJsonEncodeError
         if index > 0 {
             out.push(b',');
         }
-        out.extend_from_slice(format!("\"{id}\":{{\"{}\":", value.ttype().tag()).as_bytes());
+        put(out, format_args!("\"{id}\":{{\"{}\":", value.ttype().tag()));
         put_value(out, value)?;
         out.push(b'}');
     }
@@ -465,12 +416,16 @@ fn put_struct(out: &mut Vec<u8>, fields: &Struct) -> Result<(), TJsonEncodeError
 
 fn put_value(out: &mut Vec<u8>, value: &Value) -> Result<(), TJsonEncodeError> {
     match value {
-        Value::Bool(yes) => out.push(if *yes { b'1' } else { b'0' }),
-        Value::Byte(number) => out.extend_from_slice(number.to_string().as_bytes()),
-        Value::I16(number) => out.extend_from_slice(number.to_string().as_bytes()),
-        Value::I32(number) => out.extend_from_slice(number.to_string().as_bytes()),
-        Value::I64(number) => out.extend_from_slice(number.to_string().as_bytes()),
-        Value::Double(number) => out.extend_from_slice(double_text(*number).as_bytes()),
+        Value::Bool(yes) => put(out, u8::from(*yes)),
+        Value::Byte(number) => put(out, number),
+        Value::I16(number) => put(out, number),
+        Value::I32(number) => put(out, number),
+        Value::I64(number) => put(out, number),
+        Value::Double(number) if number.is_nan() => put_text(out, "NaN"),
+        Value::Double(f64::INFINITY) => put_text(out, "Infinity"),
+        Value::Double(f64::NEG_INFINITY) => put_text(out, "-Infinity"),
+        // The shortest form that gives the same bits again, with a point or an exponent as in Java.
+        Value::Double(number) => put(out, format_args!("{number:?}")),
         Value::Str(text) => put_text(out, text),
         Value::Binary(bytes) => put_text(out, &BASE64.encode(bytes)),
         Value::Struct(fields) => put_struct(out, fields)?,
@@ -481,7 +436,10 @@ fn put_value(out: &mut Vec<u8>, value: &Value) -> Result<(), TJsonEncodeError> {
 }
 
 fn put_seq(out: &mut Vec<u8>, seq: &Seq) -> Result<(), TJsonEncodeError> {
-    out.extend_from_slice(format!("[\"{}\",{}", seq.elem.tag(), seq.items.len()).as_bytes());
+    put(
+        out,
+        format_args!("[\"{}\",{}", seq.elem.tag(), seq.items.len()),
+    );
     for item in &seq.items {
         check_type(seq.elem, item)?;
         out.push(b',');
@@ -492,15 +450,8 @@ fn put_seq(out: &mut Vec<u8>, seq: &Seq) -> Result<(), TJsonEncodeError> {
 }
 
 fn put_map(out: &mut Vec<u8>, map: &Map) -> Result<(), TJsonEncodeError> {
-    out.extend_from_slice(
-        format!(
-            "[\"{}\",\"{}\",{},{{",
-            map.key.tag(),
-            map.value.tag(),
-            map.entries.len()
-        )
-        .as_bytes(),
-    );
+    let (keys, values, count) = (map.key.tag(), map.value.tag(), map.entries.len());
+    put(out, format_args!("[\"{keys}\",\"{values}\",{count},{{"));
     for (index, (key, value)) in map.entries.iter().enumerate() {
         check_type(map.key, key)?;
         check_type(map.value, value)?;
@@ -511,7 +462,7 @@ fn put_map(out: &mut Vec<u8>, map: &Map) -> Result<(), TJsonEncodeError> {
         out.push(b':');
         put_value(out, value)?;
     }
-    out.extend_from_slice(b"}]");
+    out.extend(b"}]");
     Ok(())
 }
 
@@ -540,41 +491,10 @@ fn check_type(declared: TType, value: &Value) -> Result<(), TJsonEncodeError> {
     }
 }
 
-fn double_text(number: f64) -> String {
-    if number.is_nan() {
-        "\"NaN\"".to_owned()
-    } else if number.is_infinite() {
-        if number > 0.0 {
-            "\"Infinity\"".to_owned()
-        } else {
-            "\"-Infinity\"".to_owned()
-        }
-    } else {
-        // Writes the shortest form that gives the same bits again, with a point or an exponent as in Java.
-        format!("{number:?}")
-    }
-}
-
-/// Writes JSON text with the escapes of Thrift's writers: short forms and `\u00XX` for control characters, and
-/// everything else unchanged.
+/// Writes a JSON text. `serde_json` has the same escapes as Thrift's writers: short forms and `\u00XX` for control
+/// characters, and everything else unchanged.
 fn put_text(out: &mut Vec<u8>, text: &str) {
-    out.push(b'"');
-    for character in text.chars() {
-        match character {
-            '"' => out.extend_from_slice(b"\\\""),
-            '\\' => out.extend_from_slice(b"\\\\"),
-            '\u{8}' => out.extend_from_slice(b"\\b"),
-            '\u{c}' => out.extend_from_slice(b"\\f"),
-            '\n' => out.extend_from_slice(b"\\n"),
-            '\r' => out.extend_from_slice(b"\\r"),
-            '\t' => out.extend_from_slice(b"\\t"),
-            control if control < ' ' => {
-                out.extend_from_slice(format!("\\u{:04x}", u32::from(control)).as_bytes());
-            }
-            other => out.extend_from_slice(other.encode_utf8(&mut [0; 4]).as_bytes()),
-        }
-    }
-    out.push(b'"');
+    let _ = serde_json::to_writer(out, text);
 }
 
 /// Written without padding, as Thrift's Java writer does, and read with or without it.

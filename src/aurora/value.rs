@@ -8,7 +8,7 @@
 //! UTF-8, or that the caller wants written as binary (base64 in TJSON). TJSON cannot tell the two apart, so it always
 //! decodes to `Str`.
 
-use std::cmp::Ordering;
+use crate::tbinary::encode_value;
 
 /// The longest method name, in bytes. Aurora's longest has 33.
 pub const NAME_BYTES_MAX: usize = 256;
@@ -250,21 +250,13 @@ impl Value {
         }
     }
 
-    /// Returns the same tree in a fixed order of fields, set elements and map entries. Two trees that differ only in
-    /// an order without meaning are then equal. Java writes hash sets, so two recordings of one state differ in order.
-    #[must_use]
-    pub fn canonical(mut self) -> Self {
-        self.sort();
-        self
-    }
-
     fn sort(&mut self) {
         match self {
             Self::Struct(fields) => fields.sort(),
             Self::List(seq) => seq.items.iter_mut().for_each(Self::sort),
             Self::Set(seq) => {
                 seq.items.iter_mut().for_each(Self::sort);
-                seq.items.sort_by(total_order);
+                seq.items.sort_by_cached_key(encode_value);
             }
             Self::Map(map) => {
                 for (key, value) in &mut map.entries {
@@ -272,7 +264,7 @@ impl Value {
                     value.sort();
                 }
                 map.entries
-                    .sort_by(|a, b| total_order(&a.0, &b.0).then_with(|| total_order(&a.1, &b.1)));
+                    .sort_by_cached_key(|(key, value)| (encode_value(key), encode_value(value)));
             }
             _ => {}
         }
@@ -337,7 +329,8 @@ impl Struct {
         self.fields.is_empty()
     }
 
-    /// Returns the same in a fixed order; see [`Value::canonical`].
+    /// Returns the same tree in a fixed order of fields, set elements and map entries. Two trees that differ only in
+    /// an order without meaning are then equal. Java writes hash sets, so two recordings of one state differ in order.
     #[must_use]
     pub fn canonical(mut self) -> Self {
         self.sort();
@@ -374,40 +367,6 @@ impl From<i64> for Value {
     fn from(number: i64) -> Self {
         Self::I64(number)
     }
-}
-
-/// Compares two trees. The order has no meaning, but is always the same.
-fn total_order(a: &Value, b: &Value) -> Ordering {
-    match (a, b) {
-        (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
-        (Value::Byte(a), Value::Byte(b)) => a.cmp(b),
-        (Value::Double(a), Value::Double(b)) => a.total_cmp(b),
-        (Value::I16(a), Value::I16(b)) => a.cmp(b),
-        (Value::I32(a), Value::I32(b)) => a.cmp(b),
-        (Value::I64(a), Value::I64(b)) => a.cmp(b),
-        (Value::Str(a), Value::Str(b)) => a.cmp(b),
-        (Value::Binary(a), Value::Binary(b)) => a.cmp(b),
-        (Value::Str(_), Value::Binary(_)) => Ordering::Less,
-        (Value::Binary(_), Value::Str(_)) => Ordering::Greater,
-        (Value::Struct(a), Value::Struct(b)) => order_all(&a.fields, &b.fields, |x, y| {
-            x.0.cmp(&y.0).then_with(|| total_order(&x.1, &y.1))
-        }),
-        (Value::Map(a), Value::Map(b)) => order_all(&a.entries, &b.entries, |x, y| {
-            total_order(&x.0, &y.0).then_with(|| total_order(&x.1, &y.1))
-        }),
-        (Value::Set(a), Value::Set(b)) | (Value::List(a), Value::List(b)) => {
-            order_all(&a.items, &b.items, total_order)
-        }
-        _ => a.ttype().cmp(&b.ttype()),
-    }
-}
-
-fn order_all<T>(a: &[T], b: &[T], order: impl Fn(&T, &T) -> Ordering) -> Ordering {
-    a.iter()
-        .zip(b)
-        .map(|(x, y)| order(x, y))
-        .find(|found| found.is_ne())
-        .unwrap_or_else(|| a.len().cmp(&b.len()))
 }
 
 /// The kinds of messages.

@@ -44,10 +44,9 @@ impl VarValue {
     fn of_text(text: &str) -> Self {
         if let Ok(number) = text.parse() {
             Self::Int(number)
-        } else if let (true, Ok(number)) = (
-            text.starts_with(|c: char| c.is_ascii_digit() || c == '-'),
-            text.parse(),
-        ) {
+        } else if text.starts_with(|c: char| c.is_ascii_digit() || c == '-')
+            && let Ok(number) = text.parse()
+        {
             Self::Float(number)
         } else {
             Self::Text(text.to_owned())
@@ -231,18 +230,14 @@ impl Vars {
 
     /// Returns the state of the process.
     pub fn lifecycle(&self) -> Result<Lifecycle, LifecycleUnknown> {
-        let gauges: Vec<_> = Lifecycle::ALL
-            .into_iter()
-            .filter_map(|state| self.int(&state.gauge()).map(|number| (state, number)))
-            .collect();
-        if gauges.is_empty() {
+        if Lifecycle::ALL
+            .iter()
+            .all(|state| self.int(&state.gauge()).is_none())
+        {
             return Err(LifecycleUnknown::Missing);
         }
-        let set: Vec<_> = gauges
-            .into_iter()
-            .filter(|(_, number)| *number == 1)
-            .map(|(state, _)| state)
-            .collect();
+        let mut set = Lifecycle::ALL.to_vec();
+        set.retain(|state| self.int(&state.gauge()) == Some(1));
         match set.as_slice() {
             [] => Err(LifecycleUnknown::NoneSet),
             [state] => Ok(*state),
@@ -274,14 +269,6 @@ impl Vars {
         .iter()
         .find_map(|name| self.values.get(*name))
         .map(ToString::to_string)
-    }
-
-    /// Returns the time zone in the names of this scheduler's backups.
-    pub fn timezone(&self) -> Option<&str> {
-        ["jvm_prop_user.timezone", "jvm_prop_user_timezone"]
-            .iter()
-            .find_map(|name| self.text(name))
-            .filter(|zone| !zone.is_empty())
     }
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Other code reads `/vars`, and decides what a call does with a feature.
 
-use super::types::{Identity, TaskQuery};
+use super::types::TaskQuery;
 use super::vars::Vars;
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -86,72 +86,33 @@ impl Feature {
     pub const fn releases(self) -> RangeInclusive<u16> {
         match self {
             Self::SessionKey => 0..=10,
-            Self::QueryByRole | Self::JobUpdates => 6..=u16::MAX,
-            Self::BypassHeader => 12..=u16::MAX,
-            Self::BinaryProtocol => 16..=u16::MAX,
+            Self::QueryByRole | Self::JobUpdates => since(6),
+            Self::BypassHeader => since(12),
+            Self::BinaryProtocol => since(16),
         }
     }
 }
 
-/// How to find a sign in a scheduler's exported values.
-enum Look {
-    /// A statistic of this name.
-    Stat(&'static str),
-    /// A flag of this name on the command line.
-    Flag(&'static str),
-}
-
-/// The signs, with the releases that show them. A missing sign has no meaning: a flag can be left out, and a statistic
-/// may not be exported yet.
-const SIGNS: &[(&str, Look, RangeInclusive<u16>)] = &[
-    (
-        "flag gc_executor_path",
-        Look::Flag("gc_executor_path"),
-        0..=8,
-    ),
-    (
-        "flag deduplicate_snapshots",
-        Look::Flag("deduplicate_snapshots"),
-        0..=11,
-    ),
-    (
-        "flag deflate_snapshots",
-        Look::Flag("deflate_snapshots"),
-        0..=11,
-    ),
-    ("flag hostname", Look::Flag("hostname"), 7..=u16::MAX),
-    (
-        "flag http_authentication_mechanism",
-        Look::Flag("http_authentication_mechanism"),
-        8..=u16::MAX,
-    ),
-    (
-        "flag use_beta_db_task_store",
-        Look::Flag("use_beta_db_task_store"),
-        9..=18,
-    ),
-    ("flag zk_use_curator", Look::Flag("zk_use_curator"), 14..=18),
-    (
-        "flag snapshot_hydrate_stores",
-        Look::Flag("snapshot_hydrate_stores"),
-        17..=18,
-    ),
-    (
-        "statistic zk_connection_state_CONNECTED",
-        Look::Stat("zk_connection_state_CONNECTED"),
-        17..=u16::MAX,
-    ),
-    (
-        "statistic mem_storage_attribute_size",
-        Look::Stat("mem_storage_attribute_size"),
-        19..=u16::MAX,
-    ),
-    (
-        "statistic task_store_PARTITIONED",
-        Look::Stat("task_store_PARTITIONED"),
-        20..=u16::MAX,
-    ),
+/// Flags on the command line and exported statistics, with the releases that show them. A missing sign has no meaning:
+/// a flag can be left out, and a statistic may not be exported yet.
+const SIGNS: &[(&str, RangeInclusive<u16>)] = &[
+    ("flag gc_executor_path", 0..=8),
+    ("flag deduplicate_snapshots", 0..=11),
+    ("flag deflate_snapshots", 0..=11),
+    ("flag hostname", since(7)),
+    ("flag http_authentication_mechanism", since(8)),
+    ("flag use_beta_db_task_store", 9..=18),
+    ("flag zk_use_curator", 14..=18),
+    ("flag snapshot_hydrate_stores", 17..=18),
+    ("statistic zk_connection_state_CONNECTED", since(17)),
+    ("statistic mem_storage_attribute_size", since(19)),
+    ("statistic task_store_PARTITIONED", since(20)),
 ];
+
+/// Returns this release and all later ones.
+pub(crate) const fn since(minor: u16) -> RangeInclusive<u16> {
+    minor..=u16::MAX
+}
 
 impl AuroraVersion {
     /// Finds the release from everything that a scheduler exports.
@@ -159,13 +120,17 @@ impl AuroraVersion {
         if let Some(found) = vars.build_version().and_then(|text| Self::parse(&text)) {
             return found;
         }
-        let flags = vars.flags();
-        let shown = SIGNS.iter().filter(|(_, look, _)| match look {
-            Look::Stat(name) => vars.values.contains_key(*name),
-            Look::Flag(name) => flags.as_ref().is_some_and(|flags| flags.has(name)),
-        });
+        let flags = vars.flags().unwrap_or_default();
+        let shown = SIGNS
+            .iter()
+            .filter(|(sign, _)| match sign.strip_prefix("flag ") {
+                Some(name) => flags.has(name),
+                None => vars
+                    .values
+                    .contains_key(sign.trim_start_matches("statistic ")),
+            });
         let (mut from, mut to, mut by) = (0, u16::MAX, Vec::new());
-        for (sign, _, releases) in shown {
+        for (sign, releases) in shown {
             from = from.max(*releases.start());
             to = to.min(*releases.end());
             by.push(*sign);
@@ -214,10 +179,15 @@ impl AuroraVersion {
 
     /// Returns whether the release has the feature.
     pub fn has(&self, feature: Feature) -> Support {
+        self.is_among(feature.releases())
+    }
+
+    /// Returns whether it is one of these releases.
+    pub(crate) fn is_among(&self, needed: RangeInclusive<u16>) -> Support {
         if self.is_unknown() {
             return Support::Unknown;
         }
-        let (own, needed) = (self.range(), feature.releases());
+        let own = self.range();
         if needed.contains(own.start()) && needed.contains(own.end()) {
             Support::Yes
         } else if own.end() < needed.start() || own.start() > needed.end() {
@@ -232,12 +202,12 @@ impl AuroraVersion {
     /// everything.
     #[must_use]
     pub fn query(&self, mut query: TaskQuery) -> TaskQuery {
-        let owned = query.owner.as_ref().and_then(|owner| owner.role.clone());
+        let owned = query.owner_role().map(str::to_owned);
         let Some(role) = query.role.take().or(owned) else {
             return query;
         };
         if self.has(Feature::QueryByRole) != Support::Yes {
-            query.owner.get_or_insert_with(Identity::default).role = Some(role.clone());
+            query.owner.get_or_insert_default().role = Some(role.clone());
         }
         if self.has(Feature::QueryByRole).may() {
             query.role = Some(role);

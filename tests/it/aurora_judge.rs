@@ -52,7 +52,11 @@ fn recorded_variables_are_read_in_both_forms() {
                 registered
             );
             assert_eq!(vars.build_version().as_deref(), Some("0.23.0-SNAPSHOT"));
-            assert_eq!(vars.timezone(), Some("Etc/UTC"));
+            assert_eq!(
+                vars.text("jvm_prop_user.timezone")
+                    .or(vars.text("jvm_prop_user_timezone")),
+                Some("Etc/UTC")
+            );
             let flags = vars.flags().unwrap();
             assert_eq!(flags.get("cluster_name"), Some("oracle"));
             assert!(

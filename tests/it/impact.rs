@@ -34,7 +34,7 @@ fn backup(name: &str) -> Vec<u8> {
 
 /// 37 tasks of 9 jobs, with cron jobs, quotas, updates, hosts.
 fn populated() -> BackupSide {
-    BackupSide::from_bytes(&backup("scheduler-backup-2026-11-22-16-04")).unwrap()
+    BackupSide::read(backup("scheduler-backup-2026-11-22-16-04").as_slice()).unwrap()
 }
 
 /// A task of a master: id, name, state, agent.
@@ -324,10 +324,7 @@ fn states_of_every_release_are_read() {
             (TaskState::Running, "www/prod/web")
         );
         assert_eq!(state.agents.host(task.agent_id), Some("host-0.example.com"));
-        assert_eq!(
-            (task.cpus, task.mem_mb, task.disk_mb),
-            (Some(0.5), Some(128.0), Some(64.0))
-        );
+        assert_eq!(task.amount, (Some(0.5), Some(128.0), Some(64.0)));
         let newest = (release != "0.18.0").then_some(1_795_363_410_500);
         assert_eq!(task.newest_status_ms, newest);
     }
@@ -688,15 +685,15 @@ fn the_recorded_backup_is_held_against_masters_of_every_release() {
     let side = populated();
     let statuses: BTreeMap<String, usize> =
         side.tasks.iter().fold(BTreeMap::new(), |mut all, task| {
-            *all.entry(task.status.to_string()).or_default() += 1;
+            *all.entry(task.state.to_string()).or_default() += 1;
             all
         });
     assert_eq!(side.tasks.len(), 37);
     let running: Vec<(String, String)> = side
         .tasks
         .iter()
-        .filter(|task| task.status == S::Running)
-        .map(|task| (task.id.to_owned(), task.job.to_owned()))
+        .filter(|task| task.state == S::Running)
+        .map(|task| (task.id.to_owned(), task.name.to_owned()))
         .collect();
     for release in RELEASES {
         // Everything but the first runs; one started since, one of them with the name of a job of early releases.
@@ -1425,8 +1422,8 @@ fn the_command_gives_its_answer_as_an_exit_code() {
     let rows: Vec<(String, String)> = side
         .tasks
         .iter()
-        .filter(|task| task.status == S::Running)
-        .map(|task| (task.id.into(), task.job.into()))
+        .filter(|task| task.state == S::Running)
+        .map(|task| (task.id.into(), task.name.into()))
         .collect();
     let mut rows: Vec<Row<'_>> = rows
         .iter()

@@ -8,22 +8,22 @@
 use std::{collections::BTreeMap, io::Read};
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-use super::items::{ItemChanges, ItemKind, Items};
+use super::items::{Collector, ItemChanges, ItemKind, Items};
 use super::report::FORMAT;
-use crate::impact::{TaskTable, TaskView};
 use crate::{
-    brief::TaskBrief,
-    snapshot::{BriefSink, GROUPS_MAX, Walked, walk_from},
+    brief::{TaskBrief, job_parts},
+    snapshot::{GROUPS_MAX, walk_from},
+    tasks::{Task, TaskTable},
     types::ScheduleStatus,
 };
 use text::words::grouped;
 
 /// Maximum number of listed ids per side.
-pub const IDS_MAX: usize = 1_000;
+const IDS_MAX: usize = 1_000;
 /// Maximum number of listed jobs; all are counted.
-pub const JOBS_MAX: usize = 10_000;
+const JOBS_MAX: usize = 10_000;
 
 /// Why two backups cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,7 +37,7 @@ pub enum DiffError {
 }
 
 /// One of the two backups.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct Side {
     /// When it was taken, in milliseconds since the epoch.
     pub timestamp_ms: Option<i64>,
@@ -56,7 +56,7 @@ pub struct Side {
 }
 
 /// Tasks that only one backup has.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct OneSided {
     /// How many.
     pub count: u64,
@@ -77,7 +77,7 @@ impl OneSided {
 }
 
 /// Tasks that changed from one state to another.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Transition {
     /// State in the first.
     pub from: String,
@@ -88,7 +88,7 @@ pub struct Transition {
 }
 
 /// Differences between the tasks.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct TaskChanges {
     /// Only in the second.
     pub added: OneSided,
@@ -104,10 +104,16 @@ pub struct TaskChanges {
     pub otherwise: u64,
 }
 
+impl TaskChanges {
+    /// Returns whether something differs.
+    pub fn any(&self) -> bool {
+        self.added.count + self.removed.count + self.status_changed + self.moved + self.otherwise
+            > 0
+    }
+}
+
 /// Differences within a job.
-#[derive(
-    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct JobChange {
     /// `role/environment/name`.
     pub job: String,
@@ -128,7 +134,7 @@ pub struct JobChange {
 }
 
 /// Differences between the jobs, according to their tasks.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct JobChanges {
     /// Jobs with tasks only in the second.
     pub added: u64,
@@ -143,7 +149,7 @@ pub struct JobChanges {
 }
 
 /// Differences between the second backup and the first.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub struct BackupDiff {
     /// Version of this form: 1.
     pub format: u32,
@@ -234,228 +240,203 @@ fn signed(counts: [u64; 3], what: &str) -> Option<String> {
 }
 
 /// A backup to compare another one with.
-#[derive(Clone, Debug, Default)]
 pub struct Before {
     side: Side,
     tasks: TaskTable,
     items: Items,
-    full: bool,
 }
 
 impl Before {
     /// Reads a file.
-    pub fn read(file: impl Read) -> Result<Self, DiffError> {
-        let mut before = Self::default();
-        let walked = walk_from(file, &mut before);
-        if before.full {
+    pub fn read(mut file: impl Read) -> Result<Self, DiffError> {
+        let (mut tasks, mut is_full) = (TaskTable::default(), false);
+        let read = read(&mut file, &mut |task| is_full |= tasks.add(task).is_err());
+        if is_full {
             return Err(DiffError::TooMany("tasks"));
         }
-        before.side = finished(before.side, walked, &before.items)?;
-        Ok(before)
+        let (side, items) = read?;
+        Ok(Self { side, tasks, items })
     }
 }
 
-fn finished(mut side: Side, walked: Walked, items: &Items) -> Result<Side, DiffError> {
+/// Reads a backup, and passes each task on.
+fn read(
+    file: &mut dyn Read,
+    on_task: &mut dyn FnMut(&TaskBrief<'_>),
+) -> Result<(Side, Items), DiffError> {
+    let (mut tasks, mut active_tasks) = (0, 0);
+    let mut collector = Collector {
+        items: Items::default(),
+        on_task: &mut |task| {
+            tasks += 1;
+            active_tasks += u64::from(task.status.is_active());
+            on_task(task);
+        },
+    };
+    let walked = walk_from(file, &mut collector);
+    let items = collector.items;
     if let Some(error) = walked.error {
         return Err(DiffError::Unreadable(error.to_string()));
     }
-    if items.too_many.is_some() {
+    if items.too_many {
         return Err(DiffError::TooMany("entries of one kind"));
     }
-    let metadata = walked.metadata.unwrap_or_default();
-    side.timestamp_ms = walked.timestamp_ms;
-    side.version = metadata.build_version().map(str::to_owned);
-    side.framework_id = metadata.framework_id.filter(|id| !id.is_empty());
-    side.size = walked.size;
-    side.sql_statements = walked.db_statements;
-    Ok(side)
+    let side = Side {
+        timestamp_ms: walked.timestamp_ms,
+        framework_id: walked.framework_id(),
+        version: walked.build_version(),
+        size: walked.size,
+        tasks,
+        active_tasks,
+        sql_statements: walked.db_statements,
+    };
+    Ok((side, items))
 }
 
-impl BriefSink for Before {
-    fn task(&mut self, task: &TaskBrief<'_>) {
-        self.side.tasks += 1;
-        self.side.active_tasks += u64::from(task.status.is_active());
-        self.full |= self.tasks.add(task).is_err();
-    }
-
-    fn others(&mut self) -> Option<&mut dyn BriefSink> {
-        Some(&mut self.items)
-    }
-}
-
-/// Walks the second backup.
-struct After<'a> {
-    before: &'a Before,
-    side: Side,
-    items: Items,
+/// The differences between the tasks, while the second backup is read.
+#[derive(Default)]
+struct Comparison {
+    /// For each task of the first backup, whether the second has it.
     seen: Vec<bool>,
     tasks: TaskChanges,
     transitions: BTreeMap<(ScheduleStatus, ScheduleStatus), u64>,
     jobs: BTreeMap<String, JobChange>,
-    jobs_full: bool,
+    too_many_jobs: bool,
 }
 
-impl After<'_> {
-    fn job(&mut self, key: String) -> Option<&mut JobChange> {
-        if self.jobs.len() >= GROUPS_MAX && !self.jobs.contains_key(&key) {
-            self.jobs_full = true;
+impl Comparison {
+    fn job(&mut self, name: String) -> Option<&mut JobChange> {
+        if self.jobs.len() >= GROUPS_MAX && !self.jobs.contains_key(&name) {
+            self.too_many_jobs = true;
             return None;
         }
-        Some(self.jobs.entry(key).or_default())
+        Some(self.jobs.entry(name).or_default())
     }
 
-    /// Compares the entries of one kind.
-    fn changes(&self, kind: ItemKind, in_sql: bool) -> ItemChanges {
-        // SQL statements may contain what the lists lack, so different lists mean nothing.
-        if in_sql && !matches!(kind, ItemKind::CronJob | ItemKind::MaintenanceRequest) {
-            return ItemChanges::default();
-        }
-        self.before.items.against(&self.items, kind)
-    }
-
-    /// Compares a task that is in both.
-    fn compare(&mut self, was: TaskView<'_>, is: &TaskBrief<'_>) -> bool {
-        let status = was.status != is.status;
+    /// Compares a task that is in both, and returns whether it changed.
+    fn compare(&mut self, was: Task<'_, ScheduleStatus>, brief: &TaskBrief<'_>) -> bool {
+        let is = Task::of(brief, "");
+        let status = was.state != is.state;
         if status {
             self.tasks.status_changed += 1;
-            *self.transitions.entry((was.status, is.status)).or_default() += 1;
+            *self.transitions.entry((was.state, is.state)).or_default() += 1;
         }
-        let moved = was.host != is.host.unwrap_or_default()
-            || was.agent_id != is.agent_id.unwrap_or_default();
+        let moved = was.host != is.host || was.agent_id != is.agent_id;
         self.tasks.moved += u64::from(moved);
-        let mut job = was.job.splitn(3, '/');
-        let same_job = [is.role, is.environment, is.name]
-            .iter()
-            .all(|part| job.next().unwrap_or_default() == *part);
-        let amounts = (
-            is.cpus,
-            is.ram_mb.map(|mb| mb as f64),
-            is.disk_mb.map(|mb| mb as f64),
-        );
-        let same = same_job
+        let same = job_parts(was.name) == (brief.role, brief.environment, brief.name)
             && was.instance == is.instance
             && was.is_service == is.is_service
-            && (was.cpus, was.ram_mb, was.disk_mb) == amounts
-            && was.owner == is.owner();
+            && was.amount == is.amount
+            && was.owner == is.owner;
         self.tasks.otherwise += u64::from(!same);
         status || moved || !same
     }
-}
 
-impl BriefSink for After<'_> {
-    fn task(&mut self, task: &TaskBrief<'_>) {
+    /// Adds a task of the second backup.
+    fn add_after(&mut self, before: &TaskTable, task: &TaskBrief<'_>) {
         let active = task.status.is_active();
-        self.side.tasks += 1;
-        self.side.active_tasks += u64::from(active);
-        let at = self.before.tasks.find(task.id);
-        let was = at.and_then(|at| self.before.tasks.at(at));
-        let (mut added, mut changed) = (0, 0);
-        if let Some(was) = was {
-            if let Some(seen) = at.and_then(|at| self.seen.get_mut(at)) {
-                *seen = true;
-            }
-            changed = u64::from(self.compare(was, task));
-        } else {
-            self.tasks.added.add(task.id, active);
-            added = 1;
+        let at = before.position(task.id);
+        let changed = at
+            .and_then(|at| before.at(at))
+            .is_some_and(|was| self.compare(was, task));
+        match at.and_then(|at| self.seen.get_mut(at)) {
+            Some(seen) => *seen = true,
+            None => self.tasks.added.add(task.id, active),
         }
         if let Some(job) = self.job(task.job()) {
             job.tasks_after += 1;
             job.active_after += u64::from(active);
-            job.added += added;
-            job.changed += changed;
+            job.added += u64::from(at.is_none());
+            job.changed += u64::from(changed);
         }
     }
 
-    fn others(&mut self) -> Option<&mut dyn BriefSink> {
-        Some(&mut self.items)
+    /// Adds the tasks of the first backup, after all of the second.
+    fn finish(mut self, before: &TaskTable) -> Result<(TaskChanges, JobChanges), DiffError> {
+        for (was, seen) in before.iter().zip(std::mem::take(&mut self.seen)) {
+            let active = was.state.is_active();
+            if !seen {
+                self.tasks.removed.add(was.id, active);
+            }
+            if let Some(job) = self.job(was.name.to_owned()) {
+                job.tasks_before += 1;
+                job.active_before += u64::from(active);
+                job.removed += u64::from(!seen);
+            }
+        }
+        if self.too_many_jobs {
+            return Err(DiffError::TooMany("jobs"));
+        }
+        let mut tasks = self.tasks;
+        for ((from, to), count) in self.transitions {
+            tasks.transitions.push(Transition {
+                from: from.to_string(),
+                to: to.to_string(),
+                count,
+            });
+        }
+        tasks
+            .transitions
+            .sort_by(|a, b| (b.count, &a.from, &a.to).cmp(&(a.count, &b.from, &b.to)));
+        tasks.added.ids.sort_unstable();
+        tasks.removed.ids.sort_unstable();
+        Ok((tasks, jobs(self.jobs)))
     }
 }
 
 /// Compares the second backup with the first.
-pub fn diff(before: &Before, after: impl Read) -> Result<BackupDiff, DiffError> {
-    let mut walk = After {
-        before,
-        side: Side::default(),
-        items: Items::default(),
+pub fn diff(before: &Before, mut after: impl Read) -> Result<BackupDiff, DiffError> {
+    let mut comparison = Comparison {
         seen: vec![false; before.tasks.len()],
-        tasks: TaskChanges::default(),
-        transitions: BTreeMap::new(),
-        jobs: BTreeMap::new(),
-        jobs_full: false,
+        ..Comparison::default()
     };
-    let walked = walk_from(after, &mut walk);
-    let side = finished(std::mem::take(&mut walk.side), walked, &walk.items)?;
-    for (at, was) in before.tasks.iter().enumerate() {
-        let gone = walk.seen.get(at) == Some(&false);
-        let active = was.status.is_active();
-        if gone {
-            walk.tasks.removed.add(was.id, active);
-        }
-        if let Some(job) = walk.job(was.job.to_owned()) {
-            job.tasks_before += 1;
-            job.active_before += u64::from(active);
-            job.removed += u64::from(gone);
-        }
-    }
-    if walk.jobs_full {
-        return Err(DiffError::TooMany("jobs"));
-    }
-    Ok(finish(before, side, walk))
-}
-
-fn finish(before: &Before, side: Side, mut walk: After<'_>) -> BackupDiff {
-    walk.tasks.transitions = walk
-        .transitions
-        .iter()
-        .map(|((from, to), count)| Transition {
-            from: from.to_string(),
-            to: to.to_string(),
-            count: *count,
-        })
-        .collect();
-    walk.tasks
-        .transitions
-        .sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.cmp(b)));
-    walk.tasks.added.ids.sort_unstable();
-    walk.tasks.removed.ids.sort_unstable();
+    let (side, items) = read(&mut after, &mut |task| {
+        comparison.add_after(&before.tasks, task);
+    })?;
+    let (tasks, jobs) = comparison.finish(&before.tasks)?;
+    // SQL statements may contain what the lists lack, so different lists mean nothing.
     let in_sql = before.side.sql_statements > 0 || side.sql_statements > 0;
-    let mut diff = BackupDiff {
+    let changes = ItemKind::ALL.map(|kind| {
+        if in_sql && !matches!(kind, ItemKind::CronJob | ItemKind::MaintenanceRequest) {
+            return ItemChanges::default();
+        }
+        before.items.against(&items, kind)
+    });
+    let framework_changed = before.side.framework_id != side.framework_id;
+    let equal = !tasks.any()
+        && !changes.iter().any(ItemChanges::any)
+        && !framework_changed
+        && before.side.tasks == side.tasks
+        && before.side.sql_statements == side.sql_statements;
+    let [
+        cron_jobs,
+        quotas,
+        job_updates,
+        hosts,
+        locks,
+        maintenance_requests,
+    ] = changes;
+    Ok(BackupDiff {
         format: FORMAT,
         apart_ms: side
             .timestamp_ms
-            .zip(before.side.timestamp_ms)
-            .and_then(|(after, before)| after.checked_sub(before)),
-        framework_changed: before.side.framework_id != side.framework_id,
-        cron_jobs: walk.changes(ItemKind::CronJob, in_sql),
-        quotas: walk.changes(ItemKind::Quota, in_sql),
-        job_updates: walk.changes(ItemKind::JobUpdate, in_sql),
-        hosts: walk.changes(ItemKind::Host, in_sql),
-        locks: walk.changes(ItemKind::Lock, in_sql),
-        maintenance_requests: walk.changes(ItemKind::MaintenanceRequest, in_sql),
-        jobs: jobs(&walk.jobs),
-        tasks: walk.tasks,
+            .and_then(|after| after.checked_sub(before.side.timestamp_ms?)),
         before: before.side.clone(),
         after: side,
-        equal: false,
-    };
-    let tasks = &diff.tasks;
-    let same_tasks = tasks.added.count
-        + tasks.removed.count
-        + tasks.status_changed
-        + tasks.moved
-        + tasks.otherwise
-        == 0;
-    let same_items = ItemKind::ALL.iter().all(|kind| !diff.items(*kind).any());
-    diff.equal = same_tasks
-        && same_items
-        && !diff.framework_changed
-        && diff.before.tasks == diff.after.tasks
-        && diff.before.sql_statements == diff.after.sql_statements;
-    diff
+        equal,
+        framework_changed,
+        tasks,
+        jobs,
+        cron_jobs,
+        quotas,
+        job_updates,
+        hosts,
+        locks,
+        maintenance_requests,
+    })
 }
 
-fn jobs(found: &BTreeMap<String, JobChange>) -> JobChanges {
+fn jobs(found: BTreeMap<String, JobChange>) -> JobChanges {
     let mut changes = JobChanges::default();
     for (name, job) in found {
         match (job.tasks_before, job.tasks_after) {
@@ -465,10 +446,7 @@ fn jobs(found: &BTreeMap<String, JobChange>) -> JobChanges {
             _ => continue,
         }
         if changes.list.len() < JOBS_MAX {
-            changes.list.push(JobChange {
-                job: name.clone(),
-                ..job.clone()
-            });
+            changes.list.push(JobChange { job: name, ..job });
         } else {
             changes.more += 1;
         }

@@ -4,32 +4,33 @@
 //! events needs little memory.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     hash::{DefaultHasher, Hasher as _},
 };
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::{
+    brief::TaskBrief,
     snapshot::BriefSink,
     tbinary::encode_struct,
     types::{
-        HostAttributes, HostMaintenanceRequest, JobUpdateDetails, MaintenanceMode,
-        QuotaConfiguration, StoredCronJob, StoredJobUpdateDetails, locked_job,
+        HostAttributes, HostMaintenanceRequest, MaintenanceMode, QuotaConfiguration, StoredCronJob,
+        StoredJobUpdateDetails, locked_job,
     },
-    value::{Struct, Value},
+    value::Struct,
 };
 
 /// Maximum number of entries per kind: more than the largest cluster has hosts.
-pub const ITEMS_MAX: usize = 200_000;
+const ITEMS_MAX: usize = 200_000;
 /// Maximum number of listed changes per kind; all are counted.
-pub const CHANGES_MAX: usize = 1_000;
+const CHANGES_MAX: usize = 1_000;
 /// Maximum length of a name or a description, in bytes.
 const WORDS_MAX: usize = 300;
 
 /// Kind of an entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ItemKind {
     /// Cron jobs, by job.
     CronJob,
@@ -57,7 +58,7 @@ impl ItemKind {
 }
 
 /// An entry that differs between two backups.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub struct ItemChange {
     /// Name of the job, role or host; job and id for an update.
     pub name: String,
@@ -69,7 +70,7 @@ pub struct ItemChange {
 }
 
 /// Differences between the entries of one kind.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Default, PartialEq, Serialize, JsonSchema)]
 pub struct ItemChanges {
     /// False if one backup stores them as SQL statements; then nothing is known.
     pub compared: bool,
@@ -96,18 +97,17 @@ impl ItemChanges {
     }
 }
 
-#[derive(Debug, Clone)]
 struct Item {
     digest: u64,
     words: String,
 }
 
 /// The entries of one backup.
-#[derive(Debug, Clone, Default)]
+#[derive(Default)]
 pub(super) struct Items {
     by_kind: BTreeMap<ItemKind, BTreeMap<String, Item>>,
-    /// A kind with too many entries.
-    pub(super) too_many: Option<ItemKind>,
+    /// One kind has too many entries.
+    pub(super) too_many: bool,
 }
 
 impl Items {
@@ -128,7 +128,7 @@ impl Items {
                 },
             );
         } else {
-            self.too_many = Some(kind);
+            self.too_many = true;
         }
     }
 
@@ -143,9 +143,7 @@ impl Items {
             after: after.len() as u64,
             ..ItemChanges::default()
         };
-        let mut names: Vec<&String> = before.keys().chain(after.keys()).collect();
-        names.sort_unstable();
-        names.dedup();
+        let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
         for name in names {
             let (was, is) = (before.get(name), after.get(name));
             match (was, is) {
@@ -168,19 +166,27 @@ impl Items {
     }
 }
 
-impl BriefSink for Items {
+/// Collects the entries of a backup, and passes its tasks to a function.
+pub(super) struct Collector<'a> {
+    pub items: Items,
+    pub on_task: &'a mut dyn FnMut(&TaskBrief<'_>),
+}
+
+impl BriefSink for Collector<'_> {
+    fn task(&mut self, task: &TaskBrief<'_>) {
+        (self.on_task)(task);
+    }
+
     fn cron_job(&mut self, job: StoredCronJob) {
         let whole = job.to_struct();
         let config = job.job_configuration.unwrap_or_default();
-        let name = config.job_key().map(|name| name.to_string());
-        let schedule = config.cron_schedule.unwrap_or_default();
-        let schedule = if schedule.is_empty() {
-            "no schedule".to_owned()
-        } else {
-            schedule
+        let schedule = match config.schedule() {
+            "" => "no schedule",
+            schedule => schedule,
         };
         let words = format!("{schedule}, {}", count(config.instance_count, "instance"));
-        self.add(ItemKind::CronJob, name.unwrap_or_default(), words, whole);
+        self.items
+            .add(ItemKind::CronJob, config.name(), words, whole);
     }
 
     fn quota(&mut self, quota: QuotaConfiguration) {
@@ -193,18 +199,16 @@ impl BriefSink for Items {
             known(ram),
             known(disk)
         );
-        self.add(ItemKind::Quota, quota.role, words, whole);
+        self.items.add(ItemKind::Quota, quota.role, words, whole);
     }
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
         let whole = update.to_struct();
-        let status = update.details.as_ref().and_then(JobUpdateDetails::status);
-        let words = status.map_or_else(|| "state unknown".to_owned(), |status| status.to_string());
-        let summary = update
-            .details
-            .and_then(|details| details.update?.summary)
-            .unwrap_or_default();
-        self.add(ItemKind::JobUpdate, summary.name(), words, whole);
+        let words = update
+            .status()
+            .map_or("state unknown".to_owned(), |status| status.to_string());
+        let name = update.summary().cloned().unwrap_or_default().name();
+        self.items.add(ItemKind::JobUpdate, name, words, whole);
     }
 
     fn host(&mut self, host: HostAttributes) {
@@ -213,29 +217,28 @@ impl BriefSink for Items {
             None | Some(MaintenanceMode::None) => "in service".to_owned(),
             Some(mode) => mode.to_string(),
         };
-        self.add(ItemKind::Host, host.host, words, whole);
+        self.items.add(ItemKind::Host, host.host, words, whole);
     }
 
     fn lock(&mut self, lock: Struct) {
         let job = locked_job(&lock);
         let words = format!("by {}", lock.str(3).unwrap_or("?"));
-        self.add(ItemKind::Lock, job.unwrap_or_default(), words, lock);
+        self.items
+            .add(ItemKind::Lock, job.unwrap_or_default(), words, lock);
     }
 
     fn maintenance_request(&mut self, request: HostMaintenanceRequest) {
         let whole = request.to_struct();
         let words = format!("within {}", count(request.timeout_secs, "second"));
-        self.add(ItemKind::MaintenanceRequest, request.host, words, whole);
+        self.items
+            .add(ItemKind::MaintenanceRequest, request.host, words, whole);
     }
 }
 
 /// Returns a digest that ignores what Thrift leaves open, such as the order of a set.
 fn digest(whole: Struct) -> u64 {
-    let Value::Struct(whole) = Value::Struct(whole).canonical() else {
-        return 0;
-    };
     let mut hasher = DefaultHasher::new();
-    hasher.write(&encode_struct(&whole));
+    hasher.write(&encode_struct(&whole.canonical()));
     hasher.finish()
 }
 
@@ -250,11 +253,7 @@ fn count(number: impl Into<i64>, word: &str) -> String {
 
 fn cut(mut text: String) -> String {
     if text.len() > WORDS_MAX {
-        let end = (0..=WORDS_MAX)
-            .rev()
-            .find(|at| text.is_char_boundary(*at))
-            .unwrap_or(0);
-        text.truncate(end);
+        text.truncate(text.floor_char_boundary(WORDS_MAX));
         text.push('…');
     }
     text

@@ -1,19 +1,18 @@
 //! A list of backups: sorts them, finds duplicates and gaps.
 
 use std::{
-    collections::BTreeMap,
-    hash::{DefaultHasher, Hasher as _},
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    hash::{DefaultHasher, Hash as _, Hasher as _},
 };
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::name::{Claimed, claimed};
 use super::report::{BackupReport, Counts, FORMAT, Said, Verdict};
 use text::words::{duration, moment};
 
-/// Default backup interval of a scheduler, in milliseconds.
-pub const INTERVAL_MS: u64 = 3_600_000;
 /// Number of intervals without a backup that count as a gap: a scheduler writes one with the first snapshot
 /// after the interval.
 const INTERVALS_MISSED: u64 = 2;
@@ -21,7 +20,7 @@ const INTERVALS_MISSED: u64 = 2;
 const GAPS_MAX: usize = 5;
 
 /// A backup in one line.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 pub struct ListedBackup {
     /// Its host; absent for this machine.
     pub host: Option<String>,
@@ -94,7 +93,7 @@ impl ListedBackup {
 }
 
 /// A place that could not be listed, or a file that could not be opened.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct NotListedPlace {
     /// Host and path.
     pub place: String,
@@ -103,7 +102,7 @@ pub struct NotListedPlace {
 }
 
 /// A backup of which a scheduler only gave the name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct NamedBackup {
     /// Address of the scheduler.
     pub scheduler: String,
@@ -129,7 +128,7 @@ impl NamedBackup {
 }
 
 /// The output of `firstlight backup list --json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Serialize, JsonSchema)]
 pub struct BackupList {
     /// Version of this form: 1.
     pub format: u32,
@@ -150,7 +149,7 @@ pub struct BackupList {
 }
 
 /// A time without a usable backup.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Gap {
     /// The backup before it, in milliseconds since the epoch.
     pub from_ms: i64,
@@ -187,13 +186,8 @@ impl BackupList {
         now_ms: i64,
         interval_ms: u64,
     ) -> Self {
-        backups.sort_by(|a, b| {
-            b.timestamp_ms
-                .cmp(&a.timestamp_ms)
-                .then_with(|| a.place().cmp(&b.place()))
-        });
-        let mut by_bytes: BTreeMap<String, String> = BTreeMap::new();
-        let mut by_content: BTreeMap<u64, String> = BTreeMap::new();
+        backups.sort_by_key(|backup| (Reverse(backup.timestamp_ms), backup.place()));
+        let (mut by_bytes, mut by_content) = (BTreeMap::new(), BTreeMap::new());
         for backup in &mut backups {
             let place = backup.place();
             if let Some(sha256) = backup.sha256.clone() {
@@ -210,12 +204,10 @@ impl BackupList {
                 backup.same_content_as = None;
             }
         }
-        let mut framework_ids: Vec<String> = backups
+        let framework_ids: BTreeSet<String> = backups
             .iter()
             .filter_map(|backup| backup.framework_id.clone())
             .collect();
-        framework_ids.sort_unstable();
-        framework_ids.dedup();
         let gaps = gaps(&backups, now_ms, interval_ms);
         Self {
             format: FORMAT,
@@ -225,7 +217,7 @@ impl BackupList {
             other_files,
             interval_ms,
             gaps,
-            framework_ids,
+            framework_ids: Vec::from_iter(framework_ids),
         }
     }
 
@@ -248,7 +240,7 @@ fn gaps(backups: &[ListedBackup], now_ms: i64, interval_ms: u64) -> Vec<Gap> {
     let pairs = times.iter().skip(1).zip(&times);
     let inner = pairs.filter_map(|(from, to)| gap(*from, Some(*to), now_ms, least));
     let mut inner: Vec<Gap> = inner.collect();
-    inner.sort_by_key(|gap| std::cmp::Reverse(gap.ms));
+    inner.sort_by_key(|gap| Reverse(gap.ms));
     inner.truncate(GAPS_MAX);
     last.into_iter().chain(inner).collect()
 }
@@ -262,26 +254,16 @@ fn gap(from_ms: i64, to_ms: Option<i64>, now_ms: i64, least: u64) -> Option<Gap>
 /// Returns a number that is equal for files with the same content in another order of bytes.
 fn likeness(report: &BackupReport) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let facts = format!(
-        "{:?} {:?} {:?} {:?}",
-        report.timestamp_ms, report.size, report.framework_id, report.counts
-    );
-    hash_text(&mut hasher, &facts);
-    for (name, count) in &report.lists.by_status {
-        hash_text(&mut hasher, &format!("{name} {count}"));
-    }
-    for groups in [&report.lists.by_job, &report.lists.by_host] {
-        for (name, count) in groups {
-            let text = format!("{name} {} {}", count.active, count.total);
-            hash_text(&mut hasher, &text);
-        }
-    }
+    let lists = &report.lists;
+    (
+        report.timestamp_ms,
+        report.size,
+        &report.framework_id,
+        report.counts,
+    )
+        .hash(&mut hasher);
+    (&lists.by_status, &lists.by_job, &lists.by_host).hash(&mut hasher);
     hasher.finish()
-}
-
-fn hash_text(hasher: &mut DefaultHasher, text: &str) {
-    hasher.write(text.as_bytes());
-    hasher.write_u8(0xff);
 }
 
 #[cfg(test)]

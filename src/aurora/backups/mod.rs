@@ -11,13 +11,10 @@ mod name;
 mod report;
 mod schema;
 
-pub use diff::{
-    BackupDiff, Before, DiffError, IDS_MAX, JOBS_MAX, JobChange, JobChanges, OneSided, Side,
-    TaskChanges, Transition, diff,
-};
-pub use items::{CHANGES_MAX, ITEMS_MAX, ItemChange, ItemChanges, ItemKind};
-pub use list::{BackupList, Gap, INTERVAL_MS, ListedBackup, NamedBackup, NotListedPlace};
-pub use name::{Claimed, claimed, file_name};
-pub use report::{BackupReport, Code, Counts, FORMAT, FileCode, Said, Seen, Verdict};
+pub use diff::{BackupDiff, Before, DiffError, OneSided, diff};
+pub use items::ItemKind;
+pub use list::{BackupList, ListedBackup, NamedBackup, NotListedPlace};
+pub use name::file_name;
+pub use report::{BackupReport, Code, FileCode, Said, Seen, Verdict};
 pub use schema::{diff_schema, list_schema, report_schema};
 pub use text::words;

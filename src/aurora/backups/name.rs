@@ -90,16 +90,9 @@ fn number(text: &str) -> Option<i16> {
 }
 
 fn later_by(minute: DateTime, timestamp_ms: i64) -> Option<i64> {
-    let named = Offset::UTC
-        .to_timestamp(minute)
-        .ok()?
-        .as_second()
-        .div_euclid(60);
-    let inside = Timestamp::from_millisecond(timestamp_ms)
-        .ok()?
-        .as_second()
-        .div_euclid(60);
-    Some(named - inside)
+    let named = Offset::UTC.to_timestamp(minute).ok()?.as_second();
+    let inside = Timestamp::from_millisecond(timestamp_ms).ok()?.as_second();
+    Some(named.div_euclid(60) - inside.div_euclid(60))
 }
 
 fn zone_of(later_by_minutes: i64) -> Option<i64> {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::name::{Claimed, claimed, file_name, is_temporary};
 use crate::snapshot::{
-    BackupCounts, BackupLists, BackupSummary, FieldCounts, Fit, Problem, ProblemCode, Writer,
+    BackupCounts, BackupLists, BackupSummary, FieldCounts, Problem, ProblemCode, Writer,
 };
 
 /// Version of all JSON documents about backups.
@@ -38,9 +38,7 @@ const UNREADABLE: [ProblemCode; 5] = [
 ];
 
 /// Problems of the file, its name or its time.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FileCode {
     /// The file does not exist.
@@ -59,9 +57,7 @@ pub enum FileCode {
 }
 
 /// Type of a problem or warning.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Code {
     /// About the content.
@@ -71,7 +67,7 @@ pub enum Code {
 }
 
 /// A problem or a warning.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Said {
     /// What kind.
     pub code: Code,
@@ -81,7 +77,7 @@ pub struct Said {
 
 /// Number of entries of each kind. `null` if unknown, because the file could not be read completely, or because
 /// its release stores them as SQL statements.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct Counts {
     /// Tasks in any state.
     pub tasks: Option<u64>,
@@ -171,7 +167,7 @@ impl BackupReport {
     /// Creates the report for a file that was read.
     pub fn of(seen: Seen<'_>, summary: BackupSummary) -> Self {
         let problems = problems(seen.path, &summary);
-        let verdict = verdict(&summary.fit, &problems);
+        let verdict = verdict(&problems);
         let name = claimed(file_name(seen.path), summary.timestamp_ms);
         let age_ms = summary
             .timestamp_ms
@@ -263,15 +259,16 @@ fn problems(path: &str, summary: &BackupSummary) -> Vec<Said> {
     problems
 }
 
-fn verdict(fit: &Fit, problems: &[Said]) -> Verdict {
+fn verdict(problems: &[Said]) -> Verdict {
     let unreadable = problems
         .iter()
         .any(|said| matches!(said.code, Code::Inside(code) if UNREADABLE.contains(&code)));
-    match fit {
-        Fit::Unknown(_) => Verdict::Unreadable,
-        _ if unreadable => Verdict::Unreadable,
-        _ if problems.is_empty() => Verdict::Fit,
-        _ => Verdict::Unfit,
+    if unreadable {
+        Verdict::Unreadable
+    } else if problems.is_empty() {
+        Verdict::Fit
+    } else {
+        Verdict::Unfit
     }
 }
 

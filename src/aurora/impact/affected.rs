@@ -9,7 +9,8 @@ use serde::{
 };
 
 use super::fate::Fate;
-use crate::mesos::names::{Amounts, Full, Names, Sym, TEXT_BYTES_MAX};
+use crate::mesos::names::{Amounts, Full, Names, Sym};
+use crate::tasks::Task;
 
 /// A task that the restore affects.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -38,7 +39,26 @@ pub struct AffectedTask<'a> {
     pub disk_mb: Option<f64>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq)]
+impl<'a> AffectedTask<'a> {
+    /// Copies everything except the state. The fate is not set yet.
+    pub(super) fn of<S>(task: &Task<'a, S>) -> Self {
+        let (cpus, ram_mb, disk_mb) = task.amount;
+        Self {
+            id: task.id.into(),
+            job: task.name.into(),
+            instance: Some(task.instance),
+            host: task.host.into(),
+            owner: task.owner.into(),
+            cpus,
+            ram_mb,
+            disk_mb,
+            ..Self::default()
+        }
+    }
+}
+
+/// An [`AffectedTask`] with numbers in place of texts.
+#[derive(Debug, Clone)]
 struct Row {
     id_start: u32,
     id_end: u32,
@@ -119,21 +139,19 @@ impl Affected {
 
     /// Adds a task. Call [`Self::sort`] after the last one.
     pub(super) fn add(&mut self, task: &AffectedTask<'_>) -> Result<(), Full> {
-        let (start, end) = (self.ids.len(), self.ids.len() + task.id.len());
-        if end > TEXT_BYTES_MAX {
-            return Err(Full);
-        }
+        let id_start = self.ids.len() as u32;
+        let id_end = u32::try_from(self.ids.len() + task.id.len()).map_err(|_| Full)?;
         self.ids.push_str(&task.id);
         let row = Row {
-            id_start: start as u32,
-            id_end: end as u32,
+            id_start,
+            id_end,
             fate: task.fate.unwrap_or(Fate::Unknown),
             instance: task.instance,
-            job: self.shared.put(&task.job)?.0,
-            in_backup: self.shared.put(&task.in_backup)?.0,
-            now: self.shared.put(&task.now)?.0,
-            host: self.shared.put(&task.host)?.0,
-            owner: self.shared.put(&task.owner)?.0,
+            job: self.shared.put(&task.job)?,
+            in_backup: self.shared.put(&task.in_backup)?,
+            now: self.shared.put(&task.now)?,
+            host: self.shared.put(&task.host)?,
+            owner: self.shared.put(&task.owner)?,
             amount: self.amounts.put((task.cpus, task.ram_mb, task.disk_mb))?,
         };
         self.rows.push(row);
@@ -142,12 +160,13 @@ impl Affected {
 
     /// Sorts the tasks.
     pub(super) fn sort(&mut self) {
-        let mut order: Vec<u32> = (0..self.shared.len() as u32).collect();
-        order.sort_unstable_by_key(|sym| self.shared.get(Sym(*sym)));
-        let mut rank = vec![0_u32; order.len()];
-        for (place, sym) in order.iter().enumerate() {
-            if let Some(rank) = rank.get_mut(*sym as usize) {
-                *rank = place as u32;
+        // Comparing ranks is faster than comparing the names of jobs.
+        let mut order: Vec<(&str, usize)> = self.shared.iter().zip(0..).collect();
+        order.sort_unstable();
+        let mut rank = vec![0; order.len()];
+        for (place, (_, index)) in order.into_iter().enumerate() {
+            if let Some(rank) = rank.get_mut(index) {
+                *rank = place;
             }
         }
         let mut rows = std::mem::take(&mut self.rows);

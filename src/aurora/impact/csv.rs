@@ -9,8 +9,13 @@ use super::{
     fate::Fate,
     groups::{JobGroup, Resources},
     model::Impact,
-    text::job_parts,
 };
+use crate::brief::job_parts;
+
+const TASK_COLUMNS: &str =
+    "id,role,environment,job,instance,fate,in_backup,now,host,owner,owner_of,cpus,ram_mb,disk_mb";
+/// The first columns for jobs. A column for each fate follows.
+const JOB_COLUMNS: &str = "role,environment,job,owners,owners_of,killed_instances,killed_cpus,killed_ram_mb,killed_disk_mb";
 
 /// Type of the rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,22 +41,8 @@ impl Impact {
         String::from_utf8(bytes).unwrap_or_default()
     }
 
-    fn task_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> Result<(), csv::Error> {
-        let head = [
-            "id",
-            "role",
-            "environment",
-            "job",
-            "instance",
-            "fate",
-            "in_backup",
-            "now",
-            "host",
-        ];
-        writer.write_record(
-            head.iter()
-                .chain(&["owner", "owner_of", "cpus", "ram_mb", "disk_mb"]),
-        )?;
+    fn task_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
+        writer.write_record(TASK_COLUMNS.split(','))?;
         let jobs: BTreeMap<&str, &JobGroup> = self
             .by_job
             .iter()
@@ -75,36 +66,23 @@ impl Impact {
                 &*csv_cell(role),
                 &*csv_cell(environment),
                 &*csv_cell(name),
-                &task
-                    .instance
-                    .map(|instance| instance.to_string())
-                    .unwrap_or_default(),
+                &number(task.instance),
                 task.fate.map_or("", Fate::name),
                 &*csv_cell(&task.in_backup),
                 &*csv_cell(&task.now),
                 &*csv_cell(&task.host),
                 &*csv_cell(&owner),
                 of,
-                &amount(task.cpus),
-                &amount(task.ram_mb),
-                &amount(task.disk_mb),
+                &number(task.cpus),
+                &number(task.ram_mb),
+                &number(task.disk_mb),
             ])?;
         }
         Ok(())
     }
 
-    fn job_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> Result<(), csv::Error> {
-        let mut head = vec![
-            "role",
-            "environment",
-            "job",
-            "owners",
-            "owners_of",
-            "killed_instances",
-        ];
-        head.extend(["killed_cpus", "killed_ram_mb", "killed_disk_mb"]);
-        head.extend(Fate::ALL.map(Fate::name));
-        writer.write_record(head)?;
+    fn job_rows(&self, writer: &mut csv::Writer<Vec<u8>>) -> csv::Result<()> {
+        writer.write_record(JOB_COLUMNS.split(',').chain(Fate::ALL.map(Fate::name)))?;
         for job in &self.by_job {
             let (role, environment, name) = job_parts(&job.job);
             let owners = job.owners.join(" ");
@@ -119,29 +97,26 @@ impl Impact {
                 ram_mb,
                 disk_mb,
             } = job.killed_resources;
-            let mut row: Vec<Cow<'_, str>> = vec![
-                csv_cell(role),
-                csv_cell(environment),
-                csv_cell(name),
-                csv_cell(&owners),
-            ];
+            let mut row = [role, environment, name, &owners]
+                .map(|text| csv_cell(text).into_owned())
+                .to_vec();
             row.push(if job.owners_by_role { "role" } else { "job" }.into());
             // A range is not a number for a spreadsheet, and `1-2` could become a date.
             row.push(if killed.is_empty() {
-                "".into()
+                killed
             } else {
-                format!("[{killed}]").into()
+                format!("[{killed}]")
             });
-            row.extend([cpus, ram_mb, disk_mb].map(|number| Cow::from(number.to_string())));
-            row.extend(Fate::ALL.map(|fate| Cow::from(job.counts.of(fate).to_string())));
-            writer.write_record(row.iter().map(|cell| cell.as_bytes()))?;
+            row.extend([cpus, ram_mb, disk_mb].map(|number| number.to_string()));
+            row.extend(Fate::ALL.map(|fate| job.counts.of(fate).to_string()));
+            writer.write_record(row)?;
         }
         Ok(())
     }
 }
 
-fn amount(amount: Option<f64>) -> String {
-    amount.map(|amount| amount.to_string()).unwrap_or_default()
+fn number(known: Option<impl ToString>) -> String {
+    known.map(|number| number.to_string()).unwrap_or_default()
 }
 
 /// Makes a text safe for a spreadsheet, which would take some texts for formulas.

@@ -55,7 +55,7 @@ pub enum Fate {
 }
 
 impl Fate {
-    /// Every fate, in display order.
+    /// Every fate, in the order of the declaration, which is also the display order.
     pub const ALL: [Self; 20] = [
         Self::Killed,
         Self::EndedInBackup,
@@ -177,15 +177,7 @@ impl Fate {
 
     /// Returns whether exports list such tasks one by one: something happens to them, or their fate is unknown.
     pub fn is_listed(self) -> bool {
-        !matches!(
-            self,
-            Self::Starting | Self::PartitionedBack | Self::Kept | Self::History
-        )
-    }
-
-    /// Returns its position in [`Self::ALL`].
-    pub(super) fn index(self) -> usize {
-        self as usize
+        !self.keeps() && self != Self::History
     }
 }
 
@@ -217,15 +209,8 @@ impl From<TaskState> for Truth {
             TaskState::Staging | TaskState::Starting | TaskState::Running => Self::Runs,
             TaskState::Killing => Self::Ending,
             TaskState::Unreachable => Self::Unreachable,
-            TaskState::Finished
-            | TaskState::Failed
-            | TaskState::Killed
-            | TaskState::Lost
-            | TaskState::Error
-            | TaskState::Dropped
-            | TaskState::Gone
-            | TaskState::GoneByOperator => Self::Ended,
             TaskState::Unknown | TaskState::Other => Self::Unknown,
+            _ => Self::Ended,
         }
     }
 }
@@ -278,15 +263,10 @@ fn runs(status: ScheduleStatus) -> Fate {
 
 fn gone(status: ScheduleStatus) -> Fate {
     match status {
-        ScheduleStatus::Running
-        | ScheduleStatus::Starting
-        | ScheduleStatus::Assigned
-        | ScheduleStatus::Restarting
-        | ScheduleStatus::Preempting
-        | ScheduleStatus::Draining => Fate::Restarted,
         ScheduleStatus::Partitioned => Fate::PartitionedGone,
         ScheduleStatus::Killing => Fate::KillingGone,
         ScheduleStatus::Init | ScheduleStatus::Pending | ScheduleStatus::Throttled => Fate::Pending,
+        _ if status.is_slave_assigned() => Fate::Restarted,
         _ if status.is_terminal() => Fate::History,
         _ => Fate::Unknown,
     }

@@ -98,10 +98,10 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
             (judged, _) => judged,
         },
     };
-    let mut others: Vec<OtherFramework> = state
+    let others = state
         .into_iter()
-        .flat_map(MasterState::aurora)
-        .filter(|one| id.as_deref() != Some(one.id.as_str()))
+        .flat_map(|state| backup.other_frameworks(state))
+        .take(OTHERS_MAX)
         .map(|one| OtherFramework {
             id: one.id.clone(),
             name: one.name.clone(),
@@ -110,7 +110,6 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
             registered_ms: one.registered_ms,
         })
         .collect();
-    others.truncate(OTHERS_MAX);
     let ends = known.and_then(|framework| framework.removal(live.stopped_ms));
     let removed_at_ms = live.stopped_ms.and(ends).and_then(|ends| ends.earliest_ms);
     let waits = matches!(fate, FrameworkFate::Disconnected | FrameworkFate::Recovered);
@@ -177,25 +176,22 @@ fn listed(framework: &Framework) -> (FrameworkFate, String) {
 }
 
 fn absent(id: &str, state: &MasterState) -> (FrameworkFate, String) {
-    if state.is_leading() == Some(false) {
-        let why = format!(
-            "it is unknown whether the master knows framework {id}: the one that answered is not the leader"
-        );
-        return (FrameworkFate::Unknown, why);
-    }
-    if let Some(hidden) = state.hides() {
-        return (
-            FrameworkFate::Unknown,
-            format!("it is unknown whether the master knows framework {id}: {hidden}"),
-        );
-    }
-    if state.agents_missing > 0 {
-        let why = format!(
-            "it is unknown whether the master knows framework {id}: {} agents have not reconnected to it yet",
+    let why = if state.is_leading() == Some(false) {
+        "the one that answered is not the leader".to_owned()
+    } else if let Some(hidden) = state.hides() {
+        hidden
+    } else if state.agents_missing > 0 {
+        format!(
+            "{} agents have not reconnected to it yet",
             state.agents_missing
-        );
-        return (FrameworkFate::Unknown, why);
-    }
-    let why = format!("the master does NOT know framework {id}: no running task can be adopted");
-    (FrameworkFate::NotListed, why)
+        )
+    } else {
+        let words =
+            format!("the master does NOT know framework {id}: no running task can be adopted");
+        return (FrameworkFate::NotListed, words);
+    };
+    (
+        FrameworkFate::Unknown,
+        format!("it is unknown whether the master knows framework {id}: {why}"),
+    )
 }

@@ -1,11 +1,10 @@
 //! Treats a replicated log like a backup: which tasks a scheduler knows if it starts with this log.
 
-use super::{
-    sides::{BackupSide, LiveSide, Master},
-    text::job_parts,
+use super::sides::{BackupSide, LiveSide};
+use crate::{
+    brief::{TaskBrief, job_parts},
+    types::ScheduleStatus,
 };
-use crate::mesos::state::MasterState;
-use crate::{brief::TaskBrief, types::ScheduleStatus};
 
 impl BackupSide {
     /// Creates the backup side from the tasks that the master knows, with their status in the log. Tasks that
@@ -19,13 +18,11 @@ impl BackupSide {
             framework_id: framework_id.filter(|id| !id.is_empty()),
             ..Self::default()
         };
-        let (Master::Answered(state), Some(id)) = (&live.master, side.framework_id.clone()) else {
-            return side;
-        };
-        let tasks = MasterState::framework(state, &id)
-            .into_iter()
-            .flat_map(|framework| framework.tasks.alive());
-        for task in tasks {
+        let own = side
+            .framework_id
+            .as_ref()
+            .and_then(|id| live.master.state()?.framework(id));
+        for task in own.into_iter().flat_map(|own| own.tasks.alive()) {
             let Some(status) = status(task.id) else {
                 continue;
             };
@@ -47,6 +44,7 @@ impl BackupSide {
 mod tests {
     use super::*;
     use crate::impact::{Fate, Verdict, assess};
+    use crate::mesos::state::MasterState;
 
     #[test]
     fn what_the_log_does_not_know_or_has_ended_is_killed() {

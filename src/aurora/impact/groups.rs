@@ -1,11 +1,12 @@
 //! Counts tasks by fate, in total and for each role, environment and job.
 
-use std::{collections::BTreeMap, fmt::Write as _};
+use std::collections::BTreeMap;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::fate::Fate;
+use super::{affected::AffectedTask, fate::Fate};
+use crate::brief::job_parts;
 use crate::mesos::names::{Amount, Full, Names, Sym};
 
 /// Maximum number of listed owners per role, environment or job.
@@ -18,7 +19,7 @@ pub struct FateCounts([u64; Fate::ALL.len()]);
 impl FateCounts {
     /// Returns the number of tasks with this fate.
     pub fn of(&self, fate: Fate) -> u64 {
-        self.0.get(fate.index()).copied().unwrap_or(0)
+        self.0.get(fate as usize).copied().unwrap_or(0)
     }
 
     /// Adds up the fates for which `so` is true.
@@ -41,7 +42,7 @@ impl FateCounts {
     }
 
     fn add(&mut self, fate: Fate) {
-        if let Some(count) = self.0.get_mut(fate.index()) {
+        if let Some(count) = self.0.get_mut(fate as usize) {
             *count += 1;
         }
     }
@@ -68,10 +69,7 @@ impl Serialize for FateCounts {
 }
 
 /// Serializes only the fates that at least one task has.
-pub(super) fn only_some<S: Serializer>(
-    counts: &FateCounts,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
+fn only_some<S: Serializer>(counts: &FateCounts, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(counts.some())
 }
 
@@ -79,7 +77,7 @@ impl<'de> Deserialize<'de> for FateCounts {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut counts = Self::default();
         for (fate, number) in BTreeMap::<Fate, u64>::deserialize(deserializer)? {
-            if let Some(count) = counts.0.get_mut(fate.index()) {
+            if let Some(count) = counts.0.get_mut(fate as usize) {
                 *count = number;
             }
         }
@@ -133,23 +131,13 @@ impl Instances {
         let mut numbers = numbers.to_vec();
         numbers.sort_unstable();
         numbers.dedup();
-        let mut runs: Vec<(i32, i32)> = Vec::new();
-        for number in numbers {
-            match runs.last_mut() {
-                Some((_, last)) if last.checked_add(1) == Some(number) => *last = number,
-                _ => runs.push((number, number)),
-            }
-        }
-        let mut text = String::new();
-        for (first, last) in runs {
-            let comma = if text.is_empty() { "" } else { "," };
-            let _ = if first == last {
-                write!(text, "{comma}{first}")
-            } else {
-                write!(text, "{comma}{first}-{last}")
-            };
-        }
-        Self(text)
+        let runs = numbers
+            .chunk_by(|one, next| one + 1 == *next)
+            .map(|run| match run {
+                [first, .., last] => format!("{first}-{last}"),
+                single => single.iter().map(i32::to_string).collect(),
+            });
+        Self(runs.collect::<Vec<_>>().join(","))
     }
 }
 
@@ -214,15 +202,19 @@ pub(super) struct Totals {
 
 impl Totals {
     /// Adds a job.
-    pub fn merge(&mut self, job: &Self) {
+    fn merge(&mut self, job: &Self) {
         self.counts.merge(&job.counts);
         self.killed_resources.merge(&job.killed_resources);
         self.restarted_resources.merge(&job.restarted_resources);
-        self.jobs += u64::from(job.counts.sum(|fate| fate != Fate::History) > 0);
+        self.jobs += u64::from(job.has_current_tasks());
         for owner in &job.owners {
             self.owner(*owner);
         }
         self.owners_more += job.owners_more;
+    }
+
+    fn has_current_tasks(&self) -> bool {
+        self.counts.sum(|fate| fate != Fate::History) > 0
     }
 
     fn owner(&mut self, owner: Sym) {
@@ -232,46 +224,6 @@ impl Totals {
             } else {
                 self.owners_more += 1;
             }
-        }
-    }
-
-    /// Returns the sorted names of the owners, and how many more there are.
-    pub fn owners(&self, tally: &Tally) -> (Vec<String>, u64) {
-        let mut names: Vec<String> = self
-            .owners
-            .iter()
-            .map(|owner| tally.owners.get(*owner).to_owned())
-            .collect();
-        names.sort();
-        (names, self.owners_more)
-    }
-
-    pub fn group(&self, name: String, tally: &Tally) -> Group {
-        let (owners, owners_more) = self.owners(tally);
-        Group {
-            name,
-            jobs: self.jobs,
-            counts: self.counts,
-            killed_resources: self.killed_resources,
-            restarted_resources: self.restarted_resources,
-            owners,
-            owners_more,
-        }
-    }
-
-    pub fn job_group(&self, job: &str, tally: &Tally) -> JobGroup {
-        JobGroup {
-            job: job.to_owned(),
-            counts: self.counts,
-            instances: self
-                .instances
-                .iter()
-                .map(|(fate, numbers)| (*fate, Instances::of(numbers)))
-                .collect(),
-            killed_resources: self.killed_resources,
-            restarted_resources: self.restarted_resources,
-            owners: self.owners(tally).0,
-            owners_by_role: false,
         }
     }
 }
@@ -285,27 +237,17 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub fn add(
-        &mut self,
-        job: &str,
-        fate: Fate,
-        instance: Option<i32>,
-        owner: &str,
-        amount: Amount,
-    ) -> Result<(), Full> {
-        let at = self.names.put(job)?.0.index();
-        if at >= self.totals.len() {
-            self.totals.resize_with(at + 1, Totals::default);
+    pub fn add(&mut self, task: &AffectedTask<'_>, fate: Fate) -> Result<(), Full> {
+        let at = self.names.put(&task.job)?.index();
+        if at == self.totals.len() {
+            self.totals.push(Totals::default());
         }
-        let owner = if owner.is_empty() {
-            None
-        } else {
-            Some(self.owners.put(owner)?.0)
-        };
-        let Some(totals) = self.totals.get_mut(at) else {
-            return Err(Full);
-        };
+        let totals = self.totals.get_mut(at).ok_or(Full)?;
+        if !task.owner.is_empty() {
+            totals.owner(self.owners.put(&task.owner)?);
+        }
         totals.counts.add(fate);
+        let amount = (task.cpus, task.ram_mb, task.disk_mb);
         if fate.kills() {
             totals.killed_resources.add(amount);
         }
@@ -315,18 +257,12 @@ impl Tally {
         ) {
             totals.restarted_resources.add(amount);
         }
-        if let Some(instance) = instance.filter(|_| fate.is_listed()) {
+        if fate.is_listed()
+            && let Some(instance) = task.instance
+        {
             totals.instances.entry(fate).or_default().push(instance);
         }
-        if let Some(owner) = owner {
-            totals.owner(owner);
-        }
         Ok(())
-    }
-
-    /// Returns each job with its totals, in the order of input.
-    pub fn jobs(&self) -> impl Iterator<Item = (&str, &Totals)> {
-        self.names.iter().zip(&self.totals)
     }
 
     /// Returns the totals of all jobs.
@@ -336,5 +272,70 @@ impl Tally {
             all.merge(totals);
         }
         all
+    }
+
+    /// Returns the roles, the environments, and the jobs with current tasks, each sorted by name.
+    pub fn groups(&self) -> (Vec<Group>, Vec<Group>, Vec<JobGroup>) {
+        let mut roles: BTreeMap<&str, Totals> = BTreeMap::new();
+        let mut environments: BTreeMap<&str, Totals> = BTreeMap::new();
+        let mut current = BTreeMap::new();
+        for (job, totals) in self.names.iter().zip(&self.totals) {
+            let (role, environment, _) = job_parts(job);
+            roles.entry(role).or_default().merge(totals);
+            environments.entry(environment).or_default().merge(totals);
+            if totals.has_current_tasks() {
+                current.insert(job, totals);
+            }
+        }
+        let jobs = current.into_iter().map(|(job, totals)| {
+            let (role, ..) = job_parts(job);
+            let of_role = roles.get(role).filter(|of_role| {
+                totals.owners.is_empty() && !role.is_empty() && !of_role.owners.is_empty()
+            });
+            JobGroup {
+                job: job.to_owned(),
+                counts: totals.counts,
+                instances: totals
+                    .instances
+                    .iter()
+                    .map(|(fate, numbers)| (*fate, Instances::of(numbers)))
+                    .collect(),
+                killed_resources: totals.killed_resources,
+                restarted_resources: totals.restarted_resources,
+                owners: self.owners_of(of_role.unwrap_or(totals)),
+                owners_by_role: of_role.is_some(),
+            }
+        });
+        (
+            self.listed(&roles),
+            self.listed(&environments),
+            jobs.collect(),
+        )
+    }
+
+    fn listed(&self, groups: &BTreeMap<&str, Totals>) -> Vec<Group> {
+        groups
+            .iter()
+            .map(|(name, totals)| Group {
+                name: (*name).to_owned(),
+                jobs: totals.jobs,
+                counts: totals.counts,
+                killed_resources: totals.killed_resources,
+                restarted_resources: totals.restarted_resources,
+                owners: self.owners_of(totals),
+                owners_more: totals.owners_more,
+            })
+            .collect()
+    }
+
+    /// Returns the sorted names of the owners.
+    fn owners_of(&self, totals: &Totals) -> Vec<String> {
+        let mut names: Vec<String> = totals
+            .owners
+            .iter()
+            .map(|owner| self.owners.get(*owner).to_owned())
+            .collect();
+        names.sort();
+        names
     }
 }

@@ -40,15 +40,6 @@ pub struct Note {
     pub message: String,
 }
 
-impl Note {
-    pub(super) fn new(code: &str, message: impl Into<String>) -> Self {
-        Self {
-            code: code.to_owned(),
-            message: message.into(),
-        }
-    }
-}
-
 /// Main facts of the backup.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BackupFacts {
@@ -130,13 +121,28 @@ impl Impact {
 
     /// Adds a reason not to restore, for example damage of the file.
     pub fn stop(&mut self, code: &str, message: &str) {
-        self.stops.push(Note::new(code, message));
+        self.stops.push(note(code, message));
         self.verdict = Verdict::MustNotRestore;
+    }
+
+    pub(super) fn warn(&mut self, code: &str, message: &str) {
+        self.warnings.push(note(code, message));
+    }
+
+    pub(super) fn unknown(&mut self, code: &str, message: &str) {
+        self.unknowns.push(note(code, message));
     }
 
     /// Returns the jobs with affected tasks.
     pub fn affected_jobs(&self) -> impl Iterator<Item = &JobGroup> {
         self.by_job.iter().filter(|job| job.is_affected())
+    }
+}
+
+fn note(code: &str, message: &str) -> Note {
+    Note {
+        code: code.to_owned(),
+        message: message.to_owned(),
     }
 }
 

@@ -4,7 +4,7 @@ use super::{
     assess::Source,
     fate::Fate,
     framework::FrameworkFate,
-    model::{Impact, Note},
+    model::Impact,
     sides::{BackupSide, LiveSide, Master},
     version::VersionFit,
 };
@@ -31,25 +31,17 @@ pub(super) fn add_notes(
             "running tasks that are ASSIGNED in the backup: {assigned}. They survive only if the first explicit \
              reconciliation comes within 5 minutes. Do not set -reconciliation_initial_delay higher than that"
         );
-        impact.warnings.push(Note::new("assigned-runs", why));
+        impact.warn("assigned-runs", &why);
     }
 }
 
 fn add_framework_notes(impact: &mut Impact) {
-    let framework = &impact.framework;
+    let framework = impact.framework.clone();
     match framework.fate {
-        FrameworkFate::Removed => impact
-            .stops
-            .push(Note::new("framework-removed", &*framework.words)),
-        FrameworkFate::NotListed => impact
-            .stops
-            .push(Note::new("framework-not-known", &*framework.words)),
-        FrameworkFate::NotInBackup => impact
-            .stops
-            .push(Note::new("no-framework-id", &*framework.words)),
-        FrameworkFate::Unknown => impact
-            .unknowns
-            .push(Note::new("framework-unknown", &*framework.words)),
+        FrameworkFate::Removed => impact.stop("framework-removed", &framework.words),
+        FrameworkFate::NotListed => impact.stop("framework-not-known", &framework.words),
+        FrameworkFate::NotInBackup => impact.stop("no-framework-id", &framework.words),
+        FrameworkFate::Unknown => impact.unknown("framework-unknown", &framework.words),
         _ => {}
     }
     for other in &framework.others {
@@ -62,56 +54,55 @@ fn add_framework_notes(impact: &mut Impact) {
             "another Aurora framework {state} on this master: {} with {} tasks. A restored scheduler does not get them",
             other.id, other.tasks
         );
-        impact.warnings.push(Note::new("another-framework", why));
+        impact.warn("another-framework", &why);
     }
 }
 
 fn add_version_notes(impact: &mut Impact) {
-    let version = &impact.version;
-    let code = match version.fit {
+    let code = match impact.version.fit {
         VersionFit::Same => return,
         VersionFit::Reads => "version-differs",
         VersionFit::Breaks => "version-breaks",
         VersionFit::Unknown => "version-unknown",
     };
-    impact.warnings.push(Note::new(code, &*version.words));
+    impact.warn(code, &impact.version.words.clone());
 }
 
 fn add_backup_notes(impact: &mut Impact, backup: &BackupSide, live: &LiveSide) {
     if backup.tasks_in_sql {
         let why = "the tasks and cron jobs of this backup are stored as SQL statements, and are not counted here";
-        impact.unknowns.push(Note::new("tasks-in-sql", why));
+        impact.unknown("tasks-in-sql", why);
     }
     if backup.in_sql {
         let why = "quotas, hosts, updates and locks of this backup may be stored as SQL statements, and are not counted here";
-        impact.warnings.push(Note::new("kept-in-sql", why));
+        impact.warn("kept-in-sql", why);
     }
     if impact.backup.active_tasks == 0 && impact.live.running.is_some_and(|running| running > 0) {
-        impact.warnings.push(Note::new(
+        impact.warn(
             "backup-without-tasks",
             "the backup has no active task: every running task is killed",
-        ));
+        );
     }
     if backup.tasks.twice > 0 {
         let why = format!(
             "{} task ids are in the backup more than once: it may be damaged",
             backup.tasks.twice
         );
-        impact.warnings.push(Note::new("duplicate-tasks", why));
+        impact.warn("duplicate-tasks", &why);
     }
     if let (Some(now), Some(then)) = (live.at_ms, backup.timestamp_ms) {
         let age = now.saturating_sub(then);
         if age < 0 {
-            impact.warnings.push(Note::new(
+            impact.warn(
                 "backup-from-the-future",
                 "the backup is newer than this machine's clock",
-            ));
+            );
         } else if age > OLD_MS {
             let why = format!(
                 "the backup is {} hours old: tasks started after it are killed",
                 age / HOUR_MS
             );
-            impact.warnings.push(Note::new("old-backup", why));
+            impact.warn("old-backup", &why);
         }
     }
 }
@@ -119,14 +110,14 @@ fn add_backup_notes(impact: &mut Impact, backup: &BackupSide, live: &LiveSide) {
 fn add_cluster_notes(impact: &mut Impact, live: &LiveSide, truth: Source<'_>) {
     if let Master::Silent(why) = &live.master {
         if impact.framework.fate == FrameworkFate::NotInBackup {
-            impact.unknowns.push(Note::new(
+            impact.unknown(
                 "master-silent",
-                format!("the Mesos master does not answer: {why}"),
-            ));
+                &format!("the Mesos master does not answer: {why}"),
+            );
         }
         if matches!(truth, Source::Scheduler(_)) {
             let why = "the list of running tasks comes from a scheduler, not from the Mesos master";
-            impact.unknowns.push(Note::new("only-believed", why));
+            impact.unknown("only-believed", why);
         }
     }
     if let Source::Master(state, tasks) = truth {
@@ -135,27 +126,27 @@ fn add_cluster_notes(impact: &mut Impact, live: &LiveSide, truth: Source<'_>) {
                 "{} tasks of the master have no usable id, and are not counted",
                 tasks.odd
             );
-            impact.unknowns.push(Note::new("odd-tasks", why));
+            impact.unknown("odd-tasks", &why);
         }
         if state.agents_missing > 0 {
             let why = format!(
                 "{} agents have not reconnected to the master: their tasks are unknown",
                 state.agents_missing
             );
-            impact.unknowns.push(Note::new("agents-missing", why));
+            impact.unknown("agents-missing", &why);
         }
         if state.is_leading() == Some(false) {
-            impact.unknowns.push(Note::new(
+            impact.unknown(
                 "not-leading",
                 "the Mesos master that answered is not the leader",
-            ));
+            );
         }
     }
     let unknown = impact.counts.unknown();
     if unknown > 0 {
-        impact.unknowns.push(Note::new(
+        impact.unknown(
             "tasks-unknown",
-            format!("it is unknown what happens to {unknown} tasks"),
-        ));
+            &format!("it is unknown what happens to {unknown} tasks"),
+        );
     }
 }

@@ -11,9 +11,11 @@ use super::{
     model::FORMAT,
     prediction::Prediction,
     sides::{LiveSide, Master},
-    successors::{Gone, LostJob},
+    successors::{Gone, JobInstance, LostJob, job_instance},
 };
-use crate::mesos::state::{MasterState, Standing, Tasks};
+use crate::mesos::state::{Framework, MasterState, Standing};
+use crate::tasks::MasterTasks;
+use crate::types::ScheduleStatus;
 
 /// Maximum number of listed ids per list; the counts are always complete.
 pub const IDS_MAX: usize = 1000;
@@ -124,12 +126,12 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
             return outcome;
         }
     };
-    outcome.framework = framework(prediction, state);
     let own = prediction
         .framework_id
         .as_deref()
         .and_then(|id| state.framework(id));
-    let none = Tasks::default();
+    outcome.framework = framework(own, state);
+    let none = MasterTasks::default();
     let tasks = own.map_or(&none, |framework| &framework.tasks);
     let mut new = new_tasks(prediction, tasks);
     let mut gone = Gone::default();
@@ -149,30 +151,24 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
                 outcome.killed_besides.add(id);
                 outcome.killed_assigned += u64::from(fate == Fate::Assigned);
                 // The prediction also includes the task that replaces it.
-                if let Some(instance) = instance_in(id, job)
-                    && new.remove(&(job.to_owned(), instance)).is_some()
-                {
+                if take_successor(&mut new, job, id) {
                     outcome.restarted.add(id);
                 }
             }
             // A waiting task that was running disappears after its new launch was rejected: first LOST, then
             // killed.
+            (_, false) if fate.keeps() && ended_by_itself(live, id) => outcome.ended += 1,
             (_, false) if fate.keeps() => {
-                if ended_by_itself(live, id) {
-                    outcome.ended += 1;
-                } else {
-                    gone.add(job, id);
-                    outcome.gone_unpredicted.add(id);
-                }
+                gone.add(job, id);
+                outcome.gone_unpredicted.add(id);
             }
             (_, false) => {}
         }
         if matches!(fate, Fate::Restarted | Fate::Replaced) {
-            let stands_for =
-                instance_in(id, job).and_then(|instance| new.remove(&(job.to_owned(), instance)));
-            match stands_for {
-                Some(_) => outcome.restarted.add(id),
-                None => outcome.not_restarted.add(id),
+            if take_successor(&mut new, job, id) {
+                outcome.restarted.add(id);
+            } else {
+                outcome.not_restarted.add(id);
             }
         }
     });
@@ -183,11 +179,7 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
     outcome
 }
 
-fn framework(prediction: &Prediction, state: &MasterState) -> FrameworkSeen {
-    let own = prediction
-        .framework_id
-        .as_deref()
-        .and_then(|id| state.framework(id));
+fn framework(own: Option<&Framework>, state: &MasterState) -> FrameworkSeen {
     if own.is_some_and(|framework| framework.standing == Standing::Active) {
         FrameworkSeen::AsPredicted
     } else if state
@@ -200,16 +192,17 @@ fn framework(prediction: &Prediction, state: &MasterState) -> FrameworkSeen {
     }
 }
 
-/// Returns running tasks without a prediction, by job and instance (-1 if unknown).
-fn new_tasks(prediction: &Prediction, tasks: &Tasks) -> BTreeMap<(String, i32), Vec<String>> {
-    let mut known = vec![false; tasks.len()];
-    prediction.each(|_, id, _| {
-        if let Some(known) = tasks.place(id).and_then(|at| known.get_mut(at)) {
-            *known = true;
-        }
-    });
-    let mut new: BTreeMap<(String, i32), Vec<String>> = BTreeMap::new();
-    for (task, known) in tasks.iter().zip(known) {
+/// Ids of running tasks without a prediction, by job and instance (-1 if unknown).
+type NewTasks = BTreeMap<JobInstance, Vec<String>>;
+
+/// Removes the new tasks of the same instance as this one, and returns whether there were any.
+fn take_successor(new: &mut NewTasks, job: &str, id: &str) -> bool {
+    job_instance(job, id).is_some_and(|place| new.remove(&place).is_some())
+}
+
+fn new_tasks(prediction: &Prediction, tasks: &MasterTasks) -> NewTasks {
+    let mut new = NewTasks::new();
+    for (task, known) in tasks.iter().zip(prediction.marks(tasks, |_| true)) {
         if !known && task.state.is_alive() {
             let instance = instance_in(task.id, task.name).unwrap_or(-1);
             new.entry((task.name.to_owned(), instance))
@@ -221,13 +214,10 @@ fn new_tasks(prediction: &Prediction, tasks: &Tasks) -> BTreeMap<(String, i32), 
 }
 
 fn ended_by_itself(live: &LiveSide, id: &str) -> bool {
-    use crate::types::ScheduleStatus;
-    let task = live
-        .scheduler_tasks()
-        .and_then(|tasks| tasks.at(tasks.find(id)?));
+    let task = live.scheduler_tasks().and_then(|tasks| tasks.find(id));
     task.is_some_and(|task| {
         matches!(
-            task.status,
+            task.state,
             ScheduleStatus::Finished | ScheduleStatus::Failed
         )
     })

@@ -11,6 +11,7 @@ use super::{
     model::{FORMAT, Verdict},
     sides::BackupSide,
 };
+use crate::tasks::MasterTasks;
 
 /// Predicted fates of a job's tasks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -53,17 +54,10 @@ impl Prediction {
                 unnamed += 1;
                 return;
             }
-            match jobs.get_mut(job) {
-                Some(known) => shorten(&mut known.prefix, id),
-                None => {
-                    jobs.insert(
-                        job.to_owned(),
-                        PredictedJob {
-                            prefix: id.to_owned(),
-                            tasks: BTreeMap::new(),
-                        },
-                    );
-                }
+            if let Some(known) = jobs.get_mut(job) {
+                shorten(&mut known.prefix, id);
+            } else {
+                jobs.entry(job.to_owned()).or_default().prefix = id.to_owned();
             }
         });
         each_task(backup, compared, |job, id, fate| {
@@ -98,6 +92,19 @@ impl Prediction {
             .sum()
     }
 
+    /// Returns for each of the master's tasks whether it is predicted with a fate that `is_wanted`.
+    pub(super) fn marks(&self, tasks: &MasterTasks, is_wanted: fn(Fate) -> bool) -> Vec<bool> {
+        let mut marks = vec![false; tasks.len()];
+        self.each(|_, id, fate| {
+            if is_wanted(fate)
+                && let Some(mark) = tasks.position(id).and_then(|at| marks.get_mut(at))
+            {
+                *mark = true;
+            }
+        });
+        marks
+    }
+
     /// Calls `take` for every task, with job, id and fate.
     pub fn each(&self, mut take: impl FnMut(&str, &str, Fate)) {
         let mut id = String::new();
@@ -117,12 +124,14 @@ impl Prediction {
 fn each_task(backup: &BackupSide, compared: &Compared<'_>, mut take: impl FnMut(&str, &str, Fate)) {
     for (task, fate) in backup.tasks.iter().zip(&compared.of_backup) {
         if let Some(fate) = fate.filter(|fate| *fate != Fate::History) {
-            take(task.job, task.id, fate);
+            take(task.name, task.id, fate);
         }
     }
     for (at, fate) in compared.of_live.iter().enumerate() {
-        if let (Some(fate), Some(task)) = (fate, compared.truth.at(at)) {
-            take(&task.job, task.id, *fate);
+        if let Some(fate) = fate
+            && let Some(task) = compared.truth.at(at)
+        {
+            take(&task.job, &task.id, *fate);
         }
     }
 }
@@ -132,11 +141,10 @@ fn shorten(prefix: &mut String, id: &str) {
     if id.starts_with(prefix.as_str()) {
         return;
     }
-    let both = prefix
-        .char_indices()
-        .zip(id.chars())
-        .take_while(|((_, a), b)| a == b)
-        .last();
-    let keep = both.map_or(0, |((at, last), _)| at + last.len_utf8());
-    prefix.truncate(keep);
+    let common = prefix
+        .bytes()
+        .zip(id.bytes())
+        .take_while(|(a, b)| a == b)
+        .count();
+    prefix.truncate(prefix.floor_char_boundary(common));
 }

@@ -8,15 +8,12 @@ use serde::{Deserialize, Serialize};
 use super::{
     assess::Source,
     sides::{BackupSide, LiveSide, SchedulerSide},
-    table::TaskTable,
 };
 use crate::mesos::names::Amount;
-use crate::{
-    types::{
-        JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
-        TaskConfig, locked_job,
-    },
-    value::Struct,
+use crate::tasks::{TaskTable, fractional};
+use crate::types::{
+    JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
+    TaskConfig, locked_job,
 };
 
 /// Maximum number of listed items per kind.
@@ -87,382 +84,336 @@ pub struct Reverted {
     pub locks: Section,
 }
 
-fn section(in_backup: Option<u64>, compared: bool, mut items: Vec<Item>) -> Section {
-    items.sort();
-    let more = items.len().saturating_sub(ITEMS_MAX) as u64;
-    items.truncate(ITEMS_MAX);
-    Section {
-        in_backup,
-        compared,
-        items,
-        more,
+impl Section {
+    /// Begins a section. `count` is unknown if it is 0 and the items may be stored as SQL statements.
+    fn new(count: usize, in_sql: bool) -> Self {
+        Self {
+            in_backup: (count > 0 || !in_sql).then_some(count as u64),
+            ..Self::default()
+        }
+    }
+
+    fn add(&mut self, change: Change, name: &str, words: String) {
+        self.items.push(Item {
+            change,
+            name: name.to_owned(),
+            words,
+        });
+    }
+
+    fn finished(mut self) -> Self {
+        self.items.sort();
+        self.more = self.items.len().saturating_sub(ITEMS_MAX) as u64;
+        self.items.truncate(ITEMS_MAX);
+        self
     }
 }
 
-/// Returns the number, or `None` if the items may be stored as SQL statements.
-fn count(backup: &BackupSide, number: usize) -> Option<u64> {
-    (number > 0 || !backup.in_sql).then_some(number as u64)
-}
-
 pub(super) fn judge(backup: &BackupSide, live: &LiveSide, truth: Source<'_>) -> Reverted {
-    let scheduler = live.scheduler.as_ref();
+    let silent = SchedulerSide::default();
+    let scheduler = live.scheduler.as_ref().unwrap_or(&silent);
     Reverted {
-        jobs: jobs(backup, scheduler, truth),
-        cron_jobs: cron_jobs(backup, scheduler),
-        quotas: quotas(backup, scheduler),
-        updates: updates(backup, scheduler),
-        maintenance: maintenance(backup, scheduler),
-        locks: locks(backup, scheduler),
+        jobs: jobs(backup, scheduler, truth).finished(),
+        cron_jobs: cron_jobs(backup, scheduler).finished(),
+        quotas: quotas(backup, scheduler).finished(),
+        updates: updates(backup, scheduler).finished(),
+        maintenance: maintenance(backup, scheduler).finished(),
+        locks: locks(backup).finished(),
     }
 }
 
 /// Configuration of a task: resources, service or not, owner.
-type Kind = (Amount, bool, String);
+type Kind<'a> = (Amount, bool, &'a str);
 
 /// Tasks of a job, for the comparison.
 #[derive(Default)]
-struct JobTasks {
+struct JobTasks<'a> {
     active: u64,
     /// How many of them are being killed, and do not return.
     killing: u64,
-    kinds: Vec<Kind>,
+    kinds: Vec<Kind<'a>>,
 }
 
-fn by_job(tasks: &TaskTable) -> BTreeMap<&str, JobTasks> {
-    let mut jobs: BTreeMap<&str, JobTasks> = BTreeMap::new();
+fn by_job(tasks: &TaskTable) -> BTreeMap<&str, JobTasks<'_>> {
+    let mut jobs: BTreeMap<_, JobTasks<'_>> = BTreeMap::new();
     for task in tasks
         .iter()
-        .filter(|task| task.status.is_active() && !task.job.is_empty())
+        .filter(|task| task.state.is_active() && !task.name.is_empty())
     {
-        let job = jobs.entry(task.job).or_default();
+        let job = jobs.entry(task.name).or_default();
         job.active += 1;
-        job.killing += u64::from(task.status == ScheduleStatus::Killing);
-        let amount = (task.cpus, task.ram_mb, task.disk_mb);
-        let known = job
-            .kinds
-            .iter()
-            .any(|kind| kind.0 == amount && kind.1 == task.is_service && kind.2 == task.owner);
-        if !known && job.kinds.len() < KINDS_MAX {
-            job.kinds
-                .push((amount, task.is_service, task.owner.to_owned()));
+        job.killing += u64::from(task.state == ScheduleStatus::Killing);
+        let kind = (task.amount, task.is_service, task.owner);
+        if !job.kinds.contains(&kind) && job.kinds.len() < KINDS_MAX {
+            job.kinds.push(kind);
         }
     }
     jobs
 }
 
-fn jobs(backup: &BackupSide, scheduler: Option<&SchedulerSide>, truth: Source<'_>) -> Section {
+fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, truth: Source<'_>) -> Section {
     let then = by_job(&backup.tasks);
-    let in_backup = Some(then.len() as u64);
-    if let Some(tasks) = scheduler.and_then(|scheduler| scheduler.tasks.as_ref()) {
-        return section(in_backup, true, jobs_by_scheduler(&then, &by_job(tasks)));
+    let mut section = Section::new(then.len(), false);
+    if let Some(tasks) = &scheduler.tasks {
+        section.compared = true;
+        let now = by_job(tasks);
+        for (job, of) in &now {
+            match then.get(job).map(|before| job_differences(before, of)) {
+                None => section.add(
+                    Change::Vanishes,
+                    job,
+                    format!("{} active, none in the backup", of.active),
+                ),
+                Some(words) if words.is_empty() => {}
+                Some(words) => section.add(Change::Changes, job, words),
+            }
+        }
+        for (job, of) in then.iter().filter(|(job, _)| !now.contains_key(*job)) {
+            section.add(
+                Change::ComesBack,
+                job,
+                format!("{} active in the backup, none now", of.active),
+            );
+        }
+    } else if let Source::Master(_, tasks) = truth {
+        section.compared = true;
+        let mut now: BTreeMap<&str, u64> = BTreeMap::new();
+        for task in tasks.alive() {
+            *now.entry(task.name).or_default() += 1;
+        }
+        for (job, count) in now.iter().filter(|(job, _)| !then.contains_key(*job)) {
+            section.add(
+                Change::Vanishes,
+                job,
+                format!("{count} running, none active in the backup"),
+            );
+        }
+        for (job, of) in &then {
+            let active = of.active - of.killing;
+            if active > 0 && !now.contains_key(job) {
+                section.add(
+                    Change::ComesBack,
+                    job,
+                    format!("{active} active in the backup, none running"),
+                );
+            }
+        }
     }
-    let Source::Master(_, tasks) = truth else {
-        return section(in_backup, false, Vec::new());
-    };
-    let mut now: BTreeMap<&str, u64> = BTreeMap::new();
-    for task in tasks.alive() {
-        *now.entry(task.name).or_default() += 1;
-    }
-    let mut items = Vec::new();
-    for (job, count) in now.iter().filter(|(job, _)| !then.contains_key(*job)) {
-        items.push(item(
-            Change::Vanishes,
-            job,
-            format!("{count} running, none active in the backup"),
-        ));
-    }
-    for (job, of) in then
-        .iter()
-        .filter(|(job, of)| of.active > of.killing && !now.contains_key(*job))
-    {
-        let active = of.active - of.killing;
-        items.push(item(
-            Change::ComesBack,
-            job,
-            format!("{active} active in the backup, none running"),
-        ));
-    }
-    section(in_backup, true, items)
+    section
 }
 
-fn jobs_by_scheduler(then: &BTreeMap<&str, JobTasks>, now: &BTreeMap<&str, JobTasks>) -> Vec<Item> {
-    let mut items = Vec::new();
-    for (job, of) in now {
-        let Some(before) = then.get(job) else {
-            let words = format!("{} active, none in the backup", of.active);
-            items.push(item(Change::Vanishes, job, words));
-            continue;
-        };
-        let mut words = Vec::new();
-        if before.active != of.active {
-            words.push(format!(
-                "{} instances instead of {}",
-                before.active, of.active
-            ));
-        }
-        if differ(before, of, |kind| kind.0) {
-            words.push("other resources".to_owned());
-        }
-        if differ(before, of, |kind| kind.1) {
-            words.push("service or not".to_owned());
-        }
-        if differ(before, of, |kind| &kind.2) {
-            words.push("another owner".to_owned());
-        }
-        if !words.is_empty() {
-            items.push(item(Change::Changes, job, words.join(", ")));
-        }
-    }
-    for (job, of) in then.iter().filter(|(job, _)| !now.contains_key(*job)) {
-        items.push(item(
-            Change::ComesBack,
-            job,
-            format!("{} active in the backup, none now", of.active),
-        ));
-    }
-    items
+/// Joins the descriptions of those differences that exist.
+fn listed(differences: &[(bool, &str)]) -> String {
+    let found: Vec<&str> = differences
+        .iter()
+        .filter_map(|(exists, words)| exists.then_some(*words))
+        .collect();
+    found.join(", ")
+}
+
+fn job_differences<'a>(then: &JobTasks<'a>, now: &JobTasks<'a>) -> String {
+    let instances = format!("{} instances instead of {}", then.active, now.active);
+    listed(&[
+        (then.active != now.active, &instances),
+        (differ(then, now, |kind| kind.0), "other resources"),
+        (differ(then, now, |kind| kind.1), "service or not"),
+        (differ(then, now, |kind| kind.2), "another owner"),
+    ])
 }
 
 /// Returns whether a part of some configuration in the backup is in no current one.
 fn differ<'a, T: PartialEq>(
-    then: &'a JobTasks,
-    now: &'a JobTasks,
-    part: impl Fn(&'a Kind) -> T,
+    then: &JobTasks<'a>,
+    now: &JobTasks<'a>,
+    part: fn(&Kind<'a>) -> T,
 ) -> bool {
     then.kinds
         .iter()
         .any(|old| !now.kinds.iter().any(|new| part(new) == part(old)))
 }
 
-fn item(change: Change, name: &str, words: impl Into<String>) -> Item {
-    Item {
-        change,
-        name: name.to_owned(),
-        words: words.into(),
-    }
-}
-
-fn key_of(job: &JobConfiguration) -> String {
-    let key = job.job_key();
-    key.map(|key| key.to_string()).unwrap_or_default()
-}
-
-fn schedule(job: &JobConfiguration) -> &str {
-    job.cron_schedule.as_deref().unwrap_or_default()
-}
-
-fn cron_jobs(backup: &BackupSide, scheduler: Option<&SchedulerSide>) -> Section {
-    let then: BTreeMap<String, &JobConfiguration> = backup
+fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+    let then: BTreeMap<_, _> = backup
         .cron_jobs
         .iter()
-        .map(|job| (key_of(job), job))
+        .map(|job| (job.name(), job))
         .collect();
-    let in_backup = count_tasks_in_sql(backup, then.len());
-    let Some(jobs) = scheduler.and_then(|scheduler| scheduler.jobs.as_ref()) else {
-        let items = then
-            .iter()
-            .map(|(key, job)| item(Change::InBackup, key, format!("runs at {}", schedule(job))));
-        return section(in_backup, false, items.collect());
-    };
-    let now: BTreeMap<String, &JobConfiguration> = jobs
+    let jobs = scheduler
+        .jobs
         .iter()
-        .filter(|job| !schedule(job).is_empty())
-        .map(|job| (key_of(job), job))
-        .collect();
-    let mut items = Vec::new();
-    for (key, job) in &now {
-        match then.get(key) {
-            None => items.push(item(
+        .flatten()
+        .filter(|job| !job.schedule().is_empty());
+    let now: BTreeMap<_, _> = jobs.map(|job| (job.name(), job)).collect();
+    let mut section = Section::new(then.len(), backup.tasks_in_sql);
+    section.compared = scheduler.jobs.is_some();
+    for (name, job) in &now {
+        match then.get(name).map(|before| cron_differences(before, job)) {
+            None => section.add(
                 Change::Vanishes,
-                key,
-                format!("runs at {}", schedule(job)),
-            )),
-            Some(before) => {
-                let words = differences(before, job);
-                if !words.is_empty() {
-                    items.push(item(Change::Changes, key, words.join(", ")));
-                }
-            }
+                name,
+                format!("runs at {}", job.schedule()),
+            ),
+            Some(words) if words.is_empty() => {}
+            Some(words) => section.add(Change::Changes, name, words),
         }
     }
-    for (key, job) in then.iter().filter(|(key, _)| !now.contains_key(*key)) {
-        items.push(item(
-            Change::ComesBack,
-            key,
-            format!("runs at {}", schedule(job)),
-        ));
+    let change = if section.compared {
+        Change::ComesBack
+    } else {
+        Change::InBackup
+    };
+    for (name, job) in then.iter().filter(|(name, _)| !now.contains_key(*name)) {
+        section.add(change, name, format!("runs at {}", job.schedule()));
     }
-    section(in_backup, true, items)
+    section
 }
 
-fn count_tasks_in_sql(backup: &BackupSide, number: usize) -> Option<u64> {
-    (number > 0 || !backup.tasks_in_sql).then_some(number as u64)
-}
-
-/// Describes how a job in the backup differs from the current one.
-fn differences(then: &JobConfiguration, now: &JobConfiguration) -> Vec<String> {
-    let mut words = Vec::new();
-    if schedule(then) != schedule(now) {
-        words.push(format!(
-            "runs at {} instead of {}",
-            schedule(then),
-            schedule(now)
-        ));
-    }
-    if then.cron_collision_policy != now.cron_collision_policy {
-        words.push("another collision policy".to_owned());
-    }
-    if then.instance_count != now.instance_count {
-        words.push(format!(
-            "{} instances instead of {}",
-            then.instance_count, now.instance_count
-        ));
-    }
+/// Describes how a cron job in the backup differs from the current one.
+fn cron_differences(then: &JobConfiguration, now: &JobConfiguration) -> String {
+    let schedule = format!("runs at {} instead of {}", then.schedule(), now.schedule());
+    let instances = format!(
+        "{} instances instead of {}",
+        then.instance_count, now.instance_count
+    );
+    let mut differences = vec![
+        (then.schedule() != now.schedule(), schedule.as_str()),
+        (
+            then.cron_collision_policy != now.cron_collision_policy,
+            "another collision policy",
+        ),
+        (then.instance_count != now.instance_count, &instances),
+    ];
     if let (Some(then), Some(now)) = (&then.task_config, &now.task_config) {
-        let data = (executor_data(then), executor_data(now));
-        let differs = [
+        let commands = executor_data(then).zip(executor_data(now));
+        differences.extend([
             (
-                "other resources",
                 then.resources_flat() != now.resources_flat(),
+                "other resources",
             ),
             (
+                commands.is_some_and(|(then, now)| then != now),
                 "another command",
-                data.0.is_some() && data.1.is_some() && data.0 != data.1,
             ),
-            ("another contact", then.contact_email != now.contact_email),
-            ("another tier", then.tier != now.tier),
-            ("another priority", then.priority != now.priority),
-        ];
-        words.extend(
-            differs
-                .iter()
-                .filter(|(_, differs)| *differs)
-                .map(|(what, _)| (*what).to_owned()),
-        );
+            (then.contact_email != now.contact_email, "another contact"),
+            (then.tier != now.tier, "another tier"),
+            (then.priority != now.priority, "another priority"),
+        ]);
     }
-    words
+    listed(&differences)
 }
 
 fn executor_data(config: &TaskConfig) -> Option<&String> {
     config.executor_config.as_ref()?.data.as_ref()
 }
 
-fn amounts(quota: &ResourceAggregate) -> Amount {
-    let (cpus, ram_mb, disk_mb) = quota.resources_flat();
-    (
-        cpus,
-        ram_mb.map(|mb| mb as f64),
-        disk_mb.map(|mb| mb as f64),
-    )
+/// Cores, memory in MiB and disk in MiB of a quota.
+#[derive(Clone, Copy, Default)]
+struct Quota([f64; 3]);
+
+impl Quota {
+    fn of(quota: &ResourceAggregate) -> Self {
+        let (cpus, ram, disk) = fractional(quota.resources_flat());
+        Self([cpus, ram, disk].map(Option::unwrap_or_default))
+    }
+
+    /// The API answers with zeros for a role without a quota.
+    fn is_nothing(self) -> bool {
+        self.0.iter().all(|amount| *amount == 0.0)
+    }
+
+    fn words(self) -> String {
+        let [cpus, ram, disk] = self.0;
+        format!("{cpus} CPUs, {ram} MiB RAM, {disk} MiB disk")
+    }
 }
 
-fn amount_words((cpus, ram, disk): Amount) -> String {
-    let [cpus, ram, disk] = [cpus, ram, disk].map(Option::unwrap_or_default);
-    format!("{cpus} CPUs, {ram} MiB RAM, {disk} MiB disk")
-}
-
-/// The API answers with zeros for a role without a quota.
-fn is_nothing((cpus, ram, disk): Amount) -> bool {
-    [cpus, ram, disk]
-        .into_iter()
-        .flatten()
-        .all(|amount| amount == 0.0)
-}
-
-fn quotas(backup: &BackupSide, scheduler: Option<&SchedulerSide>) -> Section {
-    let in_backup = count(backup, backup.quotas.len());
-    let then: BTreeMap<&str, Amount> = backup
+fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+    let then: BTreeMap<_, _> = backup
         .quotas
         .iter()
         .map(|one| {
             (
-                one.role.as_str(),
-                one.quota.as_ref().map(amounts).unwrap_or_default(),
+                &one.role,
+                one.quota.as_ref().map(Quota::of).unwrap_or_default(),
             )
         })
         .collect();
-    let now = scheduler.and_then(|scheduler| scheduler.quotas.as_ref());
-    let mut items = Vec::new();
+    let now = scheduler.quotas.as_ref();
+    let mut section = Section::new(backup.quotas.len(), backup.in_sql);
+    section.compared = now.is_some() && section.in_backup.is_some();
     for (role, before) in &then {
-        let Some(quota) = now.and_then(|now| now.get(*role)) else {
-            items.push(item(Change::InBackup, role, amount_words(*before)));
-            continue;
-        };
-        let quota = amounts(quota);
-        if is_nothing(quota) && !is_nothing(*before) {
-            items.push(item(Change::ComesBack, role, amount_words(*before)));
-        } else if number_of(quota) != number_of(*before) {
-            let words = format!(
-                "{} instead of {}",
-                amount_words(*before),
-                amount_words(quota)
-            );
-            items.push(item(Change::Changes, role, words));
+        match now.and_then(|now| now.get(*role)).map(Quota::of) {
+            None => section.add(Change::InBackup, role, before.words()),
+            Some(quota) if quota.is_nothing() && !before.is_nothing() => {
+                section.add(Change::ComesBack, role, before.words());
+            }
+            Some(quota) if quota.0.map(f64::to_bits) == before.0.map(f64::to_bits) => {}
+            Some(quota) => section.add(
+                Change::Changes,
+                role,
+                format!("{} instead of {}", before.words(), quota.words()),
+            ),
         }
     }
-    for (role, quota) in now.into_iter().flatten().filter(|_| in_backup.is_some()) {
-        let quota = amounts(quota);
-        if !then.contains_key(role.as_str()) && !is_nothing(quota) {
-            items.push(item(Change::Vanishes, role, amount_words(quota)));
+    for (role, quota) in now.into_iter().flatten() {
+        let quota = Quota::of(quota);
+        if section.compared && !then.contains_key(role) && !quota.is_nothing() {
+            section.add(Change::Vanishes, role, quota.words());
         }
     }
-    section(in_backup, now.is_some() && in_backup.is_some(), items)
+    section
 }
 
-fn number_of((cpus, ram, disk): Amount) -> [u64; 3] {
-    [cpus, ram, disk].map(|amount| amount.unwrap_or(0.0).to_bits())
-}
-
-fn updates(backup: &BackupSide, scheduler: Option<&SchedulerSide>) -> Section {
-    let known = backup.updates.len() + usize::try_from(backup.updates_ended).unwrap_or(usize::MAX);
-    let in_backup = count(backup, known).map(|_| backup.updates.len() as u64);
-    let live = scheduler.and_then(|scheduler| scheduler.updates.as_ref());
-    let now: Option<BTreeMap<String, Option<JobUpdateStatus>>> = live.map(|all| {
-        all.iter()
-            .map(|summary| {
-                let state = summary.state.as_ref();
-                (summary.name(), state.and_then(|state| state.status))
-            })
-            .collect()
-    });
-    let mut items = Vec::new();
-    let mut then = BTreeSet::new();
-    for details in backup
+fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+    let now: BTreeMap<_, _> = scheduler
         .updates
         .iter()
-        .filter_map(|stored| stored.details.as_ref())
-    {
-        let Some(summary) = details
-            .update
-            .as_ref()
-            .and_then(|update| update.summary.as_ref())
-        else {
+        .flatten()
+        .map(|summary| {
+            (
+                summary.name(),
+                summary.state.as_ref().and_then(|state| state.status),
+            )
+        })
+        .collect();
+    let mut section = Section::new(
+        backup.updates.len(),
+        backup.in_sql && backup.updates_ended == 0,
+    );
+    section.compared = scheduler.updates.is_some() && section.in_backup.is_some();
+    let mut then = BTreeSet::new();
+    for update in &backup.updates {
+        let Some(summary) = update.summary() else {
             continue;
         };
         let name = summary.name();
-        let (change, mut words) = resumes(details.status());
+        let (change, mut words) = resumes(update.status());
         if let Some(user) = &summary.user {
             words.extend([", started by ", user]);
         }
-        match now.as_ref().map(|now| now.get(&name)) {
-            Some(None) => words.push_str("; it does not exist now"),
-            Some(Some(Some(status))) if !status.is_active() => {
-                words.extend(["; it is ", status.to_string().as_str(), " now"]);
+        match now.get(&name) {
+            None if section.compared => words.push_str("; it does not exist now"),
+            Some(Some(status)) if !status.is_active() => {
+                words = format!("{words}; it is {status} now");
             }
             _ => {}
         }
-        items.push(item(change, &name, words));
+        section.add(change, &name, words);
         then.insert(name);
     }
-    for (name, status) in now.iter().flatten().filter(|_| in_backup.is_some()) {
-        if let Some(status) = status.filter(|status| status.is_active() && !then.contains(name)) {
+    for (name, status) in &now {
+        if let Some(status) = status
+            && section.compared
+            && status.is_active()
+            && !then.contains(name)
+        {
             let words = format!(
                 "{status} now; the restored scheduler forgets it, and the instances that it has updated stay updated"
             );
-            items.push(item(Change::Vanishes, name, words));
+            section.add(Change::Vanishes, name, words);
         }
     }
-    section(in_backup, live.is_some() && in_backup.is_some(), items)
+    section
 }
 
 /// Returns what a restored scheduler does with an update in this state.
@@ -488,14 +439,15 @@ fn resumes(status: Option<JobUpdateStatus>) -> (Change, String) {
     }
 }
 
-fn maintenance(backup: &BackupSide, scheduler: Option<&SchedulerSide>) -> Section {
-    let in_backup = count(backup, backup.hosts.len());
-    let now = scheduler.and_then(|scheduler| scheduler.hosts.as_ref());
-    let mut then: BTreeMap<&str, MaintenanceMode> = BTreeMap::new();
-    for host in &backup.hosts {
-        then.insert(&host.host, host.mode.unwrap_or_default());
-    }
-    let mut items = Vec::new();
+fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
+    let then: BTreeMap<_, _> = backup
+        .hosts
+        .iter()
+        .map(|host| (&host.host, host.mode.unwrap_or_default()))
+        .collect();
+    let now = scheduler.hosts.as_ref();
+    let mut section = Section::new(backup.hosts.len(), backup.in_sql);
+    section.compared = now.is_some() && section.in_backup.is_some();
     for (host, mode) in &then {
         let (change, mut words) = match mode {
             MaintenanceMode::Draining => (
@@ -504,70 +456,46 @@ fn maintenance(backup: &BackupSide, scheduler: Option<&SchedulerSide>) -> Sectio
             ),
             mode => (Change::Stays, format!("{mode}: under maintenance again")),
         };
-        match now.map(|now| now.get(*host).copied().unwrap_or(MaintenanceMode::None)) {
-            Some(live) if live == *mode && change == Change::Stays => continue,
-            Some(live) if live != *mode => {
-                words.extend(["; it is ", live.to_string().as_str(), " now"]);
-            }
+        match now.map(|now| now.get(*host).unwrap_or(&MaintenanceMode::None)) {
+            Some(live) if live != mode => words = format!("{words}; it is {live} now"),
+            Some(_) if change == Change::Stays => continue,
             _ => {}
         }
-        items.push(item(change, host, words));
+        section.add(change, host, words);
     }
-    for request in backup
-        .maintenance_requests
-        .iter()
-        .filter(|one| !then.contains_key(one.host.as_str()))
-    {
-        items.push(item(
-            Change::Resumes,
-            &request.host,
-            "the backup has a maintenance request: the host is drained",
-        ));
+    for request in &backup.maintenance_requests {
+        if !then.contains_key(&request.host) {
+            let words = "the backup has a maintenance request: the host is drained";
+            section.add(Change::Resumes, &request.host, words.to_owned());
+        }
     }
-    for (host, mode) in now.into_iter().flatten().filter(|_| in_backup.is_some()) {
-        if *mode != MaintenanceMode::None && !then.contains_key(host.as_str()) {
+    for (host, mode) in now.into_iter().flatten() {
+        if section.compared && *mode != MaintenanceMode::None && !then.contains_key(host) {
             let words = format!(
                 "{mode} now; the restored scheduler forgets it, and places tasks there again"
             );
-            items.push(item(Change::Vanishes, host, words));
+            section.add(Change::Vanishes, host, words);
         }
     }
-    section(in_backup, now.is_some() && in_backup.is_some(), items)
+    section
 }
 
-/// Returns job and owner of a lock. Field 3 is the user.
-fn lock_name(lock: &Struct) -> (String, String) {
-    (
-        locked_job(lock).unwrap_or_else(|| "//".to_owned()),
-        lock.str(3).unwrap_or_default().to_owned(),
-    )
-}
-
-fn locks(backup: &BackupSide, scheduler: Option<&SchedulerSide>) -> Section {
-    let in_backup = count(backup, backup.locks.len());
-    let then: BTreeMap<String, String> = backup.locks.iter().map(lock_name).collect();
-    let now = scheduler.and_then(|scheduler| scheduler.locks.as_ref());
-    let now: Option<BTreeMap<String, String>> =
-        now.map(|locks| locks.iter().map(lock_name).collect());
-    let mut items = Vec::new();
-    for (job, user) in &then {
-        match &now {
-            None => items.push(item(Change::InBackup, job, format!("locked by {user}"))),
-            Some(now) if now.contains_key(job) => {}
-            Some(_) => {
-                let words = format!(
-                    "locked by {user}: the job cannot be changed until someone removes the lock"
-                );
-                items.push(item(Change::ComesBack, job, words));
-            }
-        }
-    }
-    for (job, user) in now
+/// Lists the locks of the backup. Schedulers are not asked for their current locks.
+fn locks(backup: &BackupSide) -> Section {
+    // Field 3 is the user.
+    let users: BTreeMap<_, _> = backup
+        .locks
         .iter()
-        .flatten()
-        .filter(|(job, _)| in_backup.is_some() && !then.contains_key(*job))
-    {
-        items.push(item(Change::Vanishes, job, format!("locked by {user}")));
+        .map(|lock| {
+            (
+                locked_job(lock).unwrap_or("//".to_owned()),
+                lock.str(3).unwrap_or_default(),
+            )
+        })
+        .collect();
+    let mut section = Section::new(backup.locks.len(), backup.in_sql);
+    for (job, user) in users {
+        section.add(Change::InBackup, &job, format!("locked by {user}"));
     }
-    section(in_backup, now.is_some() && in_backup.is_some(), items)
+    section
 }

@@ -2,14 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::table::TaskTable;
-use crate::mesos::{names::Full, state::MasterState};
 use crate::{
     brief::TaskBrief,
-    snapshot::{BriefSink, Walked},
+    mesos::{
+        names::Full,
+        state::{Framework, MasterState},
+    },
+    snapshot::{BriefSink, Walked, walk_from},
+    tasks::TaskTable,
     types::{
-        HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateSummary,
-        QuotaConfiguration, ResourceAggregate, StoredCronJob, StoredJobUpdateDetails,
+        HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateStatus,
+        JobUpdateSummary, MaintenanceMode, QuotaConfiguration, ResourceAggregate, StoredCronJob,
+        StoredJobUpdateDetails,
     },
     value::Struct,
 };
@@ -74,26 +78,30 @@ impl BackupSide {
         if walked.timestamp_ms.is_none_or(|at| at <= 0) && self.tasks.is_empty() {
             return Err(SideError::Empty);
         }
-        let metadata = walked.metadata.unwrap_or_default();
         self.timestamp_ms = walked.timestamp_ms;
-        self.build_version = metadata.build_version().map(str::to_owned);
-        self.is_restored = metadata.is_restored();
-        self.framework_id = metadata.framework_id.filter(|id| !id.is_empty());
+        self.build_version = walked.build_version();
+        self.is_restored = walked.is_restored();
+        self.framework_id = walked.framework_id();
         self.in_sql = walked.db_statements > 0;
-        self.tasks_in_sql = walked.db_statements > 0 && walked.experimental_task_store;
+        self.tasks_in_sql = walked.has_tasks_in_sql();
         Ok(self)
     }
 
     /// Reads a whole file, without holding it in memory.
     pub fn read(file: impl std::io::Read) -> Result<Self, SideError> {
         let mut side = Self::default();
-        let walked = crate::snapshot::walk_from(file, &mut side);
+        let walked = walk_from(file, &mut side);
         side.finished(walked)
     }
 
-    /// Does the same for bytes in memory.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, SideError> {
-        Self::read(bytes)
+    /// Returns Aurora's frameworks whose tasks a restored scheduler would not get.
+    pub(super) fn other_frameworks<'a>(
+        &self,
+        state: &'a MasterState,
+    ) -> impl Iterator<Item = &'a Framework> {
+        state
+            .aurora()
+            .filter(|one| self.framework_id.as_ref() != Some(&one.id))
     }
 
     /// Adds a task.
@@ -118,19 +126,14 @@ impl BriefSink for BackupSide {
     }
 
     fn host(&mut self, host: HostAttributes) {
-        use crate::types::MaintenanceMode;
         if host.mode.is_some_and(|mode| mode != MaintenanceMode::None) {
             self.hosts.push(host);
         }
     }
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
-        let status = update
-            .details
-            .as_ref()
-            .and_then(crate::types::JobUpdateDetails::status);
         // An update without a status may be unfinished.
-        if status.is_none_or(crate::types::JobUpdateStatus::is_active) {
+        if update.status().is_none_or(JobUpdateStatus::is_active) {
             self.updates.push(update);
         } else {
             self.updates_ended += 1;
@@ -167,8 +170,6 @@ impl Master {
 /// Answers of a scheduler; `None` if it was not asked or did not answer.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct SchedulerSide {
-    /// Name of its cluster.
-    pub cluster: Option<String>,
     pub version: Option<String>,
     /// Its tasks, in any state.
     pub tasks: Option<TaskTable>,
@@ -179,9 +180,7 @@ pub struct SchedulerSide {
     /// Job updates, from getJobUpdateSummaries.
     pub updates: Option<Vec<JobUpdateSummary>>,
     /// Hosts under maintenance, with their mode.
-    pub hosts: Option<BTreeMap<String, crate::types::MaintenanceMode>>,
-    /// Locks up to 0.12, from getLocks.
-    pub locks: Option<Vec<Struct>>,
+    pub hosts: Option<BTreeMap<String, MaintenanceMode>>,
 }
 
 /// The running cluster.
@@ -204,6 +203,10 @@ impl LiveSide {
     /// Returns the tasks that a scheduler knows.
     pub(super) fn scheduler_tasks(&self) -> Option<&TaskTable> {
         self.scheduler.as_ref()?.tasks.as_ref()
+    }
+
+    pub(super) fn scheduler_version(&self) -> Option<String> {
+        self.scheduler.as_ref()?.version.clone()
     }
 
     /// Creates a value with only the master's answer.

@@ -1,12 +1,13 @@
 //! Finds out which lost tasks Aurora has restarted under a new id, and which are gone for good.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{assess::instance_in, fate::Fate, prediction::Prediction};
-use crate::mesos::state::Tasks;
+use crate::tasks::MasterTasks;
 
 /// Lost tasks of one job.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -34,7 +35,12 @@ impl LostJob {
 }
 
 /// An instance of a job.
-type JobInstance = (String, i32);
+pub(super) type JobInstance = (String, i32);
+
+/// Returns the instance that a task belongs to, if its id says so.
+pub(super) fn job_instance(job: &str, id: &str) -> Option<JobInstance> {
+    instance_in(id, job).map(|instance| (job.to_owned(), instance))
+}
 
 /// Collects the lost tasks.
 #[derive(Default)]
@@ -46,14 +52,14 @@ pub(super) struct Gone {
 
 impl Gone {
     pub fn add(&mut self, job: &str, id: &str) {
-        match instance_in(id, job) {
-            Some(instance) => *self.places.entry((job.to_owned(), instance)).or_default() += 1,
+        match job_instance(job, id) {
+            Some(place) => *self.places.entry(place).or_default() += 1,
             None => *self.unplaced.entry(job.to_owned()).or_default() += 1,
         }
     }
 
     /// Returns the jobs, those with most lost tasks first.
-    pub fn by_job(self, prediction: &Prediction, tasks: &Tasks) -> Vec<LostJob> {
+    pub fn by_job(self, prediction: &Prediction, tasks: &MasterTasks) -> Vec<LostJob> {
         let runs = self.running(prediction, tasks);
         let to_start = self.to_start(prediction);
         let mut jobs: BTreeMap<String, LostJob> = BTreeMap::new();
@@ -76,12 +82,8 @@ impl Gone {
             .into_iter()
             .map(|(job, lost)| LostJob { job, ..lost })
             .collect();
-        jobs.sort_by(|one, other| {
-            other
-                .tasks
-                .cmp(&one.tasks)
-                .then_with(|| one.job.cmp(&other.job))
-        });
+        // Jobs with equal numbers stay in the order of their names.
+        jobs.sort_by_key(|job| Reverse(job.tasks));
         jobs
     }
 
@@ -89,30 +91,25 @@ impl Gone {
     fn running(
         &self,
         prediction: &Prediction,
-        tasks: &Tasks,
+        tasks: &MasterTasks,
     ) -> BTreeMap<JobInstance, Option<i64>> {
         // A task that will still be killed does not count.
-        let mut ends = vec![false; tasks.len()];
-        prediction.each(|_, id, fate| {
-            if (fate.kills() || fate == Fate::PendingRuns)
-                && let Some(ends) = tasks.place(id).and_then(|at| ends.get_mut(at))
+        let ends = prediction.marks(tasks, |fate| fate.kills() || fate == Fate::PendingRuns);
+        let mut runs = BTreeMap::new();
+        for (task, ends) in tasks.iter().zip(ends) {
+            if !ends
+                && task.state.is_alive()
+                && let Some(place) = self.lost_instance(task.name, task.id)
             {
-                *ends = true;
-            }
-        });
-        let mut runs: BTreeMap<JobInstance, Option<i64>> = BTreeMap::new();
-        for (task, _) in tasks
-            .iter()
-            .zip(ends)
-            .filter(|(task, ends)| !ends && task.state.is_alive())
-        {
-            let place =
-                instance_in(task.id, task.name).map(|instance| (task.name.to_owned(), instance));
-            if let Some(place) = place.filter(|place| self.places.contains_key(place)) {
                 runs.insert(place, task.newest_status_ms);
             }
         }
         runs
+    }
+
+    /// Returns the instance of a task, if it is one of the lost ones.
+    fn lost_instance(&self, job: &str, id: &str) -> Option<JobInstance> {
+        job_instance(job, id).filter(|place| self.places.contains_key(place))
     }
 
     /// Returns which of these instances the scheduler will restart, once it notices that they are gone.
@@ -128,12 +125,8 @@ impl Gone {
                         | Fate::PartitionedGone
                         | Fate::EndedMeanwhile
                 );
-            if !starts {
-                return;
-            }
-            let place = instance_in(id, job).map(|instance| (job.to_owned(), instance));
-            if let Some(place) = place.filter(|place| self.places.contains_key(place)) {
-                found.insert(place);
+            if starts {
+                found.extend(self.lost_instance(job, id));
             }
         });
         found

@@ -1,15 +1,18 @@
 //! Describes the result as text, for a terminal or a chat.
 
-use std::{borrow::Cow, fmt::Write as _};
+use std::{cmp::Reverse, fmt::Write as _};
 
 use super::{
     fate::Fate,
-    groups::{JobGroup, Resources},
-    model::{Impact, Note, Verdict},
+    groups::Resources,
+    model::{Impact, Verdict},
     outcome::Outcome,
     reverted::{Change, Section},
 };
-use ::text::{clean, hang, words::moment};
+use ::text::{
+    clean, hang,
+    words::{capitalized, moment},
+};
 
 /// Minimum width of the text.
 const WIDTH_MIN: usize = 40;
@@ -29,17 +32,16 @@ const MIB_PER_GIB: f64 = 1024.0;
 impl Impact {
     /// Returns the text with lines of at most `width` columns.
     pub fn to_text(&self, width: usize) -> String {
-        let mut text = Text {
-            out: String::new(),
-            width: width.max(WIDTH_MIN),
-        };
+        let mut text = Text::new(width);
         text.head(self);
         for (word, notes) in [
             ("STOP", &self.stops),
             ("UNKNOWN", &self.unknowns),
             ("NOTE", &self.warnings),
         ] {
-            text.notes(word, notes);
+            for note in notes {
+                text.line("  ", &format!("{word}: {}", sentence(&note.message)));
+            }
         }
         text.counts(self);
         for fate in Fate::ALL.into_iter().filter(|fate| fate.is_listed()) {
@@ -59,7 +61,7 @@ impl Impact {
             (0, _) => String::new(),
             (later, 0) => format!(
                 " {} will be KILLED later: {were} PENDING in the backup.",
-                tasks(later)
+                counted(later, "task")
             ),
             (later, first) => {
                 let all = first + later;
@@ -92,16 +94,16 @@ impl Impact {
             (0, 0) => "No running task will be killed".to_owned(),
             (first, 0) => format!(
                 "{} will be KILLED at the first implicit reconciliation",
-                running_tasks(first)
+                counted(first, "running task")
             ),
             (0, later) => format!(
                 "{} will be KILLED after the first implicit reconciliation",
-                running_tasks(later)
+                counted(later, "running task")
             ),
             (first, later) => {
                 format!(
                     "{} will be KILLED: {first} at the first implicit reconciliation, {later} later",
-                    running_tasks(first + later)
+                    counted(first + later, "running task")
                 )
             }
         }
@@ -117,8 +119,8 @@ impl Impact {
             .count();
         let killed = format!(
             "{} of {} will be KILLED at the first implicit reconciliation ({})",
-            tasks(kills),
-            jobs_word(jobs),
+            counted(kills, "task"),
+            counted(jobs as u64, "job"),
             amounts(&self.killed_resources)
         );
         let (later, going_on) = self.besides();
@@ -142,10 +144,7 @@ impl Impact {
 impl Outcome {
     /// Returns the text with lines of at most `width` columns.
     pub fn to_text(&self, width: usize) -> String {
-        let mut text = Text {
-            out: String::new(),
-            width: width.max(WIDTH_MIN),
-        };
+        let mut text = Text::new(width);
         for words in self.words() {
             text.line("", &words);
         }
@@ -174,6 +173,13 @@ struct Text {
 }
 
 impl Text {
+    fn new(width: usize) -> Self {
+        Self {
+            out: String::new(),
+            width: width.max(WIDTH_MIN),
+        }
+    }
+
     fn head(&mut self, impact: &Impact) {
         let backup = &impact.backup;
         let taken = backup.timestamp_ms.map_or_else(
@@ -188,17 +194,15 @@ impl Text {
         self.line("", &format!("Effect of restoring the backup {taken}{by}"));
         self.line("", &impact.headline());
         self.out.push('\n');
-        let seen = impact
-            .live
+        let live = &impact.live;
+        let seen = live
             .at_ms
             .map(|ms| format!(" at {}", moment(ms)))
             .unwrap_or_default();
-        let running = impact
-            .live
+        let running = live
             .running
-            .map_or_else(|| "unknown".to_owned(), |count| count.to_string());
+            .map_or("unknown".to_owned(), |count| count.to_string());
         let active = backup.active_tasks;
-        let live = &impact.live;
         let from = match (live.master, live.scheduler) {
             (true, true) => "the Mesos master and a scheduler",
             (true, false) => "the Mesos master",
@@ -215,12 +219,6 @@ impl Text {
         }
     }
 
-    fn notes(&mut self, word: &str, notes: &[Note]) {
-        for note in notes {
-            self.line("  ", &format!("{word}: {}", sentence(&note.message)));
-        }
-    }
-
     fn counts(&mut self, impact: &Impact) {
         self.title("Tasks");
         for (fate, count) in impact.counts.some() {
@@ -233,24 +231,18 @@ impl Text {
         if count == 0 {
             return;
         }
-        let word = title(fate);
-        self.title(&format!("{word}: {}", tasks(count)));
-        let mut jobs: Vec<&JobGroup> = impact
+        self.title(&format!("{}: {}", title(fate), counted(count, "task")));
+        let mut jobs: Vec<_> = impact
             .by_job
             .iter()
             .filter(|job| job.counts.of(fate) > 0)
             .collect();
-        jobs.sort_by(|a, b| {
-            b.counts
-                .of(fate)
-                .cmp(&a.counts.of(fate))
-                .then_with(|| a.job.cmp(&b.job))
-        });
+        jobs.sort_by_key(|job| (Reverse(job.counts.of(fate)), &job.job));
         for job in jobs.iter().take(JOBS_MAX) {
             let name = if job.job.is_empty() {
                 "(unknown job)"
             } else {
-                job.job.as_str()
+                &job.job
             };
             let mut words = format!("{name}: {}", job.counts.of(fate));
             if let Some(instances) = job
@@ -324,18 +316,13 @@ impl Text {
             if groups.is_empty() {
                 continue;
             }
-            groups.sort_by(|a, b| {
-                b.counts
-                    .kills()
-                    .cmp(&a.counts.kills())
-                    .then_with(|| a.name.cmp(&b.name))
-            });
+            groups.sort_by_key(|group| (Reverse(group.counts.kills()), &group.name));
             self.title(title);
             for group in groups.iter().take(GROUPS_MAX) {
                 let name = if group.name.is_empty() {
                     "(unknown)"
                 } else {
-                    group.name.as_str()
+                    &group.name
                 };
                 let counts: Vec<String> = group
                     .counts
@@ -343,7 +330,7 @@ impl Text {
                     .filter(|(fate, _)| *fate != Fate::History)
                     .map(|(fate, count)| format!("{count} {}", fate.name()))
                     .collect();
-                let of = jobs_word(usize::try_from(group.jobs).unwrap_or(usize::MAX));
+                let of = counted(group.jobs, "job");
                 self.line("  ", &format!("{name}: {of}: {}", counts.join(", ")));
             }
             self.more(groups.len().saturating_sub(GROUPS_MAX) as u64, "groups");
@@ -419,19 +406,9 @@ fn resumed_names(section: &Section) -> Option<String> {
     }
 }
 
-fn running_tasks(count: u64) -> String {
-    format!(
-        "{count} running {}",
-        if count == 1 { "task" } else { "tasks" }
-    )
-}
-
-fn tasks(count: u64) -> String {
-    format!("{count} {}", if count == 1 { "task" } else { "tasks" })
-}
-
-fn jobs_word(count: usize) -> String {
-    format!("{count} {}", if count == 1 { "job" } else { "jobs" })
+/// Returns a number with its noun. Unlike `words::count`, it does not group the digits.
+fn counted(count: u64, one: &str) -> String {
+    format!("{count} {one}{}", if count == 1 { "" } else { "s" })
 }
 
 fn change_word(change: Change) -> &'static str {
@@ -460,15 +437,10 @@ fn rounded(number: f64) -> f64 {
 }
 
 fn sentence(words: &str) -> String {
-    let mut chars = words.chars();
-    let first = chars
-        .next()
-        .map(|c| c.to_uppercase().to_string())
-        .unwrap_or_default();
-    format!("{first}{}.", chars.as_str())
+    capitalized(words) + "."
 }
 
-fn shortened(text: &str) -> Cow<'_, str> {
+fn shortened(text: &str) -> String {
     if text.len() <= INSTANCES_MAX {
         return text.into();
     }
@@ -476,12 +448,5 @@ fn shortened(text: &str) -> Cow<'_, str> {
         .get(..INSTANCES_MAX)
         .and_then(|head| head.rfind(','))
         .unwrap_or(INSTANCES_MAX);
-    format!("{},…", text.get(..cut).unwrap_or_default()).into()
-}
-
-/// Splits `role/environment/name`.
-pub(super) fn job_parts(job: &str) -> (&str, &str, &str) {
-    let (role, rest) = job.split_once('/').unwrap_or((job, ""));
-    let (environment, name) = rest.split_once('/').unwrap_or((rest, ""));
-    (role, environment, name)
+    format!("{},…", text.get(..cut).unwrap_or_default())
 }

@@ -51,11 +51,7 @@ fn minor(version: &str) -> Option<u32> {
 
 pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> VersionJudged {
     let written_by = backup.build_version.clone();
-    let scheduler = live
-        .scheduler
-        .as_ref()
-        .and_then(|scheduler| scheduler.version.clone());
-    let read_by = live.installed_version.clone().or(scheduler);
+    let read_by = live.installed_version.clone().or(live.scheduler_version());
     let (fit, words) = match (&written_by, &read_by) {
         (Some(from), Some(by)) if from == by => {
             (VersionFit::Same, format!("written and read by {by}"))

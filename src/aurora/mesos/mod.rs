@@ -3,5 +3,5 @@
 //! The types and the parser of `/state` are here; [`client`] fetches it. They support Mesos 0.18 to 1.6. A
 //! field that a release does not have is `None`.
 
-pub mod names;
+pub(crate) mod names;
 pub mod state;

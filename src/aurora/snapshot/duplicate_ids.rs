@@ -55,11 +55,10 @@ impl DuplicateIds {
     pub(super) fn count(mut self) -> u64 {
         let mut again = 0;
         for part in &mut self.parts {
+            let all = part.len();
             part.sort_unstable();
-            again += part
-                .windows(2)
-                .filter(|pair| pair.first() == pair.last())
-                .count() as u64;
+            part.dedup();
+            again += (all - part.len()) as u64;
         }
         again
     }

@@ -1,158 +1,95 @@
-//! Finds unusual fields in decoded elements.
+//! Decodes the elements of a snapshot that are not tasks, and finds their unusual fields.
 
 use super::task::TASK_CONFIG_UNMODELLED;
-use super::unusual_fields::{ModelStruct, UnusualFields};
+use super::unusual_fields::UnusualFields;
+use super::walk::BriefSink;
 use crate::types::{
     HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, JobUpdateSummary,
-    QuotaConfiguration, ResourceAggregate, SchedulerMetadata, StoredCronJob,
-    StoredJobUpdateDetails, TaskConfig,
+    QuotaConfiguration, ResourceAggregate, StoredCronJob, StoredJobUpdateDetails, TaskConfig,
 };
-use crate::value::{Struct, Value};
+use crate::value::Struct;
 
-/// An element of a snapshot that can say which of its fields do not fit.
-pub(super) trait Element {
-    fn of(fields: Struct) -> Self;
-    fn find_unusual(&self, odd: &mut UnusualFields);
+/// Decodes one element, counts its unusual fields, and passes it on.
+pub(super) type Decode = fn(Struct, &mut UnusualFields, &mut dyn BriefSink);
+
+pub(super) fn host(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+    let host = HostAttributes::from_struct(fields);
+    odd.check("hostAttributes", &host.other, HostAttributes::IDS);
+    sink.host(host);
 }
 
-/// Checks the fields that were not decoded. A declared id is there because its type was wrong; invalid texts are
-/// reported elsewhere. A field that Aurora has and this model lacks is fine.
-fn check_undecoded(
-    odd: &mut UnusualFields,
-    place: ModelStruct,
-    other: &Struct,
-    declared: &[i16],
-    unmodelled: &[i16],
-) {
-    for (id, value) in &other.fields {
-        if declared.contains(id) {
-            if !matches!(value, Value::Binary(_)) {
-                odd.mistyped.add(place, *id);
-            }
-        } else if !unmodelled.contains(id) {
-            odd.unknown.add(place, *id);
-        }
-    }
-}
-
-impl Element for Struct {
-    fn of(fields: Struct) -> Self {
-        fields
-    }
-
-    fn find_unusual(&self, _odd: &mut UnusualFields) {}
-}
-
-impl Element for HostAttributes {
-    fn of(fields: Struct) -> Self {
-        Self::from_struct(fields)
-    }
-
-    fn find_unusual(&self, odd: &mut UnusualFields) {
-        check_undecoded(odd, ModelStruct::Host, &self.other, Self::IDS, &[]);
-    }
-}
-
-impl Element for SchedulerMetadata {
-    fn of(fields: Struct) -> Self {
-        Self::from_struct(fields)
-    }
-
-    fn find_unusual(&self, odd: &mut UnusualFields) {
-        check_undecoded(odd, ModelStruct::Metadata, &self.other, Self::IDS, &[]);
-    }
-}
-
-impl Element for StoredCronJob {
-    fn of(fields: Struct) -> Self {
-        Self::from_struct(fields)
-    }
-
-    fn find_unusual(&self, odd: &mut UnusualFields) {
-        check_undecoded(odd, ModelStruct::CronJob, &self.other, Self::IDS, &[]);
-        if let Some(job) = &self.job_configuration {
-            check_undecoded(
-                odd,
-                ModelStruct::JobConfiguration,
-                &job.other,
-                JobConfiguration::IDS,
-                &[],
-            );
-            if let Some(config) = &job.task_config {
-                check_undecoded(
-                    odd,
-                    ModelStruct::CronTaskConfig,
-                    &config.other,
-                    TaskConfig::IDS,
-                    TASK_CONFIG_UNMODELLED,
-                );
-            }
-        }
-    }
-}
-
-impl Element for QuotaConfiguration {
-    fn of(fields: Struct) -> Self {
-        Self::from_struct(fields)
-    }
-
-    fn find_unusual(&self, odd: &mut UnusualFields) {
-        check_undecoded(odd, ModelStruct::Quota, &self.other, Self::IDS, &[]);
-        if let Some(amounts) = &self.quota {
-            check_undecoded(
-                odd,
-                ModelStruct::QuotaAmounts,
-                &amounts.other,
-                ResourceAggregate::IDS,
-                &[],
+pub(super) fn cron_job(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+    let stored = StoredCronJob::from_struct(fields);
+    odd.check("cronJobs", &stored.other, StoredCronJob::IDS);
+    if let Some(job) = &stored.job_configuration {
+        odd.check(
+            "cronJobs/jobConfiguration",
+            &job.other,
+            JobConfiguration::IDS,
+        );
+        if let Some(config) = &job.task_config {
+            // A field that Aurora has and this model lacks is fine.
+            let mut other = config.other.clone();
+            other
+                .fields
+                .retain(|(id, _)| !TASK_CONFIG_UNMODELLED.contains(id));
+            odd.check(
+                "cronJobs/jobConfiguration/taskConfig",
+                &other,
+                TaskConfig::IDS,
             );
         }
     }
+    sink.cron_job(stored);
 }
 
-impl Element for StoredJobUpdateDetails {
-    fn of(fields: Struct) -> Self {
-        Self::from_struct(fields)
+pub(super) fn quota(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+    let quota = QuotaConfiguration::from_struct(fields);
+    odd.check("quotaConfigurations", &quota.other, QuotaConfiguration::IDS);
+    if let Some(amounts) = &quota.quota {
+        odd.check(
+            "quotaConfigurations/quota",
+            &amounts.other,
+            ResourceAggregate::IDS,
+        );
     }
+    sink.quota(quota);
+}
 
-    fn find_unusual(&self, odd: &mut UnusualFields) {
-        check_undecoded(odd, ModelStruct::JobUpdate, &self.other, Self::IDS, &[]);
-        let Some(details) = &self.details else { return };
-        check_undecoded(
-            odd,
-            ModelStruct::JobUpdateDetails,
+pub(super) fn job_update(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+    let update = StoredJobUpdateDetails::from_struct(fields);
+    odd.check(
+        "jobUpdateDetails",
+        &update.other,
+        StoredJobUpdateDetails::IDS,
+    );
+    if let Some(details) = &update.details {
+        odd.check(
+            "jobUpdateDetails/details",
             &details.other,
             JobUpdateDetails::IDS,
-            &[],
         );
-        if let Some(summary) = details
-            .update
-            .as_ref()
-            .and_then(|update| update.summary.as_ref())
-        {
-            check_undecoded(
-                odd,
-                ModelStruct::JobUpdateSummary,
-                &summary.other,
-                JobUpdateSummary::IDS,
-                &[],
-            );
-        }
     }
+    if let Some(summary) = update.summary() {
+        odd.check(
+            "jobUpdateDetails/details/update/summary",
+            &summary.other,
+            JobUpdateSummary::IDS,
+        );
+    }
+    sink.job_update(update);
 }
 
-impl Element for HostMaintenanceRequest {
-    fn of(fields: Struct) -> Self {
-        Self::from_struct(fields)
-    }
-
-    fn find_unusual(&self, odd: &mut UnusualFields) {
-        check_undecoded(
-            odd,
-            ModelStruct::MaintenanceRequest,
-            &self.other,
-            Self::IDS,
-            &[],
-        );
-    }
+pub(super) fn maintenance_request(
+    fields: Struct,
+    odd: &mut UnusualFields,
+    sink: &mut dyn BriefSink,
+) {
+    let request = HostMaintenanceRequest::from_struct(fields);
+    odd.check(
+        "hostMaintenanceRequests",
+        &request.other,
+        HostMaintenanceRequest::IDS,
+    );
+    sink.maintenance_request(request);
 }

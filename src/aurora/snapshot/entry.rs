@@ -3,7 +3,7 @@
 use super::task;
 use super::unusual_fields::UnusualFields;
 use super::walk::{BriefSink, Walk, WalkError, Walked};
-use crate::brief::TaskBrief;
+
 use crate::cursor::{Cursor, Skimmed};
 use crate::value::TType;
 use std::io::Read;
@@ -36,15 +36,15 @@ impl WalkedEntry {
 }
 
 /// Reads an inflated entry to its end or to the first byte that cannot be decoded, and then the rest of the stream.
-pub fn walk_entry_from(read: impl Read, sink: &mut dyn BriefSink) -> WalkedEntry {
-    let mut walk = Walk::new(read, sink);
+pub fn walk_entry_from(mut read: impl Read, sink: &mut dyn BriefSink) -> WalkedEntry {
+    let mut walk = Walk::new(&mut read, sink);
     let mut entry = WalkedEntry::default();
     let error = union(&mut walk, &mut entry).err();
     entry.walked = walk.finish(error);
     entry
 }
 
-fn union<R: Read>(walk: &mut Walk<'_, R>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
+fn union(walk: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
     let Some((member, ttype)) = walk.field()? else {
         return Ok(());
     };
@@ -61,27 +61,18 @@ fn union<R: Read>(walk: &mut Walk<'_, R>, entry: &mut WalkedEntry) -> Result<(),
     }
 }
 
-fn deduplicated<R: Read>(walk: &mut Walk<'_, R>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
+fn deduplicated(walk: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
     while let Some((id, ttype)) = walk.field()? {
         match (id, ttype) {
             (1, TType::Struct) => walk.fields()?,
             (2, TType::List) => {
-                let (elem, count, right) = walk.head(id, TType::Struct)?;
-                if !right {
-                    walk.skip_items(elem, count)?;
-                    continue;
-                }
-                for _ in 0..count {
-                    let config = partial_task(walk)?;
+                for _ in 0..walk.head(id, TType::Struct)? {
+                    let config = walk.element(partial_task)?;
                     let (lowest, highest) = entry.named_configs.unwrap_or((config, config));
                     entry.named_configs = Some((lowest.min(config), highest.max(config)));
                 }
             }
-            (3, TType::List) => {
-                let (elem, count, right) = walk.head(id, TType::Struct)?;
-                walk.skip_items(elem, count)?;
-                entry.configs += if right { count as u64 } else { 0 };
-            }
+            (3, TType::List) => entry.configs += walk.skip_list(id, TType::Struct)?,
             _ => walk.skip(ttype)?,
         }
     }
@@ -89,33 +80,21 @@ fn deduplicated<R: Read>(walk: &mut Walk<'_, R>, entry: &mut WalkedEntry) -> Res
 }
 
 /// Passes the task on, and returns the configuration that it names.
-fn partial_task<R: Read>(walk: &mut Walk<'_, R>) -> Result<i32, WalkError> {
-    walk.element(|cursor, odd, sink| {
-        let (mut brief, mut config) = (TaskBrief::default(), 0);
-        if one(cursor, odd, &mut brief, &mut config)? {
-            sink.task(&brief);
-        }
-        Ok(config)
-    })
-}
-
-/// Returns whether it contains a task.
-fn one<'a>(
-    cursor: &mut Cursor<'a>,
+fn partial_task(
+    cursor: &mut Cursor<'_>,
     odd: &mut UnusualFields,
-    brief: &mut TaskBrief<'a>,
-    config: &mut i32,
-) -> Skimmed<bool> {
-    let mut found = false;
-    while let Some((id, ttype)) = cursor.field()? {
-        match (id, ttype) {
-            (1, TType::Struct) => {
-                *brief = task::task(cursor, odd)?;
-                found = true;
-            }
-            (2, TType::I32) => *config = cursor.i32()?,
-            _ => cursor.skip(ttype, 1)?,
+    sink: &mut dyn BriefSink,
+) -> Skimmed<i32> {
+    let (mut found, mut config) = (None, 0);
+    while let Some(field) = cursor.field()? {
+        match field {
+            (1, TType::Struct) => found = Some(task::task(cursor, odd)?),
+            (2, TType::I32) => config = cursor.i32()?,
+            (_, ttype) => cursor.skip(ttype, 1)?,
         }
     }
-    Ok(found)
+    if let Some(task) = &found {
+        sink.task(task);
+    }
+    Ok(config)
 }

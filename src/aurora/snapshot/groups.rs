@@ -72,13 +72,11 @@ impl Groups {
     fn enter(&mut self, high: u64, low: u64, parts: Parts<'_>, count: JobCount) -> bool {
         let (first, second, third) = parts;
         let bytes = self.name_bytes + first.len() + second.len() + third.len();
-        let name = match u32::try_from(self.names.len()) {
-            Ok(name) if self.names.len() < GROUPS_MAX && bytes <= GROUP_NAME_BYTES_MAX => name,
-            _ => {
-                self.more.add(count);
-                return false;
-            }
-        };
+        if self.names.len() >= GROUPS_MAX || bytes > GROUP_NAME_BYTES_MAX {
+            self.more.add(count);
+            return false;
+        }
+        let name = self.names.len() as u32;
         let text = [first, second, third].concat().into_boxed_str();
         self.name_bytes = bytes;
         self.names.push(Name {
@@ -105,7 +103,7 @@ impl Groups {
     }
 
     /// Returns the counts by the name that `join` makes of the parts.
-    pub(super) fn counts(&self, join: impl Fn(Parts<'_>) -> String) -> BTreeMap<String, JobCount> {
+    pub(super) fn counts(&self, join: fn(Parts<'_>) -> String) -> BTreeMap<String, JobCount> {
         let mut counts = BTreeMap::<String, JobCount>::new();
         for (parts, count) in self.each() {
             counts.entry(join(parts)).or_default().add(count);

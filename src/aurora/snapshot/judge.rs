@@ -8,6 +8,7 @@ use crate::tbinary::TBinaryError;
 /// Tasks from which on a backup surely has bytes with every bit.
 const TASKS_WITH_ALL_BITS: u64 = 5;
 
+#[derive(Default)]
 struct ProblemList(Vec<Problem>);
 
 impl ProblemList {
@@ -21,28 +22,9 @@ impl ProblemList {
 
 /// `bits` are those that are set in any byte of the file.
 pub(super) fn fit(walked: &Walked, tally: &Tally, bits: u8) -> Fit {
-    let mut found = ProblemList(Vec::new());
+    let mut found = ProblemList::default();
     if let Some(error) = &walked.error {
-        let at = format!("after {} of {} bytes", walked.end, walked.size);
-        match error {
-            WalkError::Read { .. } => found.add(ProblemCode::ReadFailed, error.to_string()),
-            WalkError::TooLong { .. } => found.add(ProblemCode::TooLarge, error.to_string()),
-            WalkError::ElementTooLarge { .. } | WalkError::TooManyValues { .. } => {
-                found.add(
-                    ProblemCode::TooLarge,
-                    format!("decoding stops {at}: {error}"),
-                );
-            }
-            WalkError::Bytes(_) if walked.size == 0 => {
-                found.add(ProblemCode::EmptyFile, "the file has no bytes");
-                return Fit::Unfit(found.0);
-            }
-            WalkError::Bytes(error) => {
-                found.add(code_of(error), format!("decoding stops {at}: {error}"));
-                return Fit::Unfit(found.0);
-            }
-        }
-        return Fit::Unknown(found.0);
+        return unreadable(walked, error);
     }
     if walked.starts_with_end {
         found.add(
@@ -65,12 +47,30 @@ pub(super) fn fit(walked: &Walked, tally: &Tally, bits: u8) -> Fit {
     }
 }
 
-const fn code_of(error: &TBinaryError) -> ProblemCode {
-    match error {
-        TBinaryError::Truncated { .. } | TBinaryError::LengthBeyondEnd { .. } => {
-            ProblemCode::Truncated
+/// Judges a file that was not read to its end. Only its own bytes can make it unsafe.
+fn unreadable(walked: &Walked, error: &WalkError) -> Fit {
+    let stops = format!(
+        "decoding stops after {} of {} bytes: {error}",
+        walked.end, walked.size
+    );
+    let (code, message) = match error {
+        WalkError::Read { .. } => (ProblemCode::ReadFailed, error.to_string()),
+        WalkError::TooLong { .. } => (ProblemCode::TooLarge, error.to_string()),
+        WalkError::ElementTooLarge { .. } | WalkError::TooManyValues { .. } => {
+            (ProblemCode::TooLarge, stops)
         }
-        _ => ProblemCode::Undecodable,
+        WalkError::Bytes(_) if walked.size == 0 => {
+            (ProblemCode::EmptyFile, "the file has no bytes".to_owned())
+        }
+        WalkError::Bytes(TBinaryError::Truncated { .. } | TBinaryError::LengthBeyondEnd { .. }) => {
+            (ProblemCode::Truncated, stops)
+        }
+        WalkError::Bytes(_) => (ProblemCode::Undecodable, stops),
+    };
+    let problems = vec![Problem { code, message }];
+    match error {
+        WalkError::Bytes(_) => Fit::Unfit(problems),
+        _ => Fit::Unknown(problems),
     }
 }
 
@@ -139,7 +139,7 @@ fn of_the_tasks(found: &mut ProblemList, walked: &Walked, tally: &Tally) {
     }
     if tally.tasks == 0
         && tally.cron_jobs == 0
-        && framework_id(walked).is_none()
+        && walked.framework_id().is_none()
         && walked.db_statements == 0
     {
         found.add(
@@ -150,13 +150,13 @@ fn of_the_tasks(found: &mut ProblemList, walked: &Walked, tally: &Tally) {
 }
 
 pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
-    let mut found = ProblemList(Vec::new());
+    let mut found = ProblemList::default();
     let in_sql = walked.db_statements > 0;
     if walked.packed {
         let message = "it is compressed with gzip: unpack it (gunzip) before you stage it. The size here is the unpacked one";
         found.add(ProblemCode::Compressed, message);
     }
-    if framework_id(walked).is_none() {
+    if walked.framework_id().is_none() {
         let message = "it has no framework id; running tasks would be orphans of the old framework";
         found.add(
             ProblemCode::NoFrameworkId,
@@ -178,7 +178,7 @@ pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
         );
         found.add(ProblemCode::KeptInSql, message);
     }
-    if in_sql && walked.experimental_task_store {
+    if walked.has_tasks_in_sql() {
         found.add(
             ProblemCode::TasksInSql,
             "the scheduler loads tasks and cron jobs from the SQL statements, not the ones that are counted here",
@@ -192,11 +192,7 @@ pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
         );
         found.add(ProblemCode::UnknownTaskFields, message);
     }
-    if walked
-        .metadata
-        .as_ref()
-        .is_some_and(crate::types::SchedulerMetadata::is_restored)
-    {
+    if walked.is_restored() {
         found.add(
             ProblemCode::MadeByRestore,
             "it was written by the commit of a staged backup: it has the time of that backup, and does not name its writer",
@@ -217,13 +213,4 @@ pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
         found.add(ProblemCode::StoredJobs, message);
     }
     found.0
-}
-
-fn framework_id(walked: &Walked) -> Option<&str> {
-    walked
-        .metadata
-        .as_ref()?
-        .framework_id
-        .as_deref()
-        .filter(|id| !id.is_empty())
 }

@@ -37,8 +37,8 @@ mod walk;
 
 pub use entry::{WalkedEntry, walk_entry_from};
 pub use replica_file::{told_by_begin, told_by_end};
-pub use rows::{TaskRow, list_tasks, list_tasks_from};
-pub use source::{ELEMENT_BYTES_MAX, STREAM_BYTES_MAX};
+pub use rows::list_tasks;
+pub use source::ELEMENT_BYTES_MAX;
 pub use summary::*;
 pub use tally::{read_backup, read_backup_from};
 pub use transaction::{BriefOp, brief_operations};

@@ -16,10 +16,10 @@ const BUFFER_BYTES: usize = 128 << 10;
 pub const ELEMENT_BYTES_MAX: usize = 64 << 20;
 /// The largest stream, in bytes: seventy times a backup of a million tasks. This also stops at a device that never
 /// ends.
-pub const STREAM_BYTES_MAX: u64 = 64 << 30;
+const STREAM_BYTES_MAX: u64 = 64 << 30;
 
-pub(super) struct Source<R> {
-    read: Unpack<R>,
+pub(super) struct Source<'r> {
+    read: Unpack<&'r mut dyn Read>,
     buffer: Vec<u8>,
     start: usize,
     end: usize,
@@ -27,11 +27,10 @@ pub(super) struct Source<R> {
     offset: u64,
     over: bool,
     failed: Option<WalkError>,
-    element_max: usize,
 }
 
-impl<R: Read> Source<R> {
-    pub(super) fn new(read: R) -> Self {
+impl<'r> Source<'r> {
+    pub(super) fn new(read: &'r mut dyn Read) -> Self {
         Self {
             read: Unpack::New(read),
             buffer: vec![0; BUFFER_BYTES],
@@ -40,7 +39,6 @@ impl<R: Read> Source<R> {
             offset: 0,
             over: false,
             failed: None,
-            element_max: ELEMENT_BYTES_MAX,
         }
     }
 
@@ -80,13 +78,13 @@ impl<R: Read> Source<R> {
             self.start = 0;
         }
         if self.end == self.buffer.len() {
-            if self.end >= self.element_max {
+            if self.end >= ELEMENT_BYTES_MAX {
                 return Err(WalkError::ElementTooLarge {
                     at: self.offset,
-                    limit: self.element_max as u64,
+                    limit: ELEMENT_BYTES_MAX as u64,
                 });
             }
-            self.buffer.resize((self.end * 2).min(self.element_max), 0);
+            self.buffer.resize((self.end * 2).min(ELEMENT_BYTES_MAX), 0);
         }
         self.fill()
     }

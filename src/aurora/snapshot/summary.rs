@@ -19,7 +19,7 @@ pub const LISTED_MAX: usize = 10_000;
 pub const LISTED_BYTES_MAX: usize = 4 << 20;
 
 /// Tasks of one job, role, environment or host.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct JobCount {
     /// In an active state.
     pub active: u64,
@@ -65,7 +65,7 @@ pub struct CronBrief {
 }
 
 /// The quota of a role.
-#[derive(Clone, Debug, Default, PartialEq, PartialOrd, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuotaBrief {
     /// The role.
     pub role: String,

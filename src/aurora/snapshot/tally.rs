@@ -10,8 +10,8 @@ use super::summary::{
 use super::walk::{BriefSink, walk_from};
 use crate::brief::{TaskBrief, job_name};
 use crate::types::{
-    HostAttributes, HostMaintenanceRequest, JobUpdateDetails, JobUpdateStatus, MaintenanceMode,
-    QuotaConfiguration, ScheduleStatus, StoredCronJob, StoredJobUpdateDetails, locked_job,
+    HostAttributes, HostMaintenanceRequest, MaintenanceMode, QuotaConfiguration, ScheduleStatus,
+    StoredCronJob, StoredJobUpdateDetails, locked_job,
 };
 use crate::value::{Struct, Value};
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ pub fn read_backup_from(read: impl Read) -> BackupSummary {
     tally.finish();
     let fit = judge::fit(&walked, &tally, bits.seen);
     let warnings = judge::warnings(&walked, &tally);
-    let in_sql = walked.db_statements > 0;
+    let (in_sql, tasks_in_sql) = (walked.db_statements > 0, walked.has_tasks_in_sql());
     let metadata = walked.metadata.unwrap_or_default();
     BackupSummary {
         size: walked.size,
@@ -40,7 +40,7 @@ pub fn read_backup_from(read: impl Read) -> BackupSummary {
         },
         framework_id: metadata.framework_id,
         sql_statements: walked.db_statements,
-        tasks_in_sql: in_sql && walked.experimental_task_store,
+        tasks_in_sql,
         counts: tally.counts(in_sql),
         newest_event_ms: tally.newest_event_ms,
         lists: tally.lists(),
@@ -75,20 +75,11 @@ pub fn read_backup(bytes: &[u8]) -> BackupSummary {
 }
 
 /// The first entries of a list, and the number of the others.
+#[derive(Default)]
 struct LimitedList<T> {
     items: Vec<T>,
     bytes: usize,
     more: u64,
-}
-
-impl<T> Default for LimitedList<T> {
-    fn default() -> Self {
-        Self {
-            items: Vec::new(),
-            bytes: 0,
-            more: 0,
-        }
-    }
 }
 
 impl<T> LimitedList<T> {
@@ -102,6 +93,18 @@ impl<T> LimitedList<T> {
             self.more += 1;
         }
     }
+
+    /// Returns the number of all entries, listed or not.
+    fn count(&self) -> u64 {
+        self.items.len() as u64 + self.more
+    }
+}
+
+impl<T: Ord> LimitedList<T> {
+    fn sorted(mut self) -> Vec<T> {
+        self.items.sort_unstable();
+        self.items
+    }
 }
 
 #[derive(Default)]
@@ -111,12 +114,8 @@ pub(super) struct Tally {
     pub(super) cron_jobs: u64,
     /// Stored jobs that have no schedule.
     pub(super) jobs_not_cron: u64,
-    quotas: u64,
     hosts: u64,
     updates: u64,
-    updates_active: u64,
-    locks: u64,
-    maintenance_requests: u64,
     /// There are few states, so a list is fast enough.
     by_status: Vec<(ScheduleStatus, u64)>,
     other_statuses: u64,
@@ -173,9 +172,7 @@ impl BriefSink for Tally {
     fn cron_job(&mut self, job: StoredCronJob) {
         self.cron_jobs += 1;
         let config = job.job_configuration.unwrap_or_default();
-        let job = config.job_key().map(|key| key.to_string());
-        let job = job.unwrap_or_default();
-        let schedule = config.cron_schedule.unwrap_or_default();
+        let (job, schedule) = (config.name(), config.schedule().to_owned());
         self.jobs_not_cron += u64::from(schedule.is_empty());
         let bytes = job.len() + schedule.len();
         self.cron_list.add(
@@ -189,7 +186,6 @@ impl BriefSink for Tally {
     }
 
     fn quota(&mut self, quota: QuotaConfiguration) {
-        self.quotas += 1;
         let amounts = quota.quota.unwrap_or_default();
         let (cpus, ram_mb, disk_mb) = amounts.resources_flat();
         let bytes = quota.role.len();
@@ -218,19 +214,14 @@ impl BriefSink for Tally {
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
         self.updates += 1;
-        let status = update.details.as_ref().and_then(JobUpdateDetails::status);
-        if !status.is_some_and(JobUpdateStatus::is_active) {
+        let Some(status) = update.status().filter(|status| status.is_active()) else {
             return;
-        }
-        self.updates_active += 1;
-        let summary = update
-            .details
-            .and_then(|details| details.update?.summary)
-            .unwrap_or_default();
+        };
+        let summary = update.summary().cloned().unwrap_or_default();
         let brief = UpdateBrief {
             job: summary.job().map(ToString::to_string).unwrap_or_default(),
             id: summary.id().unwrap_or_default().to_owned(),
-            status: status.unwrap_or_default().to_string(),
+            status: status.to_string(),
             user: summary.user.unwrap_or_default(),
         };
         let bytes = brief.job.len() + brief.id.len() + brief.user.len();
@@ -238,7 +229,6 @@ impl BriefSink for Tally {
     }
 
     fn lock(&mut self, lock: Struct) {
-        self.locks += 1;
         let job = locked_job(&lock).unwrap_or_default();
         let user = lock.str(3).unwrap_or_default().to_owned();
         let bytes = job.len() + user.len();
@@ -253,7 +243,6 @@ impl BriefSink for Tally {
     }
 
     fn maintenance_request(&mut self, request: HostMaintenanceRequest) {
-        self.maintenance_requests += 1;
         let bytes = request.host.len();
         let brief = MaintenanceBrief {
             host: request.host,
@@ -298,22 +287,17 @@ impl Tally {
             tasks: self.tasks,
             active_tasks: self.active_tasks,
             cron_jobs: self.cron_jobs,
-            quotas: known(self.quotas, in_sql),
+            quotas: known(self.quota_list.count(), in_sql),
             host_attributes: known(self.hosts, in_sql),
             job_updates: known(self.updates, in_sql),
-            active_job_updates: known(self.updates, in_sql).map(|_| self.updates_active),
-            locks: known(self.locks, in_sql),
-            maintenance_requests: self.maintenance_requests,
+            active_job_updates: known(self.updates, in_sql).map(|_| self.update_list.count()),
+            locks: known(self.lock_list.count(), in_sql),
+            maintenance_requests: self.maintenance_list.count(),
         }
     }
 
     fn lists(mut self) -> BackupLists {
-        self.cron_list.items.sort_unstable();
         self.quota_list.items.sort_by(|a, b| a.role.cmp(&b.role));
-        self.update_list.items.sort_unstable();
-        self.host_list.items.sort_unstable();
-        self.lock_list.items.sort_unstable();
-        self.maintenance_list.items.sort_unstable();
         let mut by_status: BTreeMap<_, _> = self
             .by_status
             .into_iter()
@@ -342,12 +326,12 @@ impl Tally {
                 .by_job
                 .counts(|(role, environment, name)| job_name(role, environment, name)),
             by_host: self.by_host.counts(last_part),
-            cron_jobs: self.cron_list.items,
+            cron_jobs: self.cron_list.sorted(),
             quotas: self.quota_list.items,
-            active_updates: self.update_list.items,
-            draining_hosts: self.host_list.items,
-            locks: self.lock_list.items,
-            maintenance_requests: self.maintenance_list.items,
+            active_updates: self.update_list.sorted(),
+            draining_hosts: self.host_list.sorted(),
+            locks: self.lock_list.sorted(),
+            maintenance_requests: self.maintenance_list.sorted(),
         }
     }
 }

@@ -3,12 +3,12 @@
 //! The result is the same as from decoding the whole task: the last of repeated fields counts, and a field with another
 //! type than declared counts as missing.
 
-use super::unusual_fields::{ModelStruct, UnusualFields};
+use super::unusual_fields::UnusualFields;
 use crate::brief::TaskBrief;
 use crate::cursor::{Cursor, Skimmed};
 use crate::types::{
-    AssignedTask, ExecutorConfig, Identity, JobKey, Metadata, Resource, ScheduleStatus,
-    ScheduledTask, TaskConfig, TaskEvent,
+    AssignedTask, FlatAmounts, JobKey, Resource, ScheduleStatus, ScheduledTask, TaskConfig,
+    TaskEvent,
 };
 use crate::value::TType;
 
@@ -21,118 +21,63 @@ const ASSIGNED: usize = 2;
 const CONFIG: usize = 3;
 const INNER: usize = 4;
 
-#[derive(Default)]
-struct Assigned<'a> {
-    id: &'a str,
-    agent_id: Option<&'a str>,
-    host: Option<&'a str>,
-    instance: i32,
-    config: Config<'a>,
-}
-
-#[derive(Default)]
-struct Config<'a> {
-    job: Option<Key<'a>>,
-    role: Option<&'a str>,
-    environment: Option<&'a str>,
-    name: Option<&'a str>,
-    user: Option<&'a str>,
-    contact_email: Option<&'a str>,
-    is_service: bool,
-    tier: Option<&'a str>,
-    /// From the separate fields, up to 0.19.
-    flat: Amounts,
-    /// Of the resources, from 0.14.
-    resources: Amounts,
-}
-
-#[derive(Default)]
-struct Key<'a> {
-    role: &'a str,
-    environment: &'a str,
-    name: &'a str,
-}
-
-#[derive(Default)]
-struct Amounts {
-    cpus: Option<f64>,
-    ram_mb: Option<i64>,
-    disk_mb: Option<i64>,
-}
+/// Places of the structs of a task, for unusual fields.
+const IN_ASSIGNED: &str = "tasks/assignedTask";
+const IN_CONFIG: &str = "tasks/assignedTask/task";
+const IN_JOB: &str = "tasks/assignedTask/task/job";
+const IN_OWNER: &str = "tasks/assignedTask/task/owner";
+const IN_RESOURCE: &str = "tasks/assignedTask/task/resources";
+const IN_EXECUTOR: &str = "tasks/assignedTask/task/executorConfig";
+const IN_LABEL: &str = "tasks/assignedTask/task/metadata";
 
 /// Reads one task up to its closing byte.
 pub(super) fn task<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
-    let mut of = Assigned::default();
-    let mut status = ScheduleStatus::default();
-    let mut newest_event_ms = None;
-    let mut ancestor_id = None;
+    let mut task = TaskBrief::default();
+    let (mut status, mut newest_event_ms) = (ScheduleStatus::default(), None);
     while let Some(field) = cursor.field()? {
         match field {
-            (1, TType::Struct) => of = assigned(cursor, odd)?,
+            (1, TType::Struct) => task = assigned(cursor, odd)?,
             (2, TType::I32) => status = ScheduleStatus::from_code(cursor.i32()?),
             (3 | 6, TType::I32) => cursor.skip(TType::I32, TASK)?,
             (4, TType::List) => events(cursor, odd, &mut newest_event_ms)?,
-            (5, TType::String) => ancestor_id = cursor.text()?.or(ancestor_id),
-            _ => odd.skip(cursor, ModelStruct::Task, ScheduledTask::IDS, field, TASK)?,
+            (5, TType::String) => cursor.skip_text()?,
+            _ => odd.skip(cursor, "tasks", ScheduledTask::IDS, field, TASK)?,
         }
     }
-    let config = of.config;
-    let job = match (config.job, config.role, config.environment, config.name) {
-        (Some(job), ..) => job,
-        (None, Some(role), Some(environment), Some(name)) => Key {
-            role,
-            environment,
-            name,
-        },
-        _ => Key::default(),
-    };
     Ok(TaskBrief {
-        id: of.id,
-        role: job.role,
-        environment: job.environment,
-        name: job.name,
-        instance: of.instance,
         status,
-        host: of.host,
-        agent_id: of.agent_id,
-        ancestor_id,
-        contact_email: config.contact_email,
-        user: config.user,
-        is_service: config.is_service,
-        tier: config.tier,
-        cpus: config.resources.cpus.or(config.flat.cpus),
-        ram_mb: config.resources.ram_mb.or(config.flat.ram_mb),
-        disk_mb: config.resources.disk_mb.or(config.flat.disk_mb),
         newest_event_ms,
+        ..task
     })
 }
 
-fn assigned<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<Assigned<'a>> {
-    let mut of = Assigned::default();
+fn assigned<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
+    let mut task = TaskBrief::default();
+    let (mut id, mut agent_id, mut host, mut instance) = ("", None, None, 0);
     while let Some(field) = cursor.field()? {
         match field {
-            (1, TType::String) => of.id = cursor.text()?.unwrap_or(of.id),
-            (2, TType::String) => of.agent_id = cursor.text()?.or(of.agent_id),
-            (3, TType::String) => of.host = cursor.text()?.or(of.host),
-            (4, TType::Struct) => of.config = config(cursor, odd)?,
+            (1, TType::String) => id = cursor.text()?.unwrap_or(id),
+            (2, TType::String) => agent_id = cursor.text()?.or(agent_id),
+            (3, TType::String) => host = cursor.text()?.or(host),
+            (4, TType::Struct) => task = config(cursor, odd)?,
             (5, TType::Map) => ports(cursor, odd)?,
-            (6, TType::I32) => of.instance = cursor.i32()?,
-            _ => odd.skip(
-                cursor,
-                ModelStruct::AssignedTask,
-                AssignedTask::IDS,
-                field,
-                ASSIGNED,
-            )?,
+            (6, TType::I32) => instance = cursor.i32()?,
+            _ => odd.skip(cursor, IN_ASSIGNED, AssignedTask::IDS, field, ASSIGNED)?,
         }
     }
-    Ok(of)
+    Ok(TaskBrief {
+        id,
+        instance,
+        host,
+        agent_id,
+        ..task
+    })
 }
 
 fn ports(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<()> {
     let (key, value, count) = cursor.map_head()?;
     if count > 0 && (key, value) != (TType::String, TType::I32) {
-        odd.mistyped.add(ModelStruct::AssignedTask, 5);
+        odd.mistyped.add(IN_ASSIGNED, 5);
     }
     for _ in 0..count {
         cursor.skip(key, CONFIG)?;
@@ -141,43 +86,70 @@ fn ports(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<()> {
     Ok(())
 }
 
-fn config<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<Config<'a>> {
-    let mut of = Config::default();
+fn config<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
+    let mut task = TaskBrief::default();
+    // Older releases have separate fields for the job and for the amounts. The newer forms count more.
+    let (mut job, mut role, mut environment, mut name) = (None, None, None, None);
+    let mut amounts = FlatAmounts::default();
     while let Some(field) = cursor.field()? {
         match field {
-            (3, TType::String) => of.name = cursor.text()?.or(of.name),
-            (7, TType::Bool) => of.is_service = cursor.u8()? != 0,
-            (8, TType::Double) => of.flat.cpus = Some(cursor.f64()?),
-            (9, TType::I64) => of.flat.ram_mb = Some(cursor.i64()?),
-            (10, TType::I64) => of.flat.disk_mb = Some(cursor.i64()?),
-            (11 | 13, TType::I32) | (18, TType::Bool) => cursor.skip(field.1, CONFIG)?,
-            (17, TType::Struct) => (of.role, of.user) = owner(cursor, odd)?,
-            (21, TType::Set) => named_ports(cursor, odd)?,
-            (23, TType::String) => of.contact_email = cursor.text()?.or(of.contact_email),
-            (25, TType::Struct) => texts(
-                cursor,
-                odd,
-                ModelStruct::ExecutorConfig,
-                ExecutorConfig::IDS,
-            )?,
-            (26, TType::String) => of.environment = cursor.text()?.or(of.environment),
-            (27, TType::Set) => labels(cursor, odd)?,
-            (28, TType::Struct) => of.job = Some(job_key(cursor, odd)?),
-            (30, TType::String) => of.tier = cursor.text()?.or(of.tier),
-            (32, TType::Set) => of.resources = resources(cursor, odd)?.unwrap_or(of.resources),
-            (20 | 22 | 24 | 29 | 33..=35, ttype) => cursor.skip(ttype, CONFIG)?,
-            _ => odd.skip(
-                cursor,
-                ModelStruct::TaskConfig,
-                TaskConfig::IDS,
-                field,
-                CONFIG,
-            )?,
+            (3, TType::String) => name = cursor.text()?.or(name),
+            (7, TType::Bool) => task.is_service = cursor.u8()? != 0,
+            (8, TType::Double) => task.cpus = Some(cursor.f64()?),
+            (9, TType::I64) => task.ram_mb = Some(cursor.i64()?),
+            (10, TType::I64) => task.disk_mb = Some(cursor.i64()?),
+            (11 | 13, TType::I32) | (18, TType::Bool) | (20 | 22 | 24 | 29 | 33..=35, _) => {
+                cursor.skip(field.1, CONFIG)?;
+            }
+            (17, TType::Struct) => (role, task.user) = owner(cursor, odd)?,
+            (21, TType::Set) => {
+                let count = items(cursor, odd, TType::String, (IN_CONFIG, 21), INNER)?;
+                cursor.skip_items(TType::String, count.unwrap_or(0), INNER)?;
+            }
+            (23, TType::String) => task.contact_email = cursor.text()?.or(task.contact_email),
+            (25, TType::Struct) => skip_two_texts(cursor, odd, IN_EXECUTOR)?,
+            (26, TType::String) => environment = cursor.text()?.or(environment),
+            (27, TType::Set) => {
+                for _ in 0..items(cursor, odd, TType::Struct, (IN_CONFIG, 27), INNER)?.unwrap_or(0)
+                {
+                    skip_two_texts(cursor, odd, IN_LABEL)?;
+                }
+            }
+            (28, TType::Struct) => job = Some(job_key(cursor, odd)?),
+            (30, TType::String) => cursor.skip_text()?,
+            (32, TType::Set) => amounts = resources(cursor, odd)?.unwrap_or(amounts),
+            _ => odd.skip(cursor, IN_CONFIG, TaskConfig::IDS, field, CONFIG)?,
         }
     }
-    Ok(of)
+    [task.role, task.environment, task.name] = job
+        .or_else(|| Some([role?, environment?, name?]))
+        .unwrap_or_default();
+    task.cpus = amounts.0.or(task.cpus);
+    task.ram_mb = amounts.1.or(task.ram_mb);
+    task.disk_mb = amounts.2.or(task.disk_mb);
+    Ok(task)
 }
 
+/// Reads the head of a list or set, and returns the number of its elements. If they have another type than `wanted`,
+/// it counts the field as mistyped, skips the elements, and returns `None`.
+#[inline]
+fn items(
+    cursor: &mut Cursor<'_>,
+    odd: &mut UnusualFields,
+    wanted: TType,
+    (place, id): (&'static str, i16),
+    depth: usize,
+) -> Skimmed<Option<usize>> {
+    let (elem, count) = cursor.seq_head()?;
+    if count == 0 || elem == wanted {
+        return Ok(Some(count));
+    }
+    odd.mistyped.add(place, id);
+    cursor.skip_items(elem, count, depth)?;
+    Ok(None)
+}
+
+/// Returns role and user.
 fn owner<'a>(
     cursor: &mut Cursor<'a>,
     odd: &mut UnusualFields,
@@ -187,89 +159,61 @@ fn owner<'a>(
         match field {
             (1, TType::String) => role = cursor.text()?.or(role),
             (2, TType::String) => user = cursor.text()?.or(user),
-            _ => odd.skip(cursor, ModelStruct::Identity, Identity::IDS, field, INNER)?,
+            _ => odd.skip(cursor, IN_OWNER, &[1, 2], field, INNER)?,
         }
     }
     Ok((role, user))
 }
 
-fn job_key<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<Key<'a>> {
-    let mut key = Key::default();
+fn job_key<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<[&'a str; 3]> {
+    let [mut role, mut environment, mut name] = [""; 3];
     while let Some(field) = cursor.field()? {
         match field {
-            (1, TType::String) => key.role = cursor.text()?.unwrap_or(key.role),
-            (2, TType::String) => key.environment = cursor.text()?.unwrap_or(key.environment),
-            (3, TType::String) => key.name = cursor.text()?.unwrap_or(key.name),
-            _ => odd.skip(cursor, ModelStruct::JobKey, JobKey::IDS, field, INNER)?,
+            (1, TType::String) => role = cursor.text()?.unwrap_or(role),
+            (2, TType::String) => environment = cursor.text()?.unwrap_or(environment),
+            (3, TType::String) => name = cursor.text()?.unwrap_or(name),
+            _ => odd.skip(cursor, IN_JOB, JobKey::IDS, field, INNER)?,
         }
     }
-    Ok(key)
+    Ok([role, environment, name])
 }
 
-fn named_ports(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<()> {
-    let (elem, count) = cursor.seq_head()?;
-    if count > 0 && elem != TType::String {
-        odd.mistyped.add(ModelStruct::TaskConfig, 21);
-    }
-    cursor.skip_items(elem, count, INNER)
-}
-
-fn labels(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<()> {
-    let (elem, count) = cursor.seq_head()?;
-    if count > 0 && elem != TType::Struct {
-        odd.mistyped.add(ModelStruct::TaskConfig, 27);
-        return cursor.skip_items(elem, count, INNER);
-    }
-    (0..count).try_for_each(|_| texts(cursor, odd, ModelStruct::Label, Metadata::IDS))
-}
-
-/// Skips a struct whose declared fields are all texts.
-fn texts(
+/// Skips a struct whose declared fields are the texts 1 and 2.
+fn skip_two_texts(
     cursor: &mut Cursor<'_>,
     odd: &mut UnusualFields,
-    place: ModelStruct,
-    declared: &[i16],
+    place: &'static str,
 ) -> Skimmed<()> {
     while let Some(field) = cursor.field()? {
         match field {
             (1 | 2, TType::String) => cursor.skip_text()?,
-            _ => odd.skip(cursor, place, declared, field, INNER)?,
+            _ => odd.skip(cursor, place, &[1, 2], field, INNER)?,
         }
     }
     Ok(())
 }
 
 /// Returns the first amount of each kind in a set of resources. `None` if it is not a set of structs.
-fn resources(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<Option<Amounts>> {
-    let (elem, count) = cursor.seq_head()?;
-    if count > 0 && elem != TType::Struct {
-        odd.mistyped.add(ModelStruct::TaskConfig, 32);
-        cursor.skip_items(elem, count, INNER)?;
+fn resources(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<Option<FlatAmounts>> {
+    let Some(count) = items(cursor, odd, TType::Struct, (IN_CONFIG, 32), INNER)? else {
         return Ok(None);
-    }
-    let mut amounts = Amounts::default();
+    };
+    let mut first = FlatAmounts::default();
     for _ in 0..count {
-        let one = resource(cursor, odd)?;
-        amounts.cpus = amounts.cpus.or(one.cpus);
-        amounts.ram_mb = amounts.ram_mb.or(one.ram_mb);
-        amounts.disk_mb = amounts.disk_mb.or(one.disk_mb);
-    }
-    Ok(Some(amounts))
-}
-
-fn resource(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<Amounts> {
-    let mut one = Amounts::default();
-    while let Some(field) = cursor.field()? {
-        match field {
-            (1, TType::Double) => one.cpus = Some(cursor.f64()?),
-            (2, TType::I64) => one.ram_mb = Some(cursor.i64()?),
-            (3, TType::I64) => one.disk_mb = Some(cursor.i64()?),
-            (4, TType::String) => cursor.skip_text()?,
-            (5, TType::I64) => cursor.skip(TType::I64, INNER)?,
-            _ => odd.skip(cursor, ModelStruct::Resource, Resource::IDS, field, INNER)?,
+        let (mut cpus, mut ram_mb, mut disk_mb) = (None, None, None);
+        while let Some(field) = cursor.field()? {
+            match field {
+                (1, TType::Double) => cpus = Some(cursor.f64()?),
+                (2, TType::I64) => ram_mb = Some(cursor.i64()?),
+                (3, TType::I64) => disk_mb = Some(cursor.i64()?),
+                (4, TType::String) => cursor.skip_text()?,
+                (5, TType::I64) => cursor.skip(TType::I64, INNER)?,
+                _ => odd.skip(cursor, IN_RESOURCE, Resource::IDS, field, INNER)?,
+            }
         }
+        first = (first.0.or(cpus), first.1.or(ram_mb), first.2.or(disk_mb));
     }
-    Ok(one)
+    Ok(Some(first))
 }
 
 /// Sets the time of the newest event, if this is a list of events.
@@ -278,11 +222,9 @@ fn events(
     odd: &mut UnusualFields,
     newest: &mut Option<i64>,
 ) -> Skimmed<()> {
-    let (elem, count) = cursor.seq_head()?;
-    if count > 0 && elem != TType::Struct {
-        odd.mistyped.add(ModelStruct::Task, 4);
-        return cursor.skip_items(elem, count, ASSIGNED);
-    }
+    let Some(count) = items(cursor, odd, TType::Struct, ("tasks", 4), ASSIGNED)? else {
+        return Ok(());
+    };
     *newest = None;
     for _ in 0..count {
         *newest = (*newest).max(Some(event(cursor, odd)?));
@@ -297,13 +239,7 @@ fn event(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<i64> {
             (1, TType::I64) => timestamp_ms = cursor.i64()?,
             (2, TType::I32) => cursor.skip(TType::I32, CONFIG)?,
             (3 | 4, TType::String) => cursor.skip_text()?,
-            _ => odd.skip(
-                cursor,
-                ModelStruct::TaskEvent,
-                TaskEvent::IDS,
-                field,
-                CONFIG,
-            )?,
+            _ => odd.skip(cursor, "tasks/taskEvents", TaskEvent::IDS, field, CONFIG)?,
         }
     }
     Ok(timestamp_ms)

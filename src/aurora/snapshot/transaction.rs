@@ -35,53 +35,55 @@ fn transaction<'a>(
     cursor: &mut Cursor<'a>,
     odd: &mut UnusualFields,
 ) -> Skimmed<Option<Vec<BriefOp<'a>>>> {
-    if cursor.field()? != Some((2, TType::Struct)) || cursor.field()? != Some((1, TType::List)) {
+    let Some(found) = structs(cursor, odd, 2, TType::List, operation)? else {
         return Ok(None);
-    }
-    let (elem, count) = cursor.seq_head()?;
-    if elem != TType::Struct {
-        return Ok(None);
-    }
-    let mut found = Vec::with_capacity(count.min(AT_ONCE));
-    for _ in 0..count {
-        found.push(operation(cursor, odd)?);
-    }
+    };
     if cursor.field()? != Some((2, TType::I32)) {
         return Ok(None);
     }
     cursor.i32()?;
-    let ends = cursor.field()?.is_none() && cursor.field()?.is_none();
-    Ok(ends.then_some(found))
+    Ok(ends_twice(cursor)?.then_some(found))
+}
+
+/// Reads the start of a union whose `member` has a list or set of structs as field 1. `None` for any other form.
+fn structs<'a, T>(
+    cursor: &mut Cursor<'a>,
+    odd: &mut UnusualFields,
+    member: i16,
+    container: TType,
+    read: impl Fn(&mut Cursor<'a>, &mut UnusualFields) -> Skimmed<T>,
+) -> Skimmed<Option<Vec<T>>> {
+    if cursor.field()? != Some((member, TType::Struct)) || cursor.field()? != Some((1, container)) {
+        return Ok(None);
+    }
+    let (TType::Struct, count) = cursor.seq_head()? else {
+        return Ok(None);
+    };
+    let mut found = Vec::with_capacity(count.min(AT_ONCE));
+    for _ in 0..count {
+        found.push(read(cursor, odd)?);
+    }
+    Ok(Some(found))
+}
+
+/// Returns whether the member and its union end here.
+fn ends_twice(cursor: &mut Cursor<'_>) -> Skimmed<bool> {
+    Ok(cursor.field()?.is_none() && cursor.field()?.is_none())
 }
 
 fn operation<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<BriefOp<'a>> {
-    if let Some(tasks) = cursor.if_there(|cursor| tasks(cursor, odd))? {
+    let start = cursor.clone();
+    if let Some(tasks) = structs(cursor, odd, 6, TType::Set, task::task)?
+        && ends_twice(cursor)?
+    {
         return Ok(BriefOp::Tasks(tasks));
     }
+    // It does more than save tasks, or something else.
+    *cursor = start;
     let fields = Reader::new(cursor.of_struct(0)?)
         .structure()
         .map_err(Stop::Bad)?;
     Ok(BriefOp::Other(Op::of(fields)))
-}
-
-/// Reads an operation that only saves tasks.
-fn tasks<'a>(
-    cursor: &mut Cursor<'a>,
-    odd: &mut UnusualFields,
-) -> Skimmed<Option<Vec<TaskBrief<'a>>>> {
-    if cursor.field()? != Some((6, TType::Struct)) || cursor.field()? != Some((1, TType::Set)) {
-        return Ok(None);
-    }
-    let (elem, count) = cursor.seq_head()?;
-    if elem != TType::Struct {
-        return Ok(None);
-    }
-    let mut found = Vec::with_capacity(count.min(AT_ONCE));
-    for _ in 0..count {
-        found.push(task::task(cursor, odd)?);
-    }
-    let ends = cursor.field()?.is_none() && cursor.field()?.is_none();
-    Ok(ends.then_some(found))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Counts the fields that do not match the model, by their places.
 
 use crate::cursor::{Cursor, Skimmed};
-use crate::value::TType;
+use crate::value::{Struct, TType, Value};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ impl From<Counts> for FieldCounts {
         let by_place = counts
             .fields
             .into_iter()
-            .map(|(place, id, count)| (format!("{}/{id}", place.path()), count));
+            .map(|(place, id, count)| (format!("{place}/{id}"), count));
         Self {
             total: counts.total,
             by_place: by_place.collect(),
@@ -49,78 +49,27 @@ impl From<Counts> for FieldCounts {
     }
 }
 
-/// A struct of the model.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ModelStruct {
-    Host,
-    Task,
-    AssignedTask,
-    TaskConfig,
-    TaskEvent,
-    JobKey,
-    Identity,
-    Resource,
-    ExecutorConfig,
-    Label,
-    CronJob,
-    JobConfiguration,
-    CronTaskConfig,
-    Metadata,
-    Quota,
-    QuotaAmounts,
-    JobUpdate,
-    JobUpdateDetails,
-    JobUpdateSummary,
-    MaintenanceRequest,
-}
-
-impl ModelStruct {
-    const fn path(self) -> &'static str {
-        match self {
-            Self::Host => "hostAttributes",
-            Self::Task => "tasks",
-            Self::AssignedTask => "tasks/assignedTask",
-            Self::TaskConfig => "tasks/assignedTask/task",
-            Self::TaskEvent => "tasks/taskEvents",
-            Self::JobKey => "tasks/assignedTask/task/job",
-            Self::Identity => "tasks/assignedTask/task/owner",
-            Self::Resource => "tasks/assignedTask/task/resources",
-            Self::ExecutorConfig => "tasks/assignedTask/task/executorConfig",
-            Self::Label => "tasks/assignedTask/task/metadata",
-            Self::CronJob => "cronJobs",
-            Self::JobConfiguration => "cronJobs/jobConfiguration",
-            Self::CronTaskConfig => "cronJobs/jobConfiguration/taskConfig",
-            Self::Metadata => "schedulerMetadata",
-            Self::Quota => "quotaConfigurations",
-            Self::QuotaAmounts => "quotaConfigurations/quota",
-            Self::JobUpdate => "jobUpdateDetails",
-            Self::JobUpdateDetails => "jobUpdateDetails/details",
-            Self::JobUpdateSummary => "jobUpdateDetails/details/update/summary",
-            Self::MaintenanceRequest => "hostMaintenanceRequests",
-        }
-    }
-}
-
 /// Fields by place and id, small enough to be stored for each element.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Default)]
 pub(super) struct Counts {
     total: u64,
-    fields: Vec<(ModelStruct, i16, u64)>,
+    fields: Vec<(&'static str, i16, u64)>,
 }
 
 impl Counts {
-    pub(super) fn add(&mut self, place: ModelStruct, id: i16) {
+    /// Counts a field. `place` is the path of its struct, as in [`FieldCounts`].
+    pub(super) fn add(&mut self, place: &'static str, id: i16) {
         self.total += 1;
         self.add_to(place, id, 1);
     }
 
-    fn add_to(&mut self, place: ModelStruct, id: i16, more: u64) {
+    fn add_to(&mut self, place: &'static str, id: i16, more: u64) {
         let room = self.fields.len() < FIELDS_MAX;
-        let known = self
+        match self
             .fields
             .iter_mut()
-            .find(|(at, field, _)| (*at, *field) == (place, id));
-        match known {
+            .find(|known| known.1 == id && known.0 == place)
+        {
             Some((_, _, count)) => *count += more,
             None if room => self.fields.push((place, id, more)),
             None => {}
@@ -136,7 +85,7 @@ impl Counts {
 }
 
 /// Fields and values that do not match the model.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Default)]
 pub(super) struct UnusualFields {
     pub(super) unknown: Counts,
     pub(super) mistyped: Counts,
@@ -148,7 +97,7 @@ impl UnusualFields {
     pub(super) fn skip(
         &mut self,
         cursor: &mut Cursor<'_>,
-        place: ModelStruct,
+        place: &'static str,
         declared: &[i16],
         (id, ttype): (i16, TType),
         depth: usize,
@@ -162,10 +111,15 @@ impl UnusualFields {
         cursor.skip(ttype, depth)
     }
 
-    /// Clears all counts, because the element is read again.
-    pub(super) fn clear(&mut self) {
-        if *self != Self::default() {
-            *self = Self::default();
+    /// Checks the fields of a struct that were not decoded. A declared id is there because its type was wrong; invalid
+    /// texts are reported elsewhere.
+    pub(super) fn check(&mut self, place: &'static str, other: &Struct, declared: &[i16]) {
+        for (id, value) in &other.fields {
+            if !declared.contains(id) {
+                self.unknown.add(place, *id);
+            } else if !matches!(value, Value::Binary(_)) {
+                self.mistyped.add(place, *id);
+            }
         }
     }
 

@@ -4,7 +4,7 @@
     reason = "a method's path is not general over both lifetimes"
 )]
 
-use super::elements::Element;
+use super::elements::{self, Decode};
 use super::source::Source;
 use super::task;
 use super::unusual_fields::{FieldCounts, UnusualFields};
@@ -28,41 +28,13 @@ const STRANGE_FIELDS_MAX: usize = 64;
 
 /// Receives the elements that [`walk_from`] finds, in the order of the file. Only tasks are shortened.
 pub trait BriefSink {
-    /// The sink for everything except tasks that this one does not handle itself.
-    fn others(&mut self) -> Option<&mut dyn BriefSink> {
-        None
-    }
     fn task(&mut self, _task: &TaskBrief<'_>) {}
-    fn cron_job(&mut self, job: StoredCronJob) {
-        if let Some(sink) = self.others() {
-            sink.cron_job(job);
-        }
-    }
-    fn quota(&mut self, quota: QuotaConfiguration) {
-        if let Some(sink) = self.others() {
-            sink.quota(quota);
-        }
-    }
-    fn host(&mut self, host: HostAttributes) {
-        if let Some(sink) = self.others() {
-            sink.host(host);
-        }
-    }
-    fn job_update(&mut self, update: StoredJobUpdateDetails) {
-        if let Some(sink) = self.others() {
-            sink.job_update(update);
-        }
-    }
-    fn lock(&mut self, lock: Struct) {
-        if let Some(sink) = self.others() {
-            sink.lock(lock);
-        }
-    }
-    fn maintenance_request(&mut self, request: HostMaintenanceRequest) {
-        if let Some(sink) = self.others() {
-            sink.maintenance_request(request);
-        }
-    }
+    fn cron_job(&mut self, _job: StoredCronJob) {}
+    fn quota(&mut self, _quota: QuotaConfiguration) {}
+    fn host(&mut self, _host: HostAttributes) {}
+    fn job_update(&mut self, _update: StoredJobUpdateDetails) {}
+    fn lock(&mut self, _lock: Struct) {}
+    fn maintenance_request(&mut self, _request: HostMaintenanceRequest) {}
 }
 
 /// The reason why reading ended early.
@@ -132,24 +104,51 @@ pub struct Walked {
     pub error: Option<WalkError>,
 }
 
+impl Walked {
+    /// Returns the framework id, unless it is empty.
+    pub(crate) fn framework_id(&self) -> Option<String> {
+        self.metadata
+            .as_ref()?
+            .framework_id
+            .clone()
+            .filter(|id| !id.is_empty())
+    }
+
+    pub(crate) fn build_version(&self) -> Option<String> {
+        self.metadata.as_ref()?.build_version().map(str::to_owned)
+    }
+
+    /// Returns whether the commit of a staged backup wrote it.
+    pub(crate) fn is_restored(&self) -> bool {
+        self.metadata
+            .as_ref()
+            .is_some_and(SchedulerMetadata::is_restored)
+    }
+
+    /// Returns whether a scheduler loads tasks and cron jobs from the SQL statements.
+    pub(crate) fn has_tasks_in_sql(&self) -> bool {
+        self.db_statements > 0 && self.experimental_task_store
+    }
+}
+
 /// Reads a snapshot to its end or to the first byte that cannot be decoded, and then the rest of the stream.
-pub fn walk_from(read: impl Read, sink: &mut dyn BriefSink) -> Walked {
-    let mut walk = Walk::new(read, sink);
+pub fn walk_from(mut read: impl Read, sink: &mut dyn BriefSink) -> Walked {
+    let mut walk = Walk::new(&mut read, sink);
     let error = walk.fields().err();
     walk.finish(error)
 }
 
-pub(super) struct Walk<'s, R> {
-    pub(super) source: Source<R>,
-    pub(super) sink: &'s mut dyn BriefSink,
+pub(super) struct Walk<'s> {
+    source: Source<'s>,
+    sink: &'s mut dyn BriefSink,
     walked: Walked,
     odd: UnusualFields,
     /// Unusual fields of the current element. They are separate, because the element may be read again.
     of_one: UnusualFields,
 }
 
-impl<'s, R: Read> Walk<'s, R> {
-    pub(super) fn new(read: R, sink: &'s mut dyn BriefSink) -> Self {
+impl<'s> Walk<'s> {
+    pub(super) fn new(read: &'s mut dyn Read, sink: &'s mut dyn BriefSink) -> Self {
         Self {
             source: Source::new(read),
             sink,
@@ -202,20 +201,20 @@ impl<'s, R: Read> Walk<'s, R> {
                 (1, TType::I64) => {
                     self.walked.timestamp_ms = Some(i64::from_be_bytes(self.source.take()?));
                 }
-                (3, TType::Set) => self.each(id, |walk, host| walk.sink.host(host))?,
+                (3, TType::Set) => self.each(id, elements::host)?,
                 (4, TType::Set) => self.tasks()?,
-                (5, TType::Set) => self.each(id, |walk, job| walk.sink.cron_job(job))?,
-                (6, TType::Struct) => self.walked.metadata = Some(self.decoded(1)?),
-                (8, TType::Set) => self.each(id, |walk, quota| walk.sink.quota(quota))?,
-                (9, TType::Set) => self.each(id, |walk, lock| walk.sink.lock(lock))?,
-                (10, TType::Set) => self.each(id, |walk, update| walk.sink.job_update(update))?,
-                (11, TType::List) => self.statements()?,
+                (5, TType::Set) => self.each(id, elements::cron_job)?,
+                (6, TType::Struct) => self.metadata()?,
+                (8, TType::Set) => self.each(id, elements::quota)?,
+                (9, TType::Set) => self.each(id, |lock, _, sink| sink.lock(lock))?,
+                (10, TType::Set) => self.each(id, elements::job_update)?,
+                (11, TType::List) => {
+                    self.walked.db_statements += self.skip_list(id, TType::String)?;
+                }
                 (12, TType::Bool) => {
                     self.walked.experimental_task_store = self.source.take::<1>()? != [0];
                 }
-                (13, TType::Set) => {
-                    self.each(id, |walk, request| walk.sink.maintenance_request(request))?;
-                }
+                (13, TType::Set) => self.each(id, elements::maintenance_request)?,
                 _ => {
                     self.strange_field(id);
                     self.skip(ttype)?;
@@ -235,43 +234,48 @@ impl<'s, R: Read> Walk<'s, R> {
 
     /// Calls `read` for an element in the window. If bytes are missing, it calls `read` again from the start of the
     /// element, with a larger window.
-    pub(super) fn skimmed<T>(
+    fn skimmed<T>(
         &mut self,
         mut read: impl FnMut(&mut Cursor<'_>) -> Skimmed<T>,
     ) -> Result<T, WalkError> {
         self.element(|cursor, _, _| read(cursor))
     }
 
-    /// Reads the head of a set or list, and returns whether its elements have the expected type.
-    pub(super) fn head(
-        &mut self,
-        id: i16,
-        wanted: TType,
-    ) -> Result<(TType, usize, bool), WalkError> {
+    /// Reads the head of a set or list, and returns the number of its elements. If they have another type than
+    /// `wanted`, it skips them and returns 0.
+    pub(super) fn head(&mut self, id: i16, wanted: TType) -> Result<usize, WalkError> {
         let (elem, count) = self.skimmed(|cursor| cursor.seq_head())?;
-        let right = count == 0 || elem == wanted;
-        if !right {
-            self.strange_field(id);
+        if count == 0 || elem == wanted {
+            return Ok(count);
         }
-        Ok((elem, count, right))
+        self.strange_field(id);
+        self.skip_items(elem, count)?;
+        Ok(0)
+    }
+
+    /// Skips a list, and returns how many elements of this type it has.
+    pub(super) fn skip_list(&mut self, id: i16, elem: TType) -> Result<u64, WalkError> {
+        let count = self.head(id, elem)?;
+        self.skip_items(elem, count)?;
+        Ok(count as u64)
     }
 
     fn tasks(&mut self) -> Result<(), WalkError> {
-        let (elem, count, right) = self.head(4, TType::Struct)?;
-        if !right {
-            return self.skip_items(elem, count);
-        }
-        for _ in 0..count {
-            self.task()?;
+        for _ in 0..self.head(4, TType::Struct)? {
+            self.element(|cursor, odd, sink| {
+                sink.task(&task::task(cursor, odd)?);
+                Ok(())
+            })?;
         }
         Ok(())
     }
 
-    fn task(&mut self) -> Result<(), WalkError> {
-        self.element(|cursor, odd, sink| {
-            sink.task(&task::task(cursor, odd)?);
-            Ok(())
-        })
+    fn metadata(&mut self) -> Result<(), WalkError> {
+        let metadata = SchedulerMetadata::from_struct(self.decoded(1)?);
+        self.odd
+            .check("schedulerMetadata", &metadata.other, SchedulerMetadata::IDS);
+        self.walked.metadata = Some(metadata);
+        Ok(())
     }
 
     /// Calls `read` once the whole element is in the window.
@@ -291,7 +295,7 @@ impl<'s, R: Read> Walk<'s, R> {
                 }
                 Err(Stop::Bad(error)) => return Err(error.into()),
                 Err(Stop::More { at, needed }) => {
-                    self.of_one.clear();
+                    self.of_one = UnusualFields::default();
                     if !self.source.more()? {
                         return Err(TBinaryError::Truncated { at, needed }.into());
                     }
@@ -300,43 +304,24 @@ impl<'s, R: Read> Walk<'s, R> {
         }
     }
 
-    fn each<T: Element>(
-        &mut self,
-        id: i16,
-        mut take: impl FnMut(&mut Self, T),
-    ) -> Result<(), WalkError> {
-        let (elem, count, right) = self.head(id, TType::Struct)?;
-        if !right {
-            return self.skip_items(elem, count);
-        }
-        for _ in 0..count {
-            let element = self.decoded(2)?;
-            take(self, element);
+    fn each(&mut self, id: i16, decode: Decode) -> Result<(), WalkError> {
+        for _ in 0..self.head(id, TType::Struct)? {
+            decode(self.decoded(2)?, &mut self.odd, self.sink);
         }
         Ok(())
     }
 
     /// Decodes a whole struct, `depth` levels below the snapshot.
-    fn decoded<T: Element>(&mut self, depth: usize) -> Result<T, WalkError> {
+    fn decoded(&mut self, depth: usize) -> Result<Struct, WalkError> {
         let at = self.source.offset();
         let fields = self.skimmed(|cursor| {
             let bytes = cursor.of_struct(depth)?;
             Ok(Reader::with_limit(bytes, ELEMENT_VALUES_MAX).structure())
         })?;
-        let fields = fields.map_err(|error| match error {
+        fields.map_err(|error| match error {
             TBinaryError::TooMany { limit, .. } => WalkError::TooManyValues { at, limit },
             other => other.into(),
-        })?;
-        let element = T::of(fields);
-        element.find_unusual(&mut self.odd);
-        Ok(element)
-    }
-
-    fn statements(&mut self) -> Result<(), WalkError> {
-        let (elem, count, right) = self.head(11, TType::String)?;
-        self.skip_items(elem, count)?;
-        self.walked.db_statements += if right { count as u64 } else { 0 };
-        Ok(())
+        })
     }
 
     fn strange_field(&mut self, id: i16) {
@@ -367,7 +352,7 @@ impl<'s, R: Read> Walk<'s, R> {
         }
     }
 
-    pub(super) fn skip_items(&mut self, elem: TType, count: usize) -> Result<(), WalkError> {
+    fn skip_items(&mut self, elem: TType, count: usize) -> Result<(), WalkError> {
         for _ in 0..count {
             match elem {
                 TType::String => self.skip_text()?,

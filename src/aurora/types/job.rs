@@ -1,6 +1,6 @@
 //! Jobs, quotas, hosts and updates.
 
-use super::task::{Identity, JobKey, Metadata, Resource, TaskConfig, flat_amounts};
+use super::task::{FlatAmounts, Identity, JobKey, Metadata, Resource, TaskConfig, flat_amounts};
 use crate::schema::{SetOf, thrift_enum, thrift_struct};
 use crate::value::Struct;
 
@@ -88,14 +88,10 @@ thrift_struct! {
         9 key: Option<JobKey>,
     }
 
-    /// A role with its numbers of jobs.
+    /// A role that has jobs.
     RoleSummary {
         /// The role.
         1 role: String,
-        /// Jobs with tasks.
-        2 job_count: i32,
-        /// Cron jobs.
-        3 cron_job_count: i32,
     }
 
     /// Amounts of resources.
@@ -272,7 +268,7 @@ impl JobUpdateQuery {
 impl ResourceAggregate {
     /// Returns cores, memory in MiB and disk in MiB, from the fields that the release used. `None` if they are
     /// missing.
-    pub fn resources_flat(&self) -> (Option<f64>, Option<i64>, Option<i64>) {
+    pub fn resources_flat(&self) -> FlatAmounts {
         let own = (self.num_cpus, self.ram_mb, self.disk_mb);
         flat_amounts(self.resources.as_ref(), own)
     }
@@ -284,6 +280,18 @@ impl JobConfiguration {
         self.key
             .clone()
             .or_else(|| self.task_config.as_ref()?.job_key())
+    }
+
+    /// Returns `role/environment/name`; empty if it is unknown.
+    pub(crate) fn name(&self) -> String {
+        self.job_key()
+            .map(|key| key.to_string())
+            .unwrap_or_default()
+    }
+
+    /// Returns when it runs; empty if it is not a cron job.
+    pub(crate) fn schedule(&self) -> &str {
+        self.cron_schedule.as_deref().unwrap_or_default()
     }
 }
 
@@ -319,14 +327,10 @@ impl JobUpdateDetails {
             .as_ref()
             .and_then(|events| events.last())
             .map(|event| event.status);
-        by_event.or_else(|| {
-            self.update
-                .as_ref()?
-                .summary
-                .as_ref()?
-                .state
-                .as_ref()?
-                .status
-        })
+        by_event.or_else(|| self.summary()?.state.as_ref()?.status)
+    }
+
+    pub(crate) fn summary(&self) -> Option<&JobUpdateSummary> {
+        self.update.as_ref()?.summary.as_ref()
     }
 }

@@ -30,8 +30,6 @@ thrift_struct! {
     ServerInfo {
         /// Value of `-cluster_name`.
         1 cluster_name: Option<String>,
-        /// 0.5 to 0.10.
-        2 thrift_api_version: Option<i32>,
         /// The address of the statistics.
         3 stats_url_prefix: Option<String>,
     }
@@ -110,14 +108,8 @@ impl Response {
 
     /// Sets the result to `{1: value}` under the member.
     #[must_use]
-    pub fn with_result(self, member: ResultMember, value: impl Into<Value>) -> Self {
-        self.with_result_struct(member, Struct::new().with(1, value))
-    }
-
-    /// Sets the result to the struct under the member.
-    #[must_use]
-    pub fn with_result_struct(mut self, member: ResultMember, result: Struct) -> Self {
-        self.result = Some(Struct::new().with(member as i16, result));
+    pub fn with_result(mut self, member: ResultMember, value: impl Into<Value>) -> Self {
+        self.result = Some(Struct::new().with(member as i16, Struct::new().with(1, value)));
         self
     }
 

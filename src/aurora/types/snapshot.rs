@@ -1,7 +1,8 @@
 //! The stored state of a scheduler, in backups and in the replicated log.
 
 use super::job::{
-    HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, QuotaConfiguration,
+    HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateDetails, JobUpdateStatus,
+    JobUpdateSummary, QuotaConfiguration,
 };
 use super::task::{ScheduledTask, TaskConfig};
 use crate::schema::{SetOf, thrift_struct};
@@ -87,6 +88,16 @@ thrift_struct! {
         2 partial_tasks: Option<Vec<DeduplicatedScheduledTask>>,
         /// The configurations.
         3 task_configs: Option<Vec<TaskConfig>>,
+    }
+}
+
+impl StoredJobUpdateDetails {
+    pub(crate) fn status(&self) -> Option<JobUpdateStatus> {
+        self.details.as_ref()?.status()
+    }
+
+    pub(crate) fn summary(&self) -> Option<&JobUpdateSummary> {
+        self.details.as_ref()?.summary()
     }
 }
 

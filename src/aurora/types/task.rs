@@ -57,17 +57,6 @@ impl ScheduleStatus {
         Self::Partitioned,
         Self::Killing,
     ];
-    /// The states of tasks that occupy a host.
-    pub const SLAVE_ASSIGNED: &'static [Self] = &[
-        Self::Assigned,
-        Self::Starting,
-        Self::Running,
-        Self::Restarting,
-        Self::Preempting,
-        Self::Draining,
-        Self::Partitioned,
-        Self::Killing,
-    ];
     /// The final states.
     pub const TERMINAL: &'static [Self] = &[
         Self::Finished,
@@ -76,33 +65,20 @@ impl ScheduleStatus {
         Self::Lost,
         Self::SandboxDeleted,
     ];
-    /// The states that time out to LOST after `-transient_task_state_timeout`.
-    pub const TRANSIENT: &'static [Self] = &[
-        Self::Assigned,
-        Self::Preempting,
-        Self::Restarting,
-        Self::Killing,
-        Self::Draining,
-    ];
 
     /// Returns whether this is one of [`Self::ACTIVE`].
     pub fn is_active(self) -> bool {
         Self::ACTIVE.contains(&self)
     }
 
-    /// Returns whether this is one of [`Self::SLAVE_ASSIGNED`].
+    /// Returns whether a task in this state occupies a host.
     pub fn is_slave_assigned(self) -> bool {
-        Self::SLAVE_ASSIGNED.contains(&self)
+        self.is_active() && !matches!(self, Self::Pending | Self::Throttled)
     }
 
     /// Returns whether this is one of [`Self::TERMINAL`].
     pub fn is_terminal(self) -> bool {
         Self::TERMINAL.contains(&self)
-    }
-
-    /// Returns whether this is one of [`Self::TRANSIENT`].
-    pub fn is_transient(self) -> bool {
-        Self::TRANSIENT.contains(&self)
     }
 }
 
@@ -287,11 +263,19 @@ impl fmt::Display for JobKey {
 impl TaskConfig {
     /// Returns the name of the job: field 28, or the three fields of releases up to 0.5. `None` if it is incomplete.
     pub fn job_key(&self) -> Option<JobKey> {
+        self.job.clone().or_else(|| {
+            let (role, environment, name) = self.job_parts()?;
+            Some(JobKey::new(role, environment, name))
+        })
+    }
+
+    /// Returns role, environment and name of [`Self::job_key`] without copying them.
+    pub(crate) fn job_parts(&self) -> Option<(&str, &str, &str)> {
         if let Some(job) = &self.job {
-            return Some(job.clone());
+            return Some((&job.role, &job.environment, &job.name));
         }
         let role = self.owner.as_ref()?.role.as_deref()?;
-        Some(JobKey::new(
+        Some((
             role,
             self.environment.as_deref()?,
             self.job_name.as_deref()?,
@@ -300,14 +284,14 @@ impl TaskConfig {
 
     /// Returns cores, memory in MiB and disk in MiB, from the fields that the release used. `None` if they are
     /// missing.
-    pub fn resources_flat(&self) -> (Option<f64>, Option<i64>, Option<i64>) {
+    pub fn resources_flat(&self) -> FlatAmounts {
         let own = (self.num_cpus, self.ram_mb, self.disk_mb);
         flat_amounts(self.resources.as_ref(), own)
     }
 }
 
 /// Cores, memory in MiB and disk in MiB.
-type FlatAmounts = (Option<f64>, Option<i64>, Option<i64>);
+pub type FlatAmounts = (Option<f64>, Option<i64>, Option<i64>);
 
 /// Returns the first amount of each kind among the resources, otherwise the one from the fields of older releases.
 pub(super) fn flat_amounts(
@@ -363,43 +347,32 @@ impl TaskQuery {
     /// as missing in some release (a blank text, an empty set, an owner without a role), or if only offset and limit
     /// are set. `slave_host` does not count as a term, because releases since 0.5 ignore it.
     pub fn is_empty(&self) -> bool {
-        let owner_role = self.owner.as_ref().and_then(|owner| owner.role.as_deref());
-        let terms = [
-            lacks_text(self.job_name.as_deref()),
-            none_in(self.task_ids.as_ref()),
-            none_in(self.statuses.as_ref()),
-            none_in(self.instance_ids.as_ref()),
-            lacks_text(owner_role),
-            lacks_text(self.environment.as_deref()),
-            none_in(self.slave_hosts.as_ref()),
-            none_in(self.job_keys.as_ref()),
-            lacks_text(self.role.as_deref()),
-        ];
-        terms.into_iter().all(|absent| absent)
+        !self.terms().contains(&Some(true))
     }
 
     /// Returns whether a term is set but empty: an empty set, or a blank text. Some releases read that as "nothing",
     /// others as "everything", so a call that changes state must never have one, even together with other terms.
     pub fn has_empty_set(&self) -> bool {
-        fn hollow<T>(set: Option<&SetOf<T>>) -> bool {
-            set.is_some_and(|set| set.is_empty())
-        }
-        let owner_role = self.owner.as_ref().and_then(|owner| owner.role.as_ref());
-        let texts = [
-            self.job_name.as_ref(),
-            self.environment.as_ref(),
-            self.role.as_ref(),
-            owner_role,
-        ];
-        texts
-            .into_iter()
-            .flatten()
-            .any(|text| text.trim().is_empty())
-            || hollow(self.task_ids.as_ref())
-            || hollow(self.statuses.as_ref())
-            || hollow(self.instance_ids.as_ref())
-            || hollow(self.slave_hosts.as_ref())
-            || hollow(self.job_keys.as_ref())
+        self.terms().contains(&Some(false))
+    }
+
+    /// Returns for each term whether it has content; `None` if it is not set.
+    fn terms(&self) -> [Option<bool>; 9] {
+        [
+            has_text(self.job_name.as_deref()),
+            has_text(self.environment.as_deref()),
+            has_text(self.role.as_deref()),
+            has_text(self.owner_role()),
+            has_items(self.task_ids.as_ref()),
+            has_items(self.statuses.as_ref()),
+            has_items(self.instance_ids.as_ref()),
+            has_items(self.slave_hosts.as_ref()),
+            has_items(self.job_keys.as_ref()),
+        ]
+    }
+
+    pub(crate) fn owner_role(&self) -> Option<&str> {
+        self.owner.as_ref()?.role.as_deref()
     }
 
     /// Returns whether the task matches the query, by the rules of 0.9 and later: an empty set or a blank role does
@@ -408,9 +381,8 @@ impl TaskQuery {
         let key = task.job_key();
         let job = key.as_ref();
         let host = task.assigned_task.slave_host.as_deref();
-        let owner_role = self.owner.as_ref().and_then(|owner| owner.role.as_deref());
         text_fits(
-            self.role.as_deref().or(owner_role),
+            self.role.as_deref().or(self.owner_role()),
             job.map(|job| job.role.as_str()),
         ) && text_fits(
             self.environment.as_deref(),
@@ -429,12 +401,12 @@ impl TaskQuery {
     }
 }
 
-fn lacks_text(text: Option<&str>) -> bool {
-    text.is_none_or(|text| text.trim().is_empty())
+fn has_text(text: Option<&str>) -> Option<bool> {
+    Some(!text?.trim().is_empty())
 }
 
-fn none_in<T>(set: Option<&SetOf<T>>) -> bool {
-    set.is_none_or(|set| set.is_empty())
+fn has_items<T>(set: Option<&SetOf<T>>) -> Option<bool> {
+    Some(!set?.is_empty())
 }
 
 fn fits<T>(set: Option<&SetOf<T>>, one: impl Fn(&T) -> bool) -> bool {

@@ -93,12 +93,7 @@ pub fn run(command: BackupCommand) -> anyhow::Result<Exit> {
             cluster,
             json,
             interval,
-        } => list::list(&list::ListOptions {
-            places: &places,
-            cluster: cluster.as_deref(),
-            interval,
-            json,
-        }),
+        } => list::list(&places, cluster.as_deref(), interval, json),
         BackupCommand::Inspect { file, json, all } => inspect::inspect(&file, json, all),
         BackupCommand::Diff {
             before,

@@ -2,7 +2,11 @@
 
 use std::io::Read;
 
-use super::{open, verdict};
+use super::{
+    open,
+    rows::{heading, rest, table_of},
+    verdict,
+};
 use crate::{
     cli::{
         args::EndsWith,
@@ -12,9 +16,7 @@ use crate::{
     exit::Exit,
 };
 use ::text::words;
-use aurora::backups::{
-    BackupDiff, BackupReport, Before, DiffError, ItemKind, JobChange, OneSided, Verdict, diff,
-};
+use aurora::backups::{BackupDiff, BackupReport, Before, DiffError, ItemKind, Verdict, diff};
 
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 12;
@@ -53,20 +55,19 @@ pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyho
     })
 }
 
-fn opened(path: &str) -> anyhow::Result<Box<dyn Read>> {
+fn opened(path: &str) -> Result<Box<dyn Read>, EndsWith> {
     if path == "-" {
         let why = "`diff` reads each backup twice, so it cannot use standard input: save it to a file first";
-        return Err(EndsWith::new(Exit::Usage, why.to_owned()).into());
+        return Err(EndsWith::new(Exit::Usage, why.to_owned()));
     }
-    open::open(path).map_err(|why| EndsWith::new(Exit::Unreadable, why.message).into())
+    open::open_or_end(path)
 }
 
-fn unreadable(path: &str, error: &DiffError) -> anyhow::Error {
+fn unreadable(path: &str, error: &DiffError) -> EndsWith {
     EndsWith::new(
         Exit::Unreadable,
         format!("{path} cannot be compared: {error}"),
     )
-    .into()
 }
 
 fn text(found: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
@@ -124,17 +125,10 @@ fn headline(found: &BackupDiff) -> String {
 
 fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
     let tasks = &found.tasks;
-    if tasks.added.count
-        + tasks.removed.count
-        + tasks.status_changed
-        + tasks.moved
-        + tasks.otherwise
-        == 0
-    {
+    if !tasks.any() {
         return;
     }
-    page.blank();
-    page.line("Tasks");
+    heading(page, "Tasks");
     for (name, side) in [
         ("+ only in B", &tasks.added),
         ("- only in A", &tasks.removed),
@@ -162,7 +156,7 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
             })
             .collect();
         page.table(&[Side::Left, Side::Right, Side::Left], &lines);
-        rest(page, tasks.transitions.len().saturating_sub(rows) as u64);
+        rest(page, tasks.transitions.len(), rows, 0);
     }
     if tasks.moved > 0 {
         page.field(
@@ -179,28 +173,11 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
             ),
         );
     }
-    if !ids(page, "+", &tasks.added, rows) | !ids(page, "-", &tasks.removed, rows) {
-        rest(page, 0);
-    }
-}
-
-/// Lists the ids if there are few. Returns false if there are too many.
-fn ids(page: &mut Page, sign: &str, side: &OneSided, rows: usize) -> bool {
-    let few = side.count <= rows as u64;
-    if few {
-        side.ids
-            .iter()
-            .for_each(|id| page.words(&format!("    {sign} "), id));
-    }
-    few
-}
-
-fn rest(page: &mut Page, more: u64) {
-    if more > 0 {
-        page.line(&format!(
-            "  … {} more; --all shows them",
-            words::grouped(more)
-        ));
+    for (lead, side) in [("    + ", &tasks.added), ("    - ", &tasks.removed)] {
+        // Ids are listed only if there are few.
+        if side.count <= rows as u64 {
+            side.ids.iter().for_each(|id| page.words(lead, id));
+        }
     }
 }
 
@@ -209,18 +186,16 @@ fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
     if jobs.list.is_empty() {
         return;
     }
-    page.blank();
-    page.line(&format!(
-        "Jobs by their tasks: {} only in B, {} only in A, {} changed",
-        jobs.added, jobs.removed, jobs.changed
-    ));
-    let mut sorted: Vec<&JobChange> = jobs.list.iter().collect();
+    heading(
+        page,
+        &format!(
+            "Jobs by their tasks: {} only in B, {} only in A, {} changed",
+            jobs.added, jobs.removed, jobs.changed
+        ),
+    );
+    let mut sorted: Vec<_> = jobs.list.iter().collect();
     sorted.sort_by_key(|job| std::cmp::Reverse(job.added + job.removed + job.changed));
-    let mut table = vec![
-        ["", "tasks A", "B", "+", "-", "~", "job"]
-            .map(str::to_owned)
-            .to_vec(),
-    ];
+    let mut table = table_of(&["", "tasks A", "B", "+", "-", "~", "job"]);
     for job in sorted.iter().take(rows) {
         let sign = match (job.tasks_before, job.tasks_after) {
             (0, _) => "+",
@@ -252,7 +227,7 @@ fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
         Side::Left,
     ];
     page.table(&sides, &table);
-    rest(page, (sorted.len().saturating_sub(rows)) as u64 + jobs.more);
+    rest(page, sorted.len(), rows, jobs.more);
 }
 
 fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
@@ -276,32 +251,24 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
     if items.list.is_empty() {
         return;
     }
-    page.blank();
-    page.line(&format!(
-        "{title}: {} in A, {} in B",
-        words::grouped(items.before),
-        words::grouped(items.after)
-    ));
+    heading(
+        page,
+        &format!(
+            "{title}: {} in A, {} in B",
+            words::grouped(items.before),
+            words::grouped(items.after)
+        ),
+    );
     for change in items.list.iter().take(rows) {
         let (sign, what) = match (&change.before, &change.after) {
-            (None, Some(after)) => ("+", after.clone()),
+            (None, after) => ("+", after.clone().unwrap_or_default()),
             (Some(before), None) => ("-", before.clone()),
             (Some(before), Some(after)) if before == after => {
                 ("~", format!("{after}; other details changed"))
             }
-            (before, after) => (
-                "~",
-                format!(
-                    "{} -> {}",
-                    before.as_deref().unwrap_or("?"),
-                    after.as_deref().unwrap_or("?")
-                ),
-            ),
+            (Some(before), Some(after)) => ("~", format!("{before} -> {after}")),
         };
         page.words(&format!("  {sign} "), &format!("{}: {what}", change.name));
     }
-    rest(
-        page,
-        (items.list.len().saturating_sub(rows)) as u64 + items.more,
-    );
+    rest(page, items.list.len(), rows, items.more);
 }

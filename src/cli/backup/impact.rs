@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use clap::{Args, ValueEnum};
 
-use super::live;
+use super::{live, open, verdict};
 use crate::{
     cli::{
         args::EndsWith,
@@ -15,6 +15,7 @@ use crate::{
     },
     exit::Exit,
 };
+use aurora::backups::Code;
 use aurora::impact::{self, BackupSide, CsvOf, Impact, LiveSide, Master, SideError, Verdict};
 use aurora::snapshot::read_backup_from;
 use runbook::inventory::Inventory;
@@ -64,7 +65,7 @@ pub enum Rows {
 }
 
 pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
-    let file = super::open::open(&args.file).map_err(|why| ends(Exit::Unreadable, why.message))?;
+    let file = open::open_or_end(&args.file)?;
     let side = BackupSide::read(file).map_err(|error| {
         // An empty backup is readable, but must not be restored, as in `backup verify`.
         let exit = if matches!(error, SideError::Empty) {
@@ -72,18 +73,16 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
         } else {
             Exit::Unreadable
         };
-        ends(exit, format!("{}: {error}", args.file))
+        EndsWith::new(exit, format!("{}: {error}", args.file))
     })?;
     let addresses = Addresses::of(args)?;
     let live = ask(&side, &addresses, args.installed.clone())?;
     let mut impact = impact::assess(&side, &live);
     // A scheduler accepts damaged backups. Standard input cannot be read a second time.
     if args.file != "-" {
-        let file =
-            super::open::open(&args.file).map_err(|why| ends(Exit::Unreadable, why.message))?;
+        let file = open::open_or_end(&args.file)?;
         for problem in read_backup_from(file).problems() {
-            let code = serde_json::to_value(problem.code)?;
-            impact.stop(code.as_str().unwrap_or_default(), &problem.message);
+            impact.stop(&verdict::code(Code::Inside(problem.code)), &problem.message);
         }
     }
     if args.json {
@@ -108,12 +107,8 @@ fn exit(impact: &Impact) -> Exit {
     }
 }
 
-fn ends(exit: Exit, why: String) -> anyhow::Error {
-    EndsWith::new(exit, why).into()
-}
-
 /// The addresses of the master and the schedulers.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Default)]
 struct Addresses {
     master: Option<String>,
     schedulers: Vec<String>,
@@ -134,9 +129,7 @@ impl Addresses {
                 }
             }
         };
-        if let Some(master) = &args.master {
-            found.master = Some(master.clone());
-        }
+        found.master = args.master.clone().or(found.master);
         if !args.scheduler.is_empty() {
             found.schedulers.clone_from(&args.scheduler);
         }
@@ -147,7 +140,6 @@ impl Addresses {
     }
 
     fn in_inventory(inventory: &Inventory) -> Self {
-        let text = |value: serde_json::Value| value.as_str().map(str::to_owned);
         let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
         let mut known = BTreeSet::new();
         let schedulers = hosts
@@ -162,6 +154,10 @@ impl Addresses {
     }
 }
 
+fn text(value: serde_json::Value) -> Option<String> {
+    value.as_str().map(str::to_owned)
+}
+
 fn ask(
     side: &BackupSide,
     addresses: &Addresses,
@@ -173,12 +169,11 @@ fn ask(
             None => {
                 Master::Silent("the inventory has no master_url; name it with --master".to_owned())
             }
-            Some(url) => match actions::master_state(url, MASTER_TIME).await {
-                Ok(state) => Master::Answered(state),
-                Err(why) => Master::Silent(why),
-            },
+            Some(url) => actions::master_state(url, MASTER_TIME)
+                .await
+                .map_or_else(Master::Silent, Master::Answered),
         };
-        let at_ms = Some(super::open::now_ms());
+        let at_ms = Some(open::now_ms());
         let scheduler = live::scheduler(
             side,
             &master,

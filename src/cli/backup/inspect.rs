@@ -1,8 +1,12 @@
 //! `backup inspect`: prints the contents of a backup.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{open, verdict};
+use super::{
+    open,
+    rows::{heading, rest, table_of},
+    verdict,
+};
 use crate::{
     cli::{
         output::{print, print_json},
@@ -20,22 +24,17 @@ const ROWS_SHOWN: usize = 8;
 /// Prints the report on a backup.
 pub(super) fn inspect(file: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
     let report = open::report(file);
-    if !json {
-        verdict::opened(&report)?;
-    }
     if json {
         print_json(&report)?;
     } else {
+        verdict::opened(&report)?;
         print(&text(&report, if all { usize::MAX } else { ROWS_SHOWN }))?;
     }
     Ok(verdict::exit_of(report.verdict))
 }
 
 fn text(report: &BackupReport, rows: usize) -> String {
-    let mut page = Page::default();
-    page.words("", &report.path);
-    page.words("", verdict::headline(report.verdict));
-    verdict::reasons(&mut page, report);
+    let mut page = verdict::page(report);
     page.blank();
     verdict::times(&mut page, report);
     verdict::file(&mut page, report);
@@ -56,15 +55,15 @@ fn text(report: &BackupReport, rows: usize) -> String {
     contents(&mut page, report);
     by_itself(&mut page, report, rows);
     statuses(&mut page, report);
-    groups(&mut page, "Tasks by role", &report.lists.by_role, rows);
-    groups(
-        &mut page,
-        "Tasks by environment",
-        &report.lists.by_environment,
-        rows,
-    );
-    groups(&mut page, "Tasks by job", &report.lists.by_job, rows);
-    groups(&mut page, "Tasks by host", &report.lists.by_host, rows);
+    let lists = &report.lists;
+    for (by, found) in [
+        ("role", &lists.by_role),
+        ("environment", &lists.by_environment),
+        ("job", &lists.by_job),
+        ("host", &lists.by_host),
+    ] {
+        groups(&mut page, by, found, rows);
+    }
     cron_jobs(&mut page, report, rows);
     quotas(&mut page, report, rows);
     page.text().to_owned()
@@ -128,69 +127,61 @@ fn contents(page: &mut Page, report: &BackupReport) {
 
 /// Lists updates, drains and locks that a restored scheduler continues.
 fn by_itself(page: &mut Page, report: &BackupReport, rows: usize) {
-    let updates = report.lists.active_updates.iter().map(|update| {
-        format!(
-            "update of {} continues: {}, {}, by {}",
-            or_none(&update.job),
-            update.status,
-            update.id,
-            or_none(&update.user)
-        )
-    });
-    let hosts = report
-        .lists
-        .draining_hosts
-        .iter()
-        .map(|host| format!("host {} is under maintenance: {}", host.host, host.mode));
-    let requests = report.lists.maintenance_requests.iter().map(|request| {
-        format!(
-            "host {} will be drained within {}",
-            request.host,
-            words::duration(request.timeout_secs.unsigned_abs().saturating_mul(1000))
-        )
-    });
-    let locks = report.lists.locks.iter().map(|lock| {
-        format!(
+    let lists = &report.lists;
+    let mut lines = Vec::new();
+    for update in &lists.active_updates {
+        let (job, user) = (or_none(&update.job), or_none(&update.user));
+        lines.push(format!(
+            "update of {job} continues: {}, {}, by {user}",
+            update.status, update.id
+        ));
+    }
+    for host in &lists.draining_hosts {
+        lines.push(format!(
+            "host {} is under maintenance: {}",
+            host.host, host.mode
+        ));
+    }
+    for request in &lists.maintenance_requests {
+        let time = words::duration(request.timeout_secs.unsigned_abs().saturating_mul(1000));
+        lines.push(format!(
+            "host {} will be drained within {time}",
+            request.host
+        ));
+    }
+    for lock in &lists.locks {
+        lines.push(format!(
             "{} is locked by {}",
             or_none(&lock.job),
             or_none(&lock.user)
-        )
-    });
-    let more = report.lists.not_listed;
+        ));
+    }
+    let more = lists.not_listed;
     let more = more.active_updates + more.draining_hosts + more.maintenance_requests + more.locks;
-    let lines: Vec<String> = updates.chain(hosts).chain(requests).chain(locks).collect();
     if lines.is_empty() {
         return;
     }
-    page.blank();
-    page.line("After a restore, Aurora continues these without being asked");
+    heading(
+        page,
+        "After a restore, Aurora continues these without being asked",
+    );
     for line in lines.iter().take(rows) {
         page.words("  - ", line);
     }
-    rest(page, (lines.len().saturating_sub(rows)) as u64 + more);
+    rest(page, lines.len(), rows, more);
 }
 
 fn or_none(text: &str) -> &str {
     if text.is_empty() { "?" } else { text }
 }
 
-fn rest(page: &mut Page, more: u64) {
-    if more > 0 {
-        page.line(&format!(
-            "  … {} more; --all shows them",
-            words::grouped(more)
-        ));
-    }
-}
-
 fn statuses(page: &mut Page, report: &BackupReport) {
     if report.lists.by_status.is_empty() {
         return;
     }
-    page.blank();
-    page.line("Tasks by state");
+    heading(page, "Tasks by state");
     let mut states: Vec<_> = report.lists.by_status.iter().collect();
-    states.sort_by(|a, b| b.1.cmp(a.1).then_with(|| a.0.cmp(b.0)));
+    states.sort_by_key(|(_, count)| Reverse(*count));
     let words: Vec<String> = states
         .iter()
         .map(|(name, count)| format!("{} {name}", words::grouped(**count)))
@@ -198,17 +189,13 @@ fn statuses(page: &mut Page, report: &BackupReport) {
     page.words("  ", &words.join(", "));
 }
 
-fn groups(page: &mut Page, title: &str, found: &BTreeMap<String, JobCount>, rows: usize) {
+fn groups(page: &mut Page, by: &str, found: &BTreeMap<String, JobCount>, rows: usize) {
     if found.is_empty() {
         return;
     }
     let mut sorted: Vec<_> = found.iter().collect();
-    sorted.sort_by(|a, b| {
-        (b.1.active, b.1.total)
-            .cmp(&(a.1.active, a.1.total))
-            .then_with(|| a.0.cmp(b.0))
-    });
-    let mut table = vec![vec!["active".to_owned(), "all".to_owned(), String::new()]];
+    sorted.sort_by_key(|(_, count)| Reverse((count.active, count.total)));
+    let mut table = table_of(&["active", "all", ""]);
     for (name, count) in sorted.iter().take(rows) {
         let name = if name.is_empty() {
             "(not said)"
@@ -221,21 +208,25 @@ fn groups(page: &mut Page, title: &str, found: &BTreeMap<String, JobCount>, rows
             name.to_owned(),
         ]);
     }
-    page.blank();
-    page.line(&format!("{title} ({})", words::grouped(found.len() as u64)));
+    heading(
+        page,
+        &format!("Tasks by {by} ({})", words::grouped(found.len() as u64)),
+    );
     page.table(&[Side::Right, Side::Right, Side::Left], &table);
-    rest(page, (sorted.len().saturating_sub(rows)) as u64);
+    rest(page, sorted.len(), rows, 0);
 }
 
 fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
     if report.lists.cron_jobs.is_empty() {
         return;
     }
-    page.blank();
-    page.line(&format!(
-        "Cron jobs ({})",
-        words::grouped(report.counts.cron_jobs.unwrap_or_default())
-    ));
+    heading(
+        page,
+        &format!(
+            "Cron jobs ({})",
+            words::grouped(report.counts.cron_jobs.unwrap_or_default())
+        ),
+    );
     let table: Vec<Vec<String>> = report
         .lists
         .cron_jobs
@@ -252,8 +243,9 @@ fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
     page.table(&[Side::Left, Side::Right, Side::Left], &table);
     rest(
         page,
-        (report.lists.cron_jobs.len().saturating_sub(rows)) as u64
-            + report.lists.not_listed.cron_jobs,
+        report.lists.cron_jobs.len(),
+        rows,
+        report.lists.not_listed.cron_jobs,
     );
 }
 
@@ -261,11 +253,7 @@ fn quotas(page: &mut Page, report: &BackupReport, rows: usize) {
     if report.lists.quotas.is_empty() {
         return;
     }
-    let mut table = vec![
-        ["CPU", "RAM MiB", "disk MiB", ""]
-            .map(str::to_owned)
-            .to_vec(),
-    ];
+    let mut table = table_of(&["CPU", "RAM MiB", "disk MiB", ""]);
     for quota in report.lists.quotas.iter().take(rows) {
         let cpus = quota
             .cpus
@@ -274,14 +262,18 @@ fn quotas(page: &mut Page, report: &BackupReport, rows: usize) {
             .map(|mb| mb.map_or_else(|| "?".to_owned(), |mb| words::grouped(mb.unsigned_abs())));
         table.push(vec![cpus, ram, disk, quota.role.clone()]);
     }
-    page.blank();
-    page.line(&format!(
-        "Quotas ({})",
-        words::grouped(report.counts.quotas.unwrap_or_default())
-    ));
+    heading(
+        page,
+        &format!(
+            "Quotas ({})",
+            words::grouped(report.counts.quotas.unwrap_or_default())
+        ),
+    );
     page.table(&[Side::Right, Side::Right, Side::Right, Side::Left], &table);
     rest(
         page,
-        (report.lists.quotas.len().saturating_sub(rows)) as u64 + report.lists.not_listed.quotas,
+        report.lists.quotas.len(),
+        rows,
+        report.lists.not_listed.quotas,
     );
 }

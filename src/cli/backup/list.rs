@@ -1,7 +1,8 @@
 //! `backup list`: lists the backups in directories, or on every host of a cluster.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
+    io::ErrorKind,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -9,7 +10,7 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{open, verdict};
+use super::{open, rows::table_of, verdict};
 use crate::{
     cli::{
         args::{EndsWith, bad_input},
@@ -38,17 +39,7 @@ const NAME_WIDTH: usize = 38;
 /// Files with a wrong name to list.
 const STRANGE_SHOWN: usize = 5;
 
-#[derive(Debug)]
-pub(super) struct ListOptions<'a> {
-    /// Directories and files on this machine.
-    pub places: &'a [String],
-    pub cluster: Option<&'a str>,
-    /// The scheduler's interval between backups.
-    pub interval: Duration,
-    pub json: bool,
-}
-
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct FoundBackups {
     backups: Vec<ListedBackup>,
     named: Vec<NamedBackup>,
@@ -60,6 +51,16 @@ struct FoundBackups {
 }
 
 impl FoundBackups {
+    /// Returns false for a file or directory that was named twice, or is below another directory.
+    fn is_new(&mut self, path: &str) -> bool {
+        std::fs::canonicalize(path).map_or(true, |real| self.seen.insert(real))
+    }
+
+    fn read(&mut self, path: &str) {
+        self.backups
+            .push(ListedBackup::of(None, open::report(path)));
+    }
+
     fn unread(&mut self, place: impl Into<String>, message: impl Into<String>) {
         self.unread.push(NotListedPlace {
             place: place.into(),
@@ -69,16 +70,20 @@ impl FoundBackups {
 }
 
 /// Prints the list.
-pub(super) fn list(asked: &ListOptions<'_>) -> anyhow::Result<Exit> {
+pub(super) fn list(
+    places: &[String],
+    cluster: Option<&str>,
+    interval: Duration,
+    json: bool,
+) -> anyhow::Result<Exit> {
     let mut found = FoundBackups::default();
-    for place in asked.places {
+    for place in places {
         of_place(&mut found, place);
     }
-    if let Some(name) = asked.cluster {
+    if let Some(name) = cluster {
         of_cluster(&mut found, name)?;
     }
-    let interval_ms = u64::try_from(asked.interval.as_millis()).unwrap_or(u64::MAX);
-    let left_out = found.left_out;
+    let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
     let mut list = BackupList::of(
         found.backups,
         found.unread,
@@ -87,17 +92,18 @@ pub(super) fn list(asked: &ListOptions<'_>) -> anyhow::Result<Exit> {
         interval_ms,
     );
     list.named = found.named;
-    if asked.json {
+    if json {
         print_json(&list)?;
     } else {
-        print(&text(&list, left_out))?;
-        let nothing = list.backups.is_empty() && list.unread.is_empty() && asked.cluster.is_none();
-        let ways = asked
-            .places
-            .iter()
-            .filter(|_| nothing)
-            .filter_map(|place| way_on(place, Kept::Backups));
-        ways.for_each(|way| tell!("firstlight: {way}"));
+        print(&text(&list, found.left_out))?;
+        if list.backups.is_empty() && list.unread.is_empty() && cluster.is_none() {
+            for way in places
+                .iter()
+                .filter_map(|place| way_on(place, Kept::Backups))
+            {
+                tell!("firstlight: {way}");
+            }
+        }
     }
     Ok(if !list.unread.is_empty() || !list.named.is_empty() {
         Exit::Unreadable
@@ -116,44 +122,31 @@ pub(super) fn list(asked: &ListOptions<'_>) -> anyhow::Result<Exit> {
 }
 
 fn of_place(found: &mut FoundBackups, place: &str) {
-    // Skips a directory that was named twice, or is below another one.
-    if !std::fs::canonicalize(place).map_or(true, |real| found.seen.insert(real)) {
+    if !found.is_new(place) {
         return;
     }
     let directory = match std::fs::read_dir(place) {
         Ok(directory) => directory,
-        Err(error) if error.kind() == std::io::ErrorKind::NotADirectory => {
-            found
-                .backups
-                .push(ListedBackup::of(None, open::report(place)));
-            return;
-        }
         Err(error) => {
-            let message = match error.kind() {
-                std::io::ErrorKind::NotFound => "does not exist on this machine".to_owned(),
-                std::io::ErrorKind::PermissionDenied => {
-                    "cannot be read by this user: run as the scheduler's user or with sudo"
-                        .to_owned()
-                }
-                _ => error.to_string(),
+            return match error.kind() {
+                ErrorKind::NotADirectory => found.read(place),
+                ErrorKind::NotFound => found.unread(place, "does not exist on this machine"),
+                ErrorKind::PermissionDenied => found.unread(
+                    place,
+                    "cannot be read by this user: run as the scheduler's user or with sudo",
+                ),
+                _ => found.unread(place, error.to_string()),
             };
-            found.unread(place, message);
-            return;
         }
     };
     let mut names = Vec::new();
     for entry in directory {
-        match entry {
-            Ok(entry) => match entry.file_name().into_string() {
-                Ok(name) => names.push(name),
-                Err(name) => {
-                    let name = name.to_string_lossy().into_owned();
-                    found.unread(
-                        format!("{place}/{name}"),
-                        "has a name that is not UTF-8: copy it under another name".to_owned(),
-                    );
-                }
-            },
+        match entry.map(|entry| entry.file_name().into_string()) {
+            Ok(Ok(name)) => names.push(name),
+            Ok(Err(name)) => found.unread(
+                format!("{place}/{}", name.to_string_lossy()),
+                "has a name that is not UTF-8: copy it under another name",
+            ),
             Err(error) => return found.unread(place, error.to_string()),
         }
     }
@@ -174,11 +167,9 @@ fn of_place(found: &mut FoundBackups, place: &str) {
     found.left_out += skipped as u64;
     for name in names.split_off(skipped) {
         let path = format!("{}/{name}", place.trim_end_matches('/'));
-        if !std::fs::canonicalize(&path).map_or(true, |real| found.seen.insert(real)) {
-            continue;
+        if found.is_new(&path) {
+            found.read(&path);
         }
-        let report = open::report(&path);
-        found.backups.push(ListedBackup::of(None, report));
     }
 }
 
@@ -255,16 +246,6 @@ async fn of_host(found: &mut FoundBackups, host: &Arc<dyn Host>, directory: &str
     }
 }
 
-/// Numbers the directories in the order of the list.
-fn directories(list: &BackupList) -> BTreeMap<String, usize> {
-    let mut numbers = BTreeMap::new();
-    for backup in &list.backups {
-        let next = numbers.len() + 1;
-        numbers.entry(directory(backup)).or_insert(next);
-    }
-    numbers
-}
-
 fn directory(backup: &ListedBackup) -> String {
     let place = backup.place();
     let name = file_name(&place).len();
@@ -288,22 +269,16 @@ fn text(list: &BackupList, left_out: u64) -> String {
             .for_each(|unread| page.words("  ? ", &format!("{} {}", unread.place, unread.message)));
         page.blank();
     }
-    let directories = directories(list);
-    let mut table = vec![
-        ["age", "tasks", "jobs", "size", "safe", "in", "backup"]
-            .map(str::to_owned)
-            .to_vec(),
-    ];
-    let mut places: Vec<(&String, &usize)> = directories.iter().collect();
-    places.sort_by_key(|(_, number)| **number);
+    let mut table = table_of(&["age", "tasks", "jobs", "size", "safe", "in", "backup"]);
+    // The directories are numbered in the order of the list.
+    let mut directories = Vec::new();
     for backup in &list.backups {
-        table.push(row(
-            backup,
-            directories
-                .get(&directory(backup))
-                .copied()
-                .unwrap_or_default(),
-        ));
+        let directory = directory(backup);
+        let known = directories.iter().position(|known| *known == directory);
+        table.push(row(backup, known.unwrap_or(directories.len()) + 1));
+        if known.is_none() {
+            directories.push(directory);
+        }
     }
     if list.backups.is_empty() {
         if list.named.is_empty() {
@@ -325,9 +300,9 @@ fn text(list: &BackupList, left_out: u64) -> String {
         ];
         page.whole_table(&sides, &table);
         page.blank();
-        places
-            .iter()
-            .for_each(|(place, number)| page.words(&format!("  [{number}] "), place));
+        for (place, number) in directories.iter().zip(1..) {
+            page.words(&format!("  [{number}] "), place);
+        }
     }
     notes(&mut page, list, left_out);
     page.text().to_owned()
@@ -349,19 +324,20 @@ fn row(backup: &ListedBackup, directory: usize) -> Vec<String> {
 
 fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
     named(page, list);
-    let fit = list.backups.iter().filter(|backup| backup.fit).count();
-    let read = words::count(list.backups.len() as u64, "backup");
-    let known = !list.named.is_empty() || !list.backups.is_empty() || list.unread.is_empty();
-    if known {
+    if list.backups.is_empty() && !list.named.is_empty() {
         page.blank();
-    }
-    match (list.backups.len(), list.named.len()) {
-        _ if !known => {}
-        (0, named @ 1..) => page.words(
+        page.words(
             "",
-            &format!("{}, not checked.", words::count(named as u64, "backup")),
-        ),
-        _ => page.words("", &format!("{read}, {fit} safe to restore.")),
+            &format!(
+                "{}, not checked.",
+                words::count(list.named.len() as u64, "backup")
+            ),
+        );
+    } else if !list.backups.is_empty() || list.unread.is_empty() {
+        let fit = list.backups.iter().filter(|backup| backup.fit).count();
+        let read = words::count(list.backups.len() as u64, "backup");
+        page.blank();
+        page.words("", &format!("{read}, {fit} safe to restore."));
     }
     for backup in list
         .backups
@@ -389,17 +365,8 @@ fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
             );
         }
     }
-    for backup in &list.backups {
-        let packed = backup
-            .warnings
-            .iter()
-            .find(|said| said.code == Code::Inside(ProblemCode::Compressed));
-        packed.iter().for_each(|said| {
-            page.words(
-                "  ! ",
-                &format!("{}: {}", file_name(&backup.path), said.message),
-            );
-        });
+    for line in warnings(list, &[Code::Inside(ProblemCode::Compressed)]) {
+        page.words("  ! ", &line);
     }
     misnamed(page, list);
     list.gaps
@@ -452,23 +419,29 @@ fn named(page: &mut Page, list: &BackupList) {
     );
 }
 
-/// Lists backups whose name does not match the time inside, or whose time is in the future.
-fn misnamed(page: &mut Page, list: &BackupList) {
-    let said = list.backups.iter().flat_map(|backup| {
-        backup
+/// Returns the warnings with these codes, each after the name of its file.
+fn warnings(list: &BackupList, codes: &[Code]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for backup in &list.backups {
+        for said in backup
             .warnings
             .iter()
-            .filter(|said| {
-                matches!(
-                    said.code,
-                    Code::File(FileCode::NameOfAnotherTime | FileCode::OfTheFuture)
-                )
-            })
-            .map(|said| (file_name(&backup.path), &said.message))
-    });
-    let said: Vec<_> = said.collect();
-    for (name, message) in said.iter().take(STRANGE_SHOWN) {
-        page.words("  ! ", &format!("{name}: {message}"));
+            .filter(|said| codes.contains(&said.code))
+        {
+            lines.push(format!("{}: {}", file_name(&backup.path), said.message));
+        }
+    }
+    lines
+}
+
+/// Lists backups whose name does not match the time inside, or whose time is in the future.
+fn misnamed(page: &mut Page, list: &BackupList) {
+    let said = warnings(
+        list,
+        &[FileCode::NameOfAnotherTime, FileCode::OfTheFuture].map(Code::File),
+    );
+    for line in said.iter().take(STRANGE_SHOWN) {
+        page.words("  ! ", line);
     }
     let more = said.len().saturating_sub(STRANGE_SHOWN);
     if more > 0 {

@@ -1,12 +1,15 @@
 //! Reads tasks, jobs, quotas, updates and hosts from a running scheduler, for the comparison with a backup.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use actions::client::{Client, ClientOptions};
 use aurora::impact::{BackupSide, Master, SchedulerSide, TaskTable};
 use aurora::{
     brief::TaskBrief,
-    types::{JobUpdateQuery, MaintenanceMode, TaskQuery},
+    types::{JobUpdateQuery, MaintenanceMode, ResourceAggregate, TaskQuery},
     version::AuroraVersion,
 };
 
@@ -48,23 +51,21 @@ pub(super) async fn scheduler(
         {
             continue;
         }
-        let mut names: Vec<String> = roles
-            .value
-            .into_iter()
-            .map(|summary| summary.role)
+        let current = roles.value.iter().map(|summary| &summary.role);
+        let names = current
+            .chain(backup.quotas.iter().map(|quota| &quota.role))
             .collect();
-        names.extend(backup.quotas.iter().map(|quota| quota.role.clone()));
-        names.sort();
-        names.dedup();
         return Some(SchedulerSide {
-            cluster: roles.cluster_name,
             version: version(client.version()),
             tasks: tasks(&client).await,
             jobs: client.get_jobs(None).await.ok().map(|answer| answer.value),
-            quotas: quotas(&client, &names).await,
-            updates: updates(&client).await,
+            quotas: quotas(&client, names).await,
+            updates: client
+                .get_job_update_summaries(&JobUpdateQuery::default())
+                .await
+                .ok()
+                .map(|answer| answer.value),
             hosts: hosts(&client, backup, master).await,
-            locks: None,
         });
     }
     None
@@ -73,9 +74,7 @@ pub(super) async fn scheduler(
 fn version(version: &AuroraVersion) -> Option<String> {
     match version {
         AuroraVersion::Built { text, .. } => Some(text.clone()),
-        AuroraVersion::Between { .. }
-        | AuroraVersion::Contradictory { .. }
-        | AuroraVersion::Unknown => None,
+        _ => None,
     }
 }
 
@@ -87,32 +86,22 @@ async fn tasks(client: &Client) -> Option<TaskTable> {
         Err(_) => client.get_tasks_status(&query).await.ok()?,
     };
     let mut table = TaskTable::default();
-    answer
-        .value
-        .iter()
-        .try_for_each(|task| table.add(&TaskBrief::of(task)))
-        .ok()?;
+    for task in &answer.value {
+        table.add(&TaskBrief::of(task)).ok()?;
+    }
     Some(table)
 }
 
 async fn quotas(
     client: &Client,
-    roles: &[String],
-) -> Option<BTreeMap<String, aurora::types::ResourceAggregate>> {
+    roles: BTreeSet<&String>,
+) -> Option<BTreeMap<String, ResourceAggregate>> {
     let mut quotas = BTreeMap::new();
-    for role in roles.iter().take(ROLES_MAX) {
+    for role in roles.into_iter().take(ROLES_MAX) {
         let answer = client.get_quota(role).await.ok()?;
         quotas.insert(role.clone(), answer.value.quota.unwrap_or_default());
     }
     Some(quotas)
-}
-
-async fn updates(client: &Client) -> Option<Vec<aurora::types::JobUpdateSummary>> {
-    let answer = client
-        .get_job_update_summaries(&JobUpdateQuery::default())
-        .await
-        .ok()?;
-    Some(answer.value)
 }
 
 async fn hosts(

@@ -10,6 +10,7 @@ mod inspect;
 mod list;
 mod live;
 mod open;
+mod rows;
 mod verdict;
 mod verify;
 

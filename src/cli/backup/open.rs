@@ -3,12 +3,16 @@
 use std::{
     fs::File,
     io::{IsTerminal as _, Read},
-    os::{fd::AsFd as _, unix::fs::FileExt as _},
+    os::unix::fs::FileExt as _,
     path::Path,
 };
 
-use rustix::fs::{FileType, Mode, OFlags};
+use rustix::{
+    fs::{FileType, Mode, OFlags, Stat},
+    io::Errno,
+};
 
+use crate::{cli::args::EndsWith, exit::Exit};
 use actions::read_and_digest;
 use aurora::backups::{BackupReport, Code, FileCode, Seen};
 use aurora::snapshot::{ProblemCode, told_by_end};
@@ -19,11 +23,10 @@ const STDIN: &str = "-";
 const END_BYTES: usize = 8;
 
 /// Why a file cannot be opened.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NotOpened {
-    pub code: Code,
+struct NotOpened {
+    code: Code,
     /// The reason, and what to do next.
-    pub message: String,
+    message: String,
 }
 
 impl NotOpened {
@@ -36,7 +39,7 @@ impl NotOpened {
 }
 
 /// Opens a file for reading, or standard input for `-`. Never waits.
-pub(super) fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
+fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
     if path == STDIN {
         let stdin = std::io::stdin();
         if stdin.is_terminal() {
@@ -48,15 +51,13 @@ pub(super) fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
     }
     // Checked before opening, because opening a device can have an effect, and after it, because the file may have been
     // replaced.
-    let kind = rustix::fs::stat(path).map(|stat| FileType::from_raw_mode(stat.st_mode));
-    of_kind(path, kind.map_err(|error| refused(path, error))?)?;
+    check_is_file(path, rustix::fs::stat(path))?;
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let file =
         rustix::fs::open(path, flags, Mode::empty()).map_err(|error| refused(path, error))?;
-    let kind = rustix::fs::fstat(file.as_fd()).map(|stat| FileType::from_raw_mode(stat.st_mode));
-    of_kind(path, kind.map_err(|error| refused(path, error))?)?;
+    check_is_file(path, rustix::fs::fstat(&file))?;
     let file = File::from(file);
-    if let Some(what) = told_by_end(&end(&file)) {
+    if let Some(what) = end(&file).and_then(|end| told_by_end(&end)) {
         return Err(NotOpened {
             code: Code::Inside(ProblemCode::Undecodable),
             message: format!("{path}: {what}"),
@@ -67,18 +68,16 @@ pub(super) fn open(path: &str) -> Result<Box<dyn Read>, NotOpened> {
 
 /// Returns the last bytes of a file, or nothing if they cannot be read. The caller reports errors when it reads the
 /// whole file.
-fn end(file: &File) -> Vec<u8> {
-    let mut end = vec![0; END_BYTES];
-    let from = file
-        .metadata()
-        .ok()
-        .and_then(|found| found.len().checked_sub(END_BYTES as u64));
-    let read = from.map(|from| file.read_exact_at(&mut end, from).is_ok());
-    if read == Some(true) { end } else { Vec::new() }
+fn end(file: &File) -> Option<[u8; END_BYTES]> {
+    let mut end = [0; END_BYTES];
+    let from = file.metadata().ok()?.len().checked_sub(END_BYTES as u64)?;
+    file.read_exact_at(&mut end, from).ok()?;
+    Some(end)
 }
 
-fn of_kind(path: &str, kind: FileType) -> Result<(), NotOpened> {
-    let what = match kind {
+fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), NotOpened> {
+    let stat = stat.map_err(|error| refused(path, error))?;
+    let what = match FileType::from_raw_mode(stat.st_mode) {
         FileType::RegularFile => return Ok(()),
         FileType::Directory if Path::new(path).join("CURRENT").exists() => {
             let message = format!(
@@ -102,8 +101,7 @@ fn of_kind(path: &str, kind: FileType) -> Result<(), NotOpened> {
     Err(NotOpened::file(FileCode::NotAFile, message))
 }
 
-fn refused(path: &str, error: rustix::io::Errno) -> NotOpened {
-    use rustix::io::Errno;
+fn refused(path: &str, error: Errno) -> NotOpened {
     match error {
         Errno::NOENT | Errno::NOTDIR => NotOpened::file(
             FileCode::NotThere,
@@ -118,6 +116,11 @@ fn refused(path: &str, error: rustix::io::Errno) -> NotOpened {
             message: format!("opening {path}: {other}"),
         },
     }
+}
+
+/// As [`open`], for a command that ends if it fails.
+pub(super) fn open_or_end(path: &str) -> Result<Box<dyn Read>, EndsWith> {
+    open(path).map_err(|why| EndsWith::new(Exit::Unreadable, why.message))
 }
 
 /// Reads and judges a file.

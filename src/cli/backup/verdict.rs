@@ -15,13 +15,18 @@ pub(super) fn exit_of(verdict: Verdict) -> Exit {
     }
 }
 
-/// Returns the verdict for the first line.
-pub(super) fn headline(verdict: Verdict) -> &'static str {
-    match verdict {
+/// Begins a page with the file, the verdict and its reasons.
+pub(super) fn page(report: &BackupReport) -> Page {
+    let headline = match report.verdict {
         Verdict::Fit => "SAFE to restore, as far as can be checked without a scheduler",
         Verdict::Unfit => "DO NOT RESTORE this file",
         Verdict::Unreadable => "DO NOT RESTORE this file: it cannot be read completely",
-    }
+    };
+    let mut page = Page::default();
+    page.words("", &report.path);
+    page.words("", headline);
+    reasons(&mut page, report);
+    page
 }
 
 /// Returns an error if the file could not be opened.

@@ -1,10 +1,7 @@
 //! `backup verify`: says in a few lines whether a backup is safe to restore.
 
 use super::{open, verdict};
-use crate::{
-    cli::{output::print, page::Page},
-    exit::Exit,
-};
+use crate::{cli::output::print, exit::Exit};
 use ::text::words;
 use aurora::backups::BackupReport;
 
@@ -17,10 +14,7 @@ pub(super) fn verify(file: &str) -> anyhow::Result<Exit> {
 }
 
 fn text(report: &BackupReport) -> String {
-    let mut page = Page::default();
-    page.words("", &report.path);
-    page.words("", verdict::headline(report.verdict));
-    verdict::reasons(&mut page, report);
+    let mut page = verdict::page(report);
     verdict::times(&mut page, report);
     if let (Some(tasks), Some(active)) = (report.counts.tasks, report.counts.active_tasks) {
         page.field(

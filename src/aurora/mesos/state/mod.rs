@@ -19,8 +19,8 @@
 
 mod model;
 mod read;
-mod tasks;
+mod task_state;
 
 pub use model::{Agents, Counted, Framework, MasterState, Removal, Standing};
 pub use read::{StateError, TEXT_BYTES_MAX};
-pub use tasks::{TaskRef, TaskState, Tasks};
+pub use task_state::TaskState;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::tasks::Tasks;
+use crate::tasks::MasterTasks;
 
 /// Aurora's framework names: the first up to 0.15, the second since. `-framework_name`, since 0.14, can set any
 /// name.
@@ -47,7 +47,7 @@ pub struct Counted {
 }
 
 /// State of a framework at the master.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Standing {
     /// A scheduler is registered.
     Active,
@@ -56,13 +56,14 @@ pub enum Standing {
     /// It has no scheduler; its tasks keep running until the failover timeout is over.
     Disconnected,
     /// Known from its agents after a failover of the master; its scheduler has not returned.
+    #[default]
     Recovered,
     /// Removed for good: shut down, or without a scheduler for longer than its failover timeout.
     Removed,
 }
 
 /// A framework.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Framework {
     pub id: String,
     pub name: String,
@@ -75,7 +76,7 @@ pub struct Framework {
     /// Its failover timeout, in seconds.
     pub failover_timeout_secs: Option<f64>,
     /// Its tasks, including ended ones that nobody has acknowledged.
-    pub tasks: Tasks,
+    pub tasks: MasterTasks,
     /// Number of ended tasks that the master remembers.
     pub completed_tasks: u64,
     /// Whether one of them has a name like Aurora's tasks.
@@ -172,6 +173,13 @@ impl MasterState {
         !self.shows_aurora() || !self.shows_tasks()
     }
 
+    fn count(&self, is_counted: fn(Standing) -> bool) -> u64 {
+        self.frameworks
+            .iter()
+            .filter(|one| is_counted(one.standing))
+            .count() as u64
+    }
+
     fn shows_aurora(&self) -> bool {
         self.frameworks
             .iter()
@@ -186,22 +194,14 @@ impl MasterState {
 
     /// Returns whether the answer lists all frameworks with a scheduler.
     pub fn shows_all_active(&self) -> bool {
-        let shown = self
-            .frameworks
-            .iter()
-            .filter(|one| one.standing == Standing::Active)
-            .count() as u64;
+        let shown = self.count(|standing| standing == Standing::Active);
         self.counted.is_some_and(|counted| counted.active <= shown)
     }
 
     /// Returns why the master may have more of Aurora than this answer shows. Since 1.0, a master can hide data
     /// from some users, and then answers as if it did not exist.
     pub fn hides(&self) -> Option<String> {
-        let shown = self
-            .frameworks
-            .iter()
-            .filter(|one| one.standing != Standing::Removed)
-            .count() as u64;
+        let shown = self.count(|standing| standing != Standing::Removed);
         match self.counted {
             Some(counted) if !self.shows_aurora() && counted.frameworks > shown => Some(format!(
                 "the master has {} frameworks, but shows only {shown} to this user: a hidden one may be Aurora's",

@@ -15,8 +15,9 @@ use serde::{
 
 use super::{
     model::{Agents, Framework, MasterState, Standing, is_named_by_aurora},
-    tasks::{TaskRef, TaskState, Tasks},
+    task_state::TaskState,
 };
+use crate::tasks::{MasterTasks, Task};
 
 /// Maximum length of an id, a name or another text. Mesos itself rejects ids longer than 255.
 pub const TEXT_BYTES_MAX: usize = 4096;
@@ -48,11 +49,15 @@ impl MasterState {
     }
 
     /// Parses an answer from a stream. The caller limits its size.
-    pub fn from_reader(reader: impl Read) -> Result<Self, StateError> {
-        // The JSON parser reads single bytes.
-        serde_json::from_reader::<_, RawState>(BufReader::with_capacity(BUFFER_BYTES, reader))?
-            .checked()
+    pub fn from_reader(mut reader: impl Read) -> Result<Self, StateError> {
+        read(&mut reader)
     }
+}
+
+fn read(reader: &mut dyn Read) -> Result<MasterState, StateError> {
+    // The JSON parser reads single bytes.
+    let reader = BufReader::with_capacity(BUFFER_BYTES, reader);
+    serde_json::from_reader::<_, RawState>(reader)?.checked()
 }
 
 #[derive(Deserialize)]
@@ -62,29 +67,26 @@ struct RawState {
     pid: Option<Text>,
     leader: Option<Text>,
     elected_time: Option<f64>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "agents")]
     slaves: RawAgents,
-    #[serde(default)]
-    recovered_slaves: Count,
+    #[serde(default, deserialize_with = "count")]
+    recovered_slaves: u32,
     frameworks: Option<Several<RawFramework>>,
     #[serde(default)]
     completed_frameworks: Several<RawFramework>,
     /// Ids; up to 1.1 also frameworks without a scheduler after a failover of the master.
     #[serde(default)]
     unregistered_frameworks: Several<Text>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "orphans")]
     orphan_tasks: Orphans,
 }
 
 impl RawState {
     fn checked(self) -> Result<MasterState, StateError> {
         let listed = self.frameworks.ok_or(StateError::NoFrameworks)?;
-        let mut frameworks: Vec<Framework> = listed
-            .0
-            .into_iter()
-            .map(|raw| raw.framework(Presence::Listed))
-            .collect();
-        let mut orphans = self.orphan_tasks.0;
+        let mut frameworks: Vec<Framework> =
+            listed.0.into_iter().map(RawFramework::framework).collect();
+        let mut orphans = self.orphan_tasks;
         let known: BTreeSet<String> = frameworks.iter().map(|one| one.id.clone()).collect();
         let returning = self
             .unregistered_frameworks
@@ -95,22 +97,20 @@ impl RawState {
         for id in returning.difference(&known) {
             frameworks.push(Framework {
                 id: id.clone(),
-                // The master does not know its name yet.
-                name: String::new(),
                 standing: Standing::Recovered,
-                registered_ms: None,
-                reregistered_ms: None,
-                failover_timeout_secs: None,
                 tasks: orphans.remove(id).unwrap_or_default(),
-                completed_tasks: 0,
-                completed_of_aurora: false,
+                // The master does not know its name yet.
+                ..Framework::default()
             });
         }
         let removed = self
             .completed_frameworks
             .0
             .into_iter()
-            .map(|raw| raw.framework(Presence::Completed));
+            .map(|raw| Framework {
+                standing: Standing::Removed,
+                ..raw.framework()
+            });
         // A framework that was removed, and then registered with the same id, counts as present.
         frameworks.extend(removed.filter(|one| !known.contains(&one.id)));
         Ok(MasterState {
@@ -121,17 +121,11 @@ impl RawState {
             elected_ms: millis(self.elected_time),
             agents_busy: self.slaves.busy,
             agents: Agents(self.slaves.hosts),
-            agents_missing: u32::try_from(self.recovered_slaves.0).unwrap_or(u32::MAX),
+            agents_missing: self.recovered_slaves,
             frameworks,
             counted: None,
         })
     }
-}
-
-#[derive(Clone, Copy)]
-enum Presence {
-    Listed,
-    Completed,
 }
 
 #[derive(Deserialize)]
@@ -146,16 +140,16 @@ struct RawFramework {
     registered_time: Option<f64>,
     reregistered_time: Option<f64>,
     failover_timeout: Option<f64>,
-    #[serde(default)]
-    tasks: Tasks,
-    #[serde(default)]
-    unreachable_tasks: Tasks,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "tasks")]
+    tasks: MasterTasks,
+    #[serde(default, deserialize_with = "tasks")]
+    unreachable_tasks: MasterTasks,
+    #[serde(default, deserialize_with = "completed")]
     completed_tasks: Completed,
 }
 
 impl RawFramework {
-    fn framework(self, presence: Presence) -> Framework {
+    fn framework(self) -> Framework {
         let mut tasks = self.tasks;
         for task in self.unreachable_tasks.iter() {
             // Both lists respect the limits, so only their sum can exceed them.
@@ -164,9 +158,8 @@ impl RawFramework {
             }
         }
         tasks.odd += self.unreachable_tasks.odd;
-        let standing = match (presence, self.active, self.connected) {
-            (Presence::Completed, _, _) => Standing::Removed,
-            _ if self.recovered == Some(true) => Standing::Recovered,
+        let standing = match (self.recovered, self.active, self.connected) {
+            (Some(true), ..) => Standing::Recovered,
             (_, Some(true), None | Some(true)) => Standing::Active,
             (_, Some(false), Some(true)) => Standing::Inactive,
             _ => Standing::Disconnected,
@@ -232,10 +225,6 @@ impl<'de: 'a, 'a> Deserialize<'de> for Borrowed<'a> {
                 Ok(Borrowed(Cow::Owned(text.to_owned())))
             }
 
-            fn visit_string<E>(self, text: String) -> Result<Self::Value, E> {
-                Ok(Borrowed(Cow::Owned(text)))
-            }
-
             fn visit_unit<E>(self) -> Result<Self::Value, E> {
                 Ok(Borrowed::default())
             }
@@ -244,50 +233,53 @@ impl<'de: 'a, 'a> Deserialize<'de> for Borrowed<'a> {
     }
 }
 
-/// Calls a function for each element of a list; `null` counts as empty.
-fn each<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+/// Reads a list of at most `limit` elements, and calls `add` to add each to the result. `null` counts as empty.
+fn fold<'de, D: Deserializer<'de>, T: Deserialize<'de>, R: Default>(
     deserializer: D,
     what: &'static str,
     limit: usize,
-    take: impl FnMut(T) -> Result<(), String>,
-) -> Result<(), D::Error> {
-    struct Walk<T, F> {
+    add: impl Fn(&mut R, T) -> Result<(), String>,
+) -> Result<R, D::Error> {
+    struct Fold<T, R, F> {
         what: &'static str,
         limit: usize,
-        take: F,
-        of: PhantomData<T>,
+        add: F,
+        types: PhantomData<(T, R)>,
     }
-    impl<'de, T: Deserialize<'de>, F: FnMut(T) -> Result<(), String>> Visitor<'de> for Walk<T, F> {
-        type Value = ();
+
+    impl<'de, T: Deserialize<'de>, R: Default, F: Fn(&mut R, T) -> Result<(), String>> Visitor<'de>
+        for Fold<T, R, F>
+    {
+        type Value = R;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             write!(f, "a list of {}", self.what)
         }
 
-        fn visit_unit<E>(self) -> Result<(), E> {
-            Ok(())
+        fn visit_unit<E>(self) -> Result<R, E> {
+            Ok(R::default())
         }
 
-        fn visit_seq<A: SeqAccess<'de>>(mut self, mut list: A) -> Result<(), A::Error> {
-            let mut count = 0;
+        fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<R, A::Error> {
+            let Self {
+                what, limit, add, ..
+            } = self;
+            let (mut result, mut count) = (R::default(), 0);
             while let Some(item) = list.next_element()? {
                 count += 1;
-                if count > self.limit {
-                    return Err(A::Error::custom(format!(
-                        "more than {} {}",
-                        self.limit, self.what
-                    )));
+                if count > limit {
+                    return Err(A::Error::custom(format!("more than {limit} {what}")));
                 }
-                (self.take)(item).map_err(A::Error::custom)?;
+                add(&mut result, item).map_err(A::Error::custom)?;
             }
-            Ok(())
+            Ok(result)
         }
     }
-    deserializer.deserialize_any(Walk {
+    deserializer.deserialize_any(Fold {
         what,
         limit,
-        take,
-        of: PhantomData,
+        add,
+        types: PhantomData,
     })
 }
 
@@ -301,28 +293,29 @@ impl<T> Default for Several<T> {
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Several<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut several = Vec::new();
-        each(deserializer, "frameworks", FRAMEWORKS_MAX, |one| {
-            several.push(one);
-            Ok(())
-        })?;
-        Ok(Self(several))
+        fold(
+            deserializer,
+            "frameworks",
+            FRAMEWORKS_MAX,
+            |all: &mut Self, one| {
+                all.0.push(one);
+                Ok(())
+            },
+        )
     }
 }
 
-/// The length of a list.
-#[derive(Default)]
-struct Count(u64);
-
-impl<'de> Deserialize<'de> for Count {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut count = 0;
-        each(deserializer, "entries", usize::MAX, |_: IgnoredAny| {
-            count += 1;
+/// Reads the length of a list.
+fn count<'de, D: Deserializer<'de>>(list: D) -> Result<u32, D::Error> {
+    fold(
+        list,
+        "entries",
+        usize::MAX,
+        |count: &mut u32, _: IgnoredAny| {
+            *count = count.saturating_add(1);
             Ok(())
-        })?;
-        Ok(Self(count))
-    }
+        },
+    )
 }
 
 /// Ended tasks.
@@ -340,22 +333,17 @@ struct RawCompleted<'a> {
     name: Borrowed<'a>,
 }
 
-impl<'de> Deserialize<'de> for Completed {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut completed = Self::default();
-        each(
-            deserializer,
-            "entries",
-            usize::MAX,
-            |task: RawCompleted<'_>| {
-                completed.count += 1;
-                completed.of_aurora =
-                    completed.of_aurora || is_named_by_aurora(&task.id.0, &task.name.0);
-                Ok(())
-            },
-        )?;
-        Ok(completed)
-    }
+fn completed<'de, D: Deserializer<'de>>(list: D) -> Result<Completed, D::Error> {
+    fold(
+        list,
+        "entries",
+        usize::MAX,
+        |all: &mut Completed, task: RawCompleted<'_>| {
+            all.count += 1;
+            all.of_aurora = all.of_aurora || is_named_by_aurora(&task.id.0, &task.name.0);
+            Ok(())
+        },
+    )
 }
 
 #[derive(Default)]
@@ -374,19 +362,17 @@ struct RawAgent {
     used_resources: Option<RawResources>,
 }
 
-impl<'de> Deserialize<'de> for RawAgents {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut agents = Self::default();
-        each(deserializer, "agents", AGENTS_MAX, |agent: RawAgent| {
-            agents.hosts.insert(agent.id.0, agent.hostname.0);
-            agents.busy |= agent
-                .used_resources
-                .and_then(|used| used.cpus)
-                .is_some_and(|cpus| cpus > 0.0);
+fn agents<'de, D: Deserializer<'de>>(list: D) -> Result<RawAgents, D::Error> {
+    fold(
+        list,
+        "agents",
+        AGENTS_MAX,
+        |all: &mut RawAgents, agent: RawAgent| {
+            all.hosts.insert(agent.id.0, agent.hostname.0);
+            all.busy |= agent.used_resources.and_then(|used| used.cpus) > Some(0.0);
             Ok(())
-        })?;
-        Ok(agents)
-    }
+        },
+    )
 }
 
 #[derive(Deserialize)]
@@ -402,8 +388,8 @@ struct RawTask<'a> {
     #[serde(borrow, default)]
     state: Borrowed<'a>,
     resources: Option<RawResources>,
-    #[serde(default)]
-    statuses: Newest,
+    #[serde(default, deserialize_with = "newest")]
+    statuses: Option<f64>,
 }
 
 #[derive(Deserialize)]
@@ -414,77 +400,71 @@ struct RawResources {
 }
 
 impl RawTask<'_> {
-    fn add_to(&self, tasks: &mut Tasks) -> Result<(), String> {
+    fn add_to(&self, tasks: &mut MasterTasks) -> Result<(), String> {
         let texts = [&self.id, &self.name, &self.slave_id];
         if self.id.0.is_empty() || texts.iter().any(|text| text.0.len() > TEXT_BYTES_MAX) {
             tasks.odd += 1;
             return Ok(());
         }
         let resources = self.resources.as_ref();
-        let task = TaskRef {
+        let task = Task {
             id: &self.id.0,
             name: &self.name.0,
             state: TaskState::from_word(&self.state.0),
             agent_id: &self.slave_id.0,
-            cpus: resources.and_then(|of| of.cpus),
-            mem_mb: resources.and_then(|of| of.mem),
-            disk_mb: resources.and_then(|of| of.disk),
-            newest_status_ms: millis(self.statuses.0),
+            amount: resources
+                .map(|of| (of.cpus, of.mem, of.disk))
+                .unwrap_or_default(),
+            newest_status_ms: millis(self.statuses),
+            ..Task::default()
         };
         tasks.add(&task).map_err(|full| full.to_string())
     }
 }
 
-impl<'de> Deserialize<'de> for Tasks {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut tasks = Self::default();
-        each(deserializer, "tasks", TASKS_MAX, |task: RawTask<'_>| {
-            task.add_to(&mut tasks)
-        })?;
-        Ok(tasks)
-    }
+fn tasks<'de, D: Deserializer<'de>>(list: D) -> Result<MasterTasks, D::Error> {
+    fold(list, "tasks", TASKS_MAX, |all, task: RawTask<'_>| {
+        task.add_to(all)
+    })
 }
 
 /// Tasks of frameworks without a scheduler, by framework.
-#[derive(Default)]
-struct Orphans(BTreeMap<String, Tasks>);
+type Orphans = BTreeMap<String, MasterTasks>;
 
-impl<'de> Deserialize<'de> for Orphans {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut orphans: BTreeMap<String, Tasks> = BTreeMap::new();
-        each(deserializer, "tasks", TASKS_MAX, |task: RawTask<'_>| {
+fn orphans<'de, D: Deserializer<'de>>(list: D) -> Result<Orphans, D::Error> {
+    fold(
+        list,
+        "tasks",
+        TASKS_MAX,
+        |all: &mut Orphans, task: RawTask<'_>| {
             let of = &task.framework_id.0;
-            if let Some(tasks) = orphans.get_mut(of.as_ref()) {
+            if let Some(tasks) = all.get_mut(of.as_ref()) {
                 return task.add_to(tasks);
             }
-            if of.len() > TEXT_BYTES_MAX || orphans.len() >= FRAMEWORKS_MAX {
+            if of.len() > TEXT_BYTES_MAX || all.len() >= FRAMEWORKS_MAX {
                 return Err("tasks of more frameworks than any cluster has".to_owned());
             }
-            task.add_to(orphans.entry(of.to_string()).or_default())
-        })?;
-        Ok(Self(orphans))
-    }
+            task.add_to(all.entry(of.to_string()).or_default())
+        },
+    )
 }
-
-/// Time of a task's newest status, in seconds.
-#[derive(Default)]
-struct Newest(Option<f64>);
 
 #[derive(Deserialize)]
 struct RawStatus {
     timestamp: Option<f64>,
 }
 
-impl<'de> Deserialize<'de> for Newest {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut newest: Option<f64> = None;
-        each(deserializer, "statuses", usize::MAX, |status: RawStatus| {
-            newest = match (newest, status.timestamp) {
-                (Some(before), Some(at)) => Some(before.max(at)),
-                (before, at) => before.or(at),
-            };
+/// Reads the time of a task's newest status, in seconds.
+fn newest<'de, D: Deserializer<'de>>(list: D) -> Result<Option<f64>, D::Error> {
+    fold(
+        list,
+        "statuses",
+        usize::MAX,
+        |newest: &mut Option<f64>, status: RawStatus| {
+            if status.timestamp > *newest {
+                *newest = status.timestamp;
+            }
             Ok(())
-        })?;
-        Ok(Self(newest))
-    }
+        },
+    )
 }
