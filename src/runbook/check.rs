@@ -4,25 +4,24 @@
 //! values (here), names (`names`). All problems are reported together, in the order of the file. If a value was
 //! repaired so that the checks could continue, it is reported only once. This code reads no files and knows no hosts.
 
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
 use super::{
     checker::Checker,
     kind::{Command, Kind},
     locate::{Node, locate},
     model::{
-        Action, Clock, Comparison, Condition, Confirm, Danger, Decision, End, Gate, GroupName,
-        GroupNeeds, InDoubt, Item, ItemId, Needs, Order, Phase, PhaseId, Register, Runbook, Shown,
-        Step, StepId, Target, Undo, Undoing, With,
+        Action, Condition, Confirm, Danger, Gate, Input, InputKind, Item, Needs, Register, Runbook,
+        Step, Undo,
     },
     names,
-    problem::{DocPath, Problem, Problems, Seg, Severity, did_you_mean},
-    raw::{
-        self, RawAction, RawClock, RawCondition, RawConfirm, RawConfirmWord, RawEntry, RawGate,
-        RawGroupNeeds, RawItem, RawNeeds, RawPhase, RawProbe, RawRunbook, RawStep, RawTarget,
-        RawTogether, RawUndo, RawUndoing, RawValues,
-    },
+    problem::{DocPath, Problem, Problems, Seg, did_you_mean, one_of},
+    raw::{self, FORMAT},
     reuse,
     schema::runbook_schema,
-    shape,
+    shape::{self, Shape},
 };
 
 /// The longest time for one action, in milliseconds, if the step does not say.
@@ -33,73 +32,63 @@ const GATE_EVERY_MS: u64 = 1_000;
 const GATE_WITHIN_MS: u64 = 60_000;
 /// The age at which a result no longer counts, in milliseconds, if the gate does not say.
 const GATE_VALID_FOR_MS: u64 = 60_000;
-/// The value of `with` for the beginning of the session.
-pub const BEGIN: &str = "begin";
-/// The value of `with` for an abort.
-pub const ABANDON: &str = "abandon";
 /// The reason why a step without changes has no undo.
 pub const CHANGES_NOTHING: &str = "it changes nothing";
+const WRITE_READS: &str = "write `reads: true` in the command if it changes nothing";
+const WRITE_UNDO: &str = "write a list of actions, or `{ none: … }` with the reason";
+
+/// The keys that depend on the type of an input: the key, the types that can have it, and whether they need it.
+const INPUT_KEYS: [(&str, &[&str], bool); 9] = [
+    ("pattern", &["text"], false),
+    ("only_fit", &["pick"], false),
+    ("choices", &["choice"], true),
+    ("from", &["pick", "rows"], true),
+    ("list", &["pick"], true),
+    ("value", &["pick"], true),
+    ("show", &["pick"], false),
+    ("table", &["rows"], true),
+    ("group", &["host"], true),
+];
 
 /// A document whose shape has been checked.
 pub struct Document {
     /// Its structure.
     pub node: Node,
     /// Its values, repaired to the right shape.
-    pub value: serde_json::Value,
+    pub value: Value,
     /// The problems with its shape, and the repaired places.
-    pub shape: shape::Shape,
+    pub shape: Shape,
 }
 
 /// Reads a document's structure and values and checks their shape.
-pub fn read(
-    file: &str,
-    bytes: &[u8],
-    what: &str,
-    schema: &serde_json::Value,
-) -> Result<Document, Problems> {
+pub fn read(file: &str, bytes: &[u8], what: &str, schema: &Value) -> Result<Document, Problems> {
     let bytes = &*::text::decode::whole(bytes);
     let node = locate(file, bytes)?;
-    let problem = |place, path, message, suggestion| {
-        let severity = Severity::Error;
-        Problems(vec![Problem {
-            severity,
-            file: file.to_owned(),
-            place: Some(place),
-            path,
-            message,
-            suggestion,
-        }])
-    };
-    let text = std::str::from_utf8(bytes).unwrap_or_default();
-    let mut value = raw::values(text, &node)
-        .map_err(|no_value| problem(no_value.place, DocPath::root(), no_value.message, None))?;
-    let path = DocPath::root().key("format");
-    // A template may have quoted the number.
-    let number = value.get("format").and_then(|format| {
-        format
+    let root = DocPath::root();
+    let mut value = raw::values(str::from_utf8(bytes).unwrap_or_default(), &node).map_err(
+        |(place, message)| Problems(vec![Problem::new(file, Some(place), &root, message)]),
+    )?;
+    let mut number = None;
+    if let Some(format) = value.get_mut("format") {
+        // A template may have quoted the number.
+        number = format
             .as_u64()
-            .or_else(|| format.as_str()?.trim().parse().ok())
-    });
-    if let Some((format, number)) = value.get_mut("format").zip(number) {
-        *format = number.into();
+            .or_else(|| format.as_str()?.trim().parse().ok());
+        if let Some(number) = number {
+            *format = number.into();
+        }
     }
-    let format = value.get("format");
-    if number != Some(raw::FORMAT) && value.is_object() {
-        let newer = number.is_some_and(|format| format > raw::FORMAT);
-        let message = match format {
+    if number != Some(FORMAT) && value.is_object() {
+        let message = match value.get("format") {
             None => "`format` is missing".to_owned(),
-            Some(format) => format!(
-                "this is {what} of format {format}; this version reads format {}",
-                raw::FORMAT
-            ),
+            Some(format) => {
+                format!("this is {what} of format {format}; this version reads format {FORMAT}")
+            }
         };
-        let suggestion = (!newer).then(|| format!("write `format: {}`", raw::FORMAT));
-        return Err(problem(
-            node.nearest(&path).place,
-            path,
-            message,
-            suggestion,
-        ));
+        let suggestion = (number < Some(FORMAT)).then(|| format!("write `format: {FORMAT}`"));
+        let mut checker = Checker::new(file, &node);
+        checker.report(&root.key("format"), message, suggestion);
+        return Err(checker.problems);
     }
     let shape = shape::check(file, schema, &mut value, &node);
     Ok(Document { node, value, shape })
@@ -110,36 +99,30 @@ pub fn read(
 /// # Errors
 /// Everything that is wrong with it.
 pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
+    let what = "a runbook";
     let Document {
         node,
         mut value,
         shape,
-    } = read(name, bytes, "a runbook", runbook_schema())?;
+    } = read(name, bytes, what, runbook_schema())?;
     let mut checker = Checker::new(name, &node);
-    reuse::put_in(&mut value, &mut |path, message, suggestion| {
-        checker.report(path, message, suggestion);
+    reuse::insert_shared(&mut value, &mut checker);
+    // Shared gates must be readable even if no step uses them.
+    let readable = value.get("checks").is_none_or(|checks| {
+        checker
+            .parse::<BTreeMap<String, Vec<Gate>>>(checks, what, &shape)
+            .is_some()
     });
-    let runbook = match serde_json::from_value::<RawRunbook>(value) {
-        Ok(raw) => {
-            let runbook = checker.runbook(raw);
-            if !names_are_unsure(&shape.repaired) {
-                names::check(&runbook, &node, &mut |path, message, suggestion| {
-                    checker.report(path, message, suggestion);
-                });
-            }
-            Some(runbook)
+    let mut runbook = readable
+        .then(|| checker.parse(&value, what, &shape))
+        .flatten();
+    checker.values = value;
+    if let Some(runbook) = &mut runbook {
+        checker.runbook(runbook);
+        if !names_are_unsure(&shape.repaired) {
+            names::check(runbook, &mut checker);
         }
-        Err(error) => {
-            if shape.problems.0.is_empty() {
-                checker.report(
-                    &DocPath::root(),
-                    format!("it does not have the shape of a runbook: {error}"),
-                    None,
-                );
-            }
-            None
-        }
-    };
+    }
     let problems = merge(shape, checker.problems);
     match runbook {
         Some(runbook) if problems.0.is_empty() => Ok(runbook),
@@ -148,7 +131,7 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
 }
 
 /// Joins the problems of shape with the later ones, except those about repaired values.
-pub fn merge(shape: shape::Shape, later: Problems) -> Problems {
+pub fn merge(shape: Shape, later: Problems) -> Problems {
     let mut problems = shape.problems;
     let repaired: Vec<DocPath> = shape.repaired.iter().flat_map(touched).collect();
     let own = later.0.into_iter().filter(|problem| {
@@ -164,10 +147,11 @@ pub fn merge(shape: shape::Shape, later: Problems) -> Problems {
 /// Returns a repaired path, and the paths whose check depends on it.
 fn touched(path: &DocPath) -> Vec<DocPath> {
     let mut all = vec![path.clone()];
-    match path.0.split_last() {
+    if let Some((Seg::Key(last), above)) = path.0.split_last()
+        && last == "type"
+    {
         // The type of an input decides which keys it can have.
-        Some((Seg::Key(last), above)) if last == "type" => all.push(DocPath(above.to_vec())),
-        _ => {}
+        all.push(DocPath(above.to_vec()));
     }
     let actions = path
         .0
@@ -199,577 +183,385 @@ fn names_are_unsure(repaired: &[DocPath]) -> bool {
 }
 
 impl Checker<'_> {
-    fn runbook(&mut self, raw: RawRunbook) -> Runbook {
+    fn runbook(&mut self, runbook: &mut Runbook) {
         let root = DocPath::root();
-        self.id(&raw.id, &root.key("id"));
-        self.plain(&raw.title, &root.key("title"));
-        self.plain(&raw.summary, &root.key("summary"));
-        if raw.phases.is_empty() {
-            self.report(
-                &root.key("phases"),
-                "a runbook has at least one phase",
-                None,
-            );
+        self.id_and_title(&runbook.id, &runbook.title, &root);
+        self.plain(&runbook.summary, &root.key("summary"));
+        if runbook.phases.is_empty() {
+            self.error(&root.key("phases"), "a runbook has at least one phase");
         }
-        for (at, _) in raw
-            .consequences
-            .iter()
-            .enumerate()
-            .filter(|(_, item)| item.when.is_some())
-        {
-            let path = root.key("consequences").index(at).key("when");
-            self.report(&path, "a consequence always applies: remove this key", None);
+        for (path, item) in root.list("consequences", &runbook.consequences) {
+            if item.when.is_some() {
+                self.error(
+                    &path.key("when"),
+                    "a consequence always applies: remove this key",
+                );
+            }
         }
-        let runbook = Runbook {
-            id: raw.id,
-            title: raw.title,
-            summary: raw.summary,
-            consequences: self.items(raw.consequences, &root.key("consequences")),
-            needs: self.needs(raw.needs, &root.key("needs")),
-            inputs: self.inputs(raw.inputs, &root.key("inputs")),
-            commands: raw.commands,
-            scripts: raw.scripts,
-            clocks: self.clocks(raw.clocks, &root.key("clocks")),
-            abandon: raw
-                .abandon
-                .inspect(|text| self.filled(text.as_str(), &root.key("abandon"))),
-            phases: (raw.phases.into_iter().enumerate())
-                .map(|(at, phase)| self.phase(phase, &root.key("phases").index(at)))
-                .collect(),
-        };
-        self.unique_ids(&runbook);
-        runbook
+        self.items(&root.list("consequences", &runbook.consequences));
+        self.needs(&runbook.needs, &root.key("needs"));
+        self.inputs(&runbook.inputs, &root);
+        let clocks = root.list("clocks", &runbook.clocks);
+        self.unique(
+            "clock",
+            clocks
+                .iter()
+                .map(|(path, clock)| (path.key("id"), clock.id.as_str())),
+        );
+        for (path, clock) in clocks {
+            self.id_and_title(&clock.id.0, &clock.title, &path);
+            self.filled(&clock.at.0, &path.key("at"));
+        }
+        if let Some(text) = &runbook.abandon {
+            self.filled(&text.0, &root.key("abandon"));
+        }
+        for (path, phase) in root.list("phases", &mut runbook.phases) {
+            self.id_and_title(&phase.id.0, &phase.title, &path);
+            if phase.steps.is_empty() {
+                self.error(&path.key("steps"), "a phase has at least one step");
+            }
+            phase.always |= phase.serves;
+            for (path, step) in path.list("steps", &mut phase.steps) {
+                self.step(step, &path);
+            }
+        }
+        self.unique_ids(runbook);
+    }
+
+    fn id_and_title(&mut self, id: &str, title: &str, path: &DocPath) {
+        self.id(id, &path.key("id"));
+        self.plain(title, &path.key("title"));
     }
 
     fn unique_ids(&mut self, runbook: &Runbook) {
-        let phases = DocPath::root().key("phases");
-        let phase_ids = runbook.phases.iter().enumerate();
+        let root = DocPath::root();
+        let phases = root.list("phases", &runbook.phases);
         self.unique(
             "phase",
-            phase_ids.map(|(at, phase)| (phases.index(at).key("id"), phase.id.as_str())),
+            phases
+                .iter()
+                .map(|(path, phase)| (path.key("id"), phase.id.as_str())),
         );
         self.unique(
             "step",
             names::steps(runbook).map(|(path, step)| (path.key("id"), step.id.as_str())),
         );
-        let first = DocPath::root().key("inputs");
-        let own = runbook
-            .inputs
-            .iter()
-            .enumerate()
-            .map(|(at, input)| (first.index(at).key("id"), input.id.as_str()));
-        let later = names::steps(runbook).flat_map(|(path, step)| {
-            let inputs = step.inputs.iter().enumerate();
-            inputs
-                .map(move |(at, input)| (path.key("inputs").index(at).key("id"), input.id.as_str()))
-        });
-        self.unique("input", own.chain(later));
+        let mut inputs = root.list("inputs", &runbook.inputs);
         for (path, step) in names::steps(runbook) {
-            let actions = step
-                .actions
-                .iter()
-                .enumerate()
-                .map(|(at, action)| ("do", at, action.register.as_ref()));
-            let gates = step
-                .gates
-                .iter()
-                .enumerate()
-                .map(|(at, gate)| ("gates", at, gate.register.as_ref()));
-            let written = actions.chain(gates).filter_map(|(list, at, register)| {
-                Some((path.key(list).index(at).key("register"), register?.as_str()))
+            inputs.extend(path.list("inputs", &step.inputs));
+            let mut registers = path.list("do", step.actions.iter().map(|action| &action.register));
+            registers.extend(path.list("gates", step.gates.iter().map(|gate| &gate.register)));
+            let registers = (registers.iter()).filter_map(|(path, register)| {
+                Some((path.key("register"), register.as_ref()?.as_str()))
             });
-            self.unique("register of this step", written);
+            self.unique("register of this step", registers);
+        }
+        self.unique(
+            "input",
+            inputs
+                .iter()
+                .map(|(path, input)| (path.key("id"), input.id.as_str())),
+        );
+    }
+
+    fn needs(&mut self, needs: &Needs, path: &DocPath) {
+        let mut names = path.list("cluster", &needs.cluster);
+        for (group, needs) in &needs.groups {
+            let path = path.key("groups").key(&group.0);
+            self.var_name(&group.0, &path);
+            names.extend(path.list("vars", &needs.vars));
+            names.extend(path.list("optional", &needs.optional));
+        }
+        for (path, name) in names {
+            self.var_name(name, &path);
         }
     }
 
-    fn needs(&mut self, raw: RawNeeds, path: &DocPath) -> Needs {
-        for (at, name) in raw.cluster.iter().enumerate() {
-            self.var_name(name, &path.key("cluster").index(at));
+    fn items(&mut self, items: &[(DocPath, &Item)]) {
+        self.unique(
+            "item of this list",
+            items
+                .iter()
+                .map(|(path, item)| (path.key("id"), item.id.as_str())),
+        );
+        for (path, item) in items {
+            self.id(&item.id.0, &path.key("id"));
+            self.filled(&item.text.0, &path.key("text"));
+            self.when(item.when.as_ref(), path);
         }
-        let groups = raw.groups.into_iter().map(|(name, needs)| {
-            let path = path.key("groups").key(&name);
-            self.var_name(&name, &path);
-            for (list, vars) in [("vars", &needs.vars), ("optional", &needs.optional)] {
-                for (at, var) in vars.iter().enumerate() {
-                    self.var_name(var, &path.key(list).index(at));
+    }
+
+    /// Checks the `inputs` of the runbook or step at `path`.
+    fn inputs(&mut self, inputs: &[Input], path: &DocPath) {
+        for (path, input) in path.list("inputs", inputs) {
+            self.id_and_title(&input.id.0, &input.title, &path);
+            self.input_keys(&path);
+            self.input_kind(&input.kind, &path);
+            if let Some(default) = input
+                .default
+                .as_ref()
+                .filter(|text| !text.has_placeholder())
+            {
+                let path = path.key("default");
+                match &input.kind {
+                    InputKind::Choice(_) | InputKind::YesNoUnsure => {
+                        let words = input.kind.offers();
+                        let message = format!("`{default}` is not {}", one_of(words.clone()));
+                        self.known(&default.0, &words, &path, message);
+                    }
+                    InputKind::Duration => self.literal_time(default, &path),
+                    InputKind::Secret => self.error(&path, "a secret cannot have a default, because everyone could read it in this file"),
+                    _ => {}
                 }
             }
-            let hosts_min = needs.hosts_min.map_or(1, usize::from);
-            let RawGroupNeeds {
-                vars,
-                optional,
-                remain,
-                ..
-            } = needs;
-            (
-                GroupName(name),
-                GroupNeeds {
-                    vars,
-                    optional,
-                    hosts_min,
-                    remain,
-                },
-            )
-        });
-        Needs {
-            cluster: raw.cluster,
-            groups: groups.collect(),
-            services: raw.services,
+            self.when(input.when.as_ref(), &path);
         }
     }
 
-    fn clocks(&mut self, raw: Vec<RawClock>, path: &DocPath) -> Vec<Clock> {
-        let ids = raw
-            .iter()
-            .enumerate()
-            .map(|(at, clock)| (path.index(at).key("id"), clock.id.as_str()));
-        self.unique("clock", ids.collect::<Vec<_>>().into_iter());
-        let clocks = raw.into_iter().enumerate().map(|(at, clock)| {
-            let path = path.index(at);
-            self.id(&clock.id, &path.key("id"));
-            self.plain(&clock.title, &path.key("title"));
-            self.filled(clock.at.as_str(), &path.key("at"));
-            let (id, until) = (ItemId(clock.id), clock.until.map(StepId));
-            Clock {
-                id,
-                title: clock.title,
-                at: clock.at,
-                means: clock.means,
-                until,
+    /// Reports keys that are missing or superfluous for the type of an input.
+    fn input_keys(&mut self, path: &DocPath) {
+        let written = self.written(&path.key("type")).cloned().unwrap_or_default();
+        for (key, types, needed) in INPUT_KEYS {
+            let belongs = types.iter().any(|name| written == *name);
+            match (self.has_key(path, key), belongs) {
+                (true, false) => self.error(
+                    &path.key(key),
+                    format!("`{key}` does not belong to an input of this type"),
+                ),
+                (false, true) if needed => self.error(
+                    path,
+                    format!("`{key}` is missing for an input of this type"),
+                ),
+                _ => {}
             }
-        });
-        clocks.collect()
+        }
     }
 
-    fn items(&mut self, raw: Vec<RawItem>, path: &DocPath) -> Vec<Item> {
-        let ids = raw
-            .iter()
-            .enumerate()
-            .map(|(at, item)| (path.index(at).key("id"), item.id.as_str()));
-        self.unique("item of this list", ids.collect::<Vec<_>>().into_iter());
-        let items = raw.into_iter().enumerate().map(|(at, item)| {
-            self.id(&item.id, &path.index(at).key("id"));
-            self.filled(item.text.as_str(), &path.index(at).key("text"));
-            let when = item
-                .when
-                .map(|when| self.condition(when, &path.index(at).key("when")));
-            Item {
-                id: ItemId(item.id),
-                text: item.text,
-                when,
-            }
-        });
-        items.collect()
-    }
-
-    /// Checks a condition.
-    pub(super) fn condition(&mut self, raw: RawCondition, path: &DocPath) -> Condition {
-        if let Some(parts) = raw.all {
-            return Condition::All(self.conditions(parts, &path.key("all")));
-        }
-        if let Some(parts) = raw.any {
-            return Condition::Any(self.conditions(parts, &path.key("any")));
-        }
-        if let Some(part) = raw.not {
-            return Condition::Not(Box::new(self.condition(*part, &path.key("not"))));
-        }
-        if let Some(mode) = raw.mode {
-            return Condition::Mode(mode);
-        }
-        self.about_a_text(raw, path)
-    }
-
-    fn conditions(&mut self, parts: Vec<RawCondition>, path: &DocPath) -> Vec<Condition> {
-        if parts.is_empty() {
-            self.report(path, "the list is empty", None);
-        }
-        let parts = parts.into_iter().enumerate();
-        parts
-            .map(|(at, part)| self.condition(part, &path.index(at)))
-            .collect()
-    }
-
-    /// Checks a condition that compares a text, or asks whether it has a value.
-    fn about_a_text(&mut self, raw: RawCondition, path: &DocPath) -> Condition {
-        let text = raw.text.unwrap_or_default();
-        if !text.as_str().contains("{{") {
-            self.report(
-                &path.key("text"),
-                "it has no placeholder, so it is always the same",
-                None,
-            );
-        }
-        let compared = [
-            (Comparison::AtLeast, raw.at_least),
-            (Comparison::AtMost, raw.at_most),
-            (Comparison::MoreThan, raw.more_than),
-            (Comparison::LessThan, raw.less_than),
-        ];
-        if let Some((how, than)) = compared
-            .into_iter()
-            .find_map(|(how, than)| Some((how, than?)))
+    fn input_kind(&mut self, kind: &InputKind, path: &DocPath) {
+        if let InputKind::Text(Some(pattern)) = kind
+            && let Err(why) = pattern.fits("")
         {
-            return Condition::Compare { text, how, than };
+            self.error(&path.key("pattern"), why);
         }
-        match raw.known {
-            Some(true) => return Condition::Known(text),
-            Some(false) => return Condition::Not(Box::new(Condition::Known(text))),
-            None => {}
-        }
-        let values = match raw.is {
-            Some(RawValues::One(value)) => vec![value],
-            Some(RawValues::Several(values)) => values,
-            None => Vec::new(),
+        let InputKind::Choice(choices) = kind else {
+            return;
         };
-        if values.is_empty() {
-            self.report(&path.key("is"), "the list of values is empty", None);
+        if choices.is_empty() {
+            self.error(&path.key("choices"), "the list of choices is empty");
         }
-        Condition::Is { text, values }
+        for (path, choice) in path.list("choices", choices) {
+            if self.has_key(&path, "choice") {
+                self.plain(&choice.value, &path.key("choice"));
+            }
+            self.when(choice.when.as_ref(), &path);
+            if let Some(advised) = &choice.advised {
+                self.condition(advised, &path.key("advised"));
+            }
+        }
+        self.unique("choice", path.list("choices", kind.offers()));
     }
 
-    fn phase(&mut self, raw: RawPhase, path: &DocPath) -> Phase {
-        self.id(&raw.id, &path.key("id"));
-        self.plain(&raw.title, &path.key("title"));
-        if raw.steps.is_empty() {
-            self.report(&path.key("steps"), "a phase has at least one step", None);
-        }
-        let steps = raw.steps.into_iter().enumerate();
-        let steps = steps
-            .map(|(at, step)| self.step(step, &path.key("steps").index(at)))
-            .collect();
-        Phase {
-            id: PhaseId(raw.id),
-            title: raw.title,
-            always: raw.always || raw.serves,
-            serves: raw.serves,
-            steps,
+    /// Checks the `when` of the map at `path`.
+    fn when(&mut self, when: Option<&Condition>, path: &DocPath) {
+        if let Some(when) = when {
+            self.condition(when, &path.key("when"));
         }
     }
 
-    fn step(&mut self, raw: RawStep, path: &DocPath) -> Step {
-        self.id(&raw.id, &path.key("id"));
-        self.plain(&raw.title, &path.key("title"));
-        for (key, text) in [
-            ("why", &raw.why),
-            ("expect", &raw.expect),
-            ("by_hand", &raw.by_hand),
-        ] {
-            self.filled(text.as_str(), &path.key(key));
-        }
-        let actions = self.actions(raw.r#do, &path.key("do"));
-        let gates = raw.gates.into_iter().enumerate();
-        let gates = gates
-            .map(|(at, gate)| self.gate(gate, &path.key("gates").index(at)))
-            .collect();
-        self.danger(raw.danger, &actions, path);
-        Step {
-            id: StepId(raw.id),
-            title: raw.title,
-            why: raw.why,
-            expect: raw.expect,
-            by_hand: raw.by_hand,
-            by_hand_when: raw
-                .by_hand_when
-                .map(|when| self.condition(when, &path.key("by_hand_when"))),
-            on: match raw.on {
-                None => Target::Local,
-                Some(RawTarget::Group(group)) => Target::Group(GroupName(group)),
-                Some(RawTarget::Host(host)) => Target::Host(host.host),
-            },
-            order: raw.order.unwrap_or(Order::Parallel),
-            when: raw.when.map(|when| self.condition(when, &path.key("when"))),
-            danger: raw.danger,
-            checklist: self.items(raw.checklist, &path.key("checklist")),
-            inputs: self.inputs(raw.inputs, &path.key("inputs")),
-            guard: self.looks(raw.guard, &path.key("guard"), "a guard"),
-            with: raw
-                .with
-                .map(|with| self.with(with, raw.confirm.as_ref(), path))
-                .unwrap_or_default(),
-            confirm: self.confirm(raw.confirm, raw.danger, path),
-            decision: raw.decision.map(|decision| {
-                self.filled(
-                    decision.headline.as_str(),
-                    &path.key("decision").key("headline"),
-                );
-                let evidence = decision
-                    .evidence
-                    .into_iter()
-                    .map(|found| (found.r#as, StepId(found.step)))
-                    .collect();
-                let table = decision.table.map(|table| Shown {
-                    from: Register(table.from),
-                    list: table.list,
-                    show: table.show,
-                });
-                Decision {
-                    headline: decision.headline,
-                    warns: decision.warns,
-                    means: decision.means,
-                    costs: decision.costs,
-                    evidence,
-                    table,
+    fn condition(&mut self, condition: &Condition, path: &DocPath) {
+        match condition {
+            Condition::Mode(_) => {}
+            Condition::All(parts) => self.conditions(parts, "all", path),
+            Condition::Any(parts) => self.conditions(parts, "any", path),
+            Condition::Not(part) if self.has_key(path, "not") => {
+                self.condition(part, &path.key("not"));
+            }
+            // This is `known: false`.
+            Condition::Not(part) => self.condition(part, path),
+            Condition::Is { text, .. }
+            | Condition::Compare { text, .. }
+            | Condition::Known(text) => {
+                if !text.has_placeholder() {
+                    self.error(
+                        &path.key("text"),
+                        "it has no placeholder, so it is always the same",
+                    );
                 }
-            }),
-            undo: self.undo(raw.undo, &actions, path),
-            actions,
-            gates,
-            idempotent: raw.idempotent,
-            in_doubt: raw.in_doubt.map(|raw| {
-                let path = path.key("in_doubt");
-                let happened =
-                    self.look(raw.happened, &path.key("happened"), "a check of `in_doubt`");
-                let did_not = raw
-                    .did_not
-                    .map(|raw| self.look(raw, &path.key("did_not"), "a check of `in_doubt`"));
-                InDoubt { happened, did_not }
-            }),
-            timeout_ms: self.time(
-                raw.timeout.as_deref(),
-                TIMEOUT_MS,
-                false,
-                &path.key("timeout"),
-            ),
-            holds_until: raw.holds_until.map(StepId),
-            again_from: raw.again_from.map(StepId),
-            settles: raw.settles.into_iter().map(StepId).collect(),
-            on_return: raw.on_return,
-            outcome: raw.outcome,
-            ends: raw.ends.map(|end| {
-                self.filled(end.outcome.as_str(), &path.key("ends").key("outcome"));
-                let when = self.condition(end.when, &path.key("ends").key("when"));
-                End {
-                    when,
-                    outcome: end.outcome,
+                if matches!(condition, Condition::Is { values, .. } if values.is_empty()) {
+                    self.error(&path.key("is"), "the list of values is empty");
                 }
-            }),
-            may_skip: raw.may_skip,
+            }
         }
     }
 
-    fn danger(&mut self, danger: Danger, actions: &[Action], path: &DocPath) {
-        let changing = actions.iter().find(|action| !action.kind.looks());
-        if let (Danger::Reads, Some(action)) = (danger, changing) {
+    fn conditions(&mut self, parts: &[Condition], key: &str, path: &DocPath) {
+        if parts.is_empty() {
+            self.error(&path.key(key), "the list is empty");
+        }
+        for (path, part) in path.list(key, parts) {
+            self.condition(part, &path);
+        }
+    }
+
+    fn step(&mut self, step: &mut Step, path: &DocPath) {
+        self.id_and_title(&step.id.0, &step.title, path);
+        self.filled(&step.why.0, &path.key("why"));
+        self.filled(&step.expect.0, &path.key("expect"));
+        self.filled(&step.by_hand.0, &path.key("by_hand"));
+        for (path, action) in path.list("do", &step.actions) {
+            self.kind(&action.kind, &path);
+            self.register(action.register.as_ref(), &path);
+            self.when(action.when.as_ref(), &path);
+        }
+        for (path, gate) in path.list("gates", &mut step.gates) {
+            self.gate(gate, &path);
+        }
+        if step.danger == Danger::Reads
+            && let Some(kind) = changes(&step.actions).next()
+        {
             let message = format!(
                 "`reads`, but its action `{}` may change something",
-                action.kind.name()
+                kind.name()
             );
-            let suggestion = if action.kind.get::<Command>().is_some() {
-                "write `reads: true` in the command if it changes nothing"
-            } else {
-                "write `changes` or more"
-            };
-            self.report(&path.key("danger"), message, Some(suggestion.to_owned()));
+            let advice = kind
+                .get::<Command>()
+                .map_or("write `changes` or more", |_| WRITE_READS);
+            self.advise(&path.key("danger"), message, advice);
+        }
+        if let Some(when) = &step.by_hand_when {
+            self.condition(when, &path.key("by_hand_when"));
+        }
+        self.when(step.when.as_ref(), path);
+        self.items(&path.list("checklist", &step.checklist));
+        self.inputs(&step.inputs, path);
+        for (path, kind) in path.list("guard", &step.guard) {
+            self.read_only(kind, &path, "a guard");
+        }
+        self.confirm(step, path);
+        if let Some(decision) = &step.decision {
+            self.filled(&decision.headline.0, &path.key("decision").key("headline"));
+        }
+        self.undo(step, path);
+        if let Some(in_doubt) = &step.in_doubt {
+            let (path, what) = (path.key("in_doubt"), "a check of `in_doubt`");
+            self.read_only(&in_doubt.happened, &path.key("happened"), what);
+            if let Some(kind) = &in_doubt.did_not {
+                self.read_only(kind, &path.key("did_not"), what);
+            }
+        }
+        step.timeout_ms = self.time(&path.key("timeout"), TIMEOUT_MS);
+        if let Some(end) = &step.ends {
+            self.filled(&end.outcome.0, &path.key("ends").key("outcome"));
+            self.when(Some(&end.when), &path.key("ends"));
         }
     }
 
-    fn confirm(&mut self, raw: Option<RawConfirm>, danger: Danger, path: &DocPath) -> Confirm {
-        match raw {
-            Some(RawConfirm::Word(RawConfirmWord::None)) => Confirm::None,
-            Some(RawConfirm::Word(RawConfirmWord::Key)) => Confirm::Key,
-            Some(RawConfirm::Phrase(phrase)) => {
-                self.filled(phrase.r#type.as_str(), &path.key("confirm").key("type"));
-                Confirm::Phrase(phrase.r#type)
-            }
-            None if danger == Danger::Reads => Confirm::None,
-            None => {
-                let suggestion =
-                    "write `confirm: key`, or `confirm: { type: … }` if it destroys something"
-                        .to_owned();
-                self.report(
-                    path,
-                    "`confirm` is missing for a step that does more than read",
-                    Some(suggestion),
-                );
-                Confirm::Key
-            }
-        }
-    }
-
-    /// Only a step that is confirmed with a key can be confirmed earlier. A phrase must be typed for its own step.
-    fn with(
-        &mut self,
-        raw: RawTogether,
-        confirm: Option<&RawConfirm>,
-        path: &DocPath,
-    ) -> Vec<With> {
-        if !matches!(confirm, Some(RawConfirm::Word(RawConfirmWord::Key))) {
-            let suggestion = Some("write `confirm: key` next to it, or leave it out".to_owned());
-            self.report(
+    fn confirm(&mut self, step: &Step, path: &DocPath) {
+        // A phrase must be typed for its own step.
+        if self.has_key(path, "with") && step.confirm != Confirm::Key {
+            self.advise(
                 &path.key("with"),
                 "only a step with `confirm: key` can be confirmed together with another one",
-                suggestion,
+                "write `confirm: key` next to it, or leave it out",
             );
         }
-        let ids = match raw {
-            RawTogether::One(id) => vec![id],
-            RawTogether::Any(ids) => ids,
-        };
-        let meant = ids.into_iter().map(|id| match id.as_str() {
-            BEGIN => With::Begin,
-            ABANDON => With::Abandon,
-            _ => With::Step(StepId(id)),
-        });
-        meant.collect()
+        if let Confirm::Phrase(phrase) = &step.confirm {
+            self.filled(&phrase.0, &path.key("confirm").key("type"));
+        }
+        if step.danger != Danger::Reads && !self.has_key(path, "confirm") {
+            self.advise(
+                path,
+                "`confirm` is missing for a step that does more than read",
+                "write `confirm: key`, or `confirm: { type: … }` if it destroys something",
+            );
+        }
     }
 
-    fn undo(&mut self, raw: Option<RawUndo>, actions: &[Action], path: &DocPath) -> Undo {
-        let without = actions
-            .iter()
-            .map(|action| &action.kind)
-            .find(|kind| !kind.looks() && !has_inverse(kind));
-        let changes = actions.iter().any(|action| !action.kind.looks());
-        let own = path.key("undo");
-        match raw {
-            Some(RawUndo::Word(_)) => {
-                if let Some(kind) = without {
-                    self.report(
-                        &own,
-                        format!("its action `{}` has no inverse", kind.name()),
-                        Some(say_undo()),
-                    );
-                }
-                Undo::Inverse
+    fn undo(&mut self, step: &mut Step, path: &DocPath) {
+        let (own, is_written) = (path.key("undo"), self.has_key(path, "undo"));
+        let only_reads = changes(&step.actions).next().is_none();
+        match &step.undo {
+            Undo::Inverse if !is_written && only_reads => {
+                step.undo = Undo::None(CHANGES_NOTHING.to_owned());
             }
-            Some(RawUndo::Actions(list)) => {
+            Undo::Inverse => {
+                let Some(kind) = changes(&step.actions).find(|kind| !has_inverse(kind)) else {
+                    return;
+                };
+                let message = format!("its action `{}` has no inverse", kind.name());
+                if is_written {
+                    self.advise(&own, message, WRITE_UNDO);
+                } else {
+                    self.advise(path, format!("`undo` is missing: {message}"), WRITE_UNDO);
+                }
+            }
+            Undo::Actions(list) => {
                 if list.is_empty() {
-                    self.report(&own, "the list is empty", Some(say_undo()));
+                    self.advise(&own, "the list is empty", WRITE_UNDO);
                 }
-                let kinds = list.into_iter().enumerate();
-                Undo::Actions(
-                    kinds
-                        .map(|(at, raw)| self.undo_action(raw, &own.index(at)))
-                        .collect(),
-                )
-            }
-            Some(RawUndo::None(none)) => {
-                self.plain(&none.none, &own.key("none"));
-                Undo::None(none.none)
-            }
-            Some(RawUndo::Unneeded(unneeded)) => {
-                self.plain(&unneeded.unneeded, &own.key("unneeded"));
-                Undo::Unneeded(unneeded.unneeded)
-            }
-            None if !changes => Undo::None(CHANGES_NOTHING.to_owned()),
-            None => {
-                if let Some(kind) = without {
-                    let message = format!(
-                        "`undo` is missing: its action `{}` has no inverse",
-                        kind.name()
-                    );
-                    self.report(path, message, Some(say_undo()));
+                for (path, undoing) in path.list("undo", list) {
+                    self.kind(&undoing.kind, &path);
+                    if undoing.kind.undoes() {
+                        self.error(&path, "an undo cannot contain another one");
+                    }
+                    self.when(undoing.when.as_ref(), &path);
                 }
-                Undo::Inverse
             }
+            Undo::None(reason) => self.plain(reason, &own.key("none")),
+            Undo::Unneeded(reason) => self.plain(reason, &own.key("unneeded")),
         }
     }
 
-    fn undo_action(&mut self, raw: RawEntry<RawUndoing>, path: &DocPath) -> Undoing {
-        let kind = self.kind(raw.kind, path);
-        if kind.undoes() {
-            self.report(path, "an undo cannot contain another one", None);
-        }
-        Undoing {
-            kind,
-            when: raw
-                .with
-                .when
-                .map(|when| self.condition(when, &path.key("when"))),
+    fn register(&mut self, register: Option<&Register>, path: &DocPath) {
+        if let Some(register) = register {
+            self.id(&register.0, &path.key("register"));
         }
     }
 
-    fn actions(&mut self, raw: Vec<RawEntry<RawAction>>, path: &DocPath) -> Vec<Action> {
-        let actions = raw.into_iter().enumerate().map(|(at, raw)| {
-            let path = path.index(at);
-            let kind = self.kind(raw.kind, &path);
-            let register = self.register(raw.with.register, &path);
-            Action {
-                kind,
-                register,
-                when: raw
-                    .with
-                    .when
-                    .map(|when| self.condition(when, &path.key("when"))),
-            }
-        });
-        actions.collect()
-    }
-
-    fn register(&mut self, raw: Option<String>, path: &DocPath) -> Option<Register> {
-        let register = raw?;
-        self.id(&register, &path.key("register"));
-        Some(Register(register))
-    }
-
-    fn gate(&mut self, raw: RawEntry<RawGate>, path: &DocPath) -> Gate {
-        let RawEntry { kind, with: raw } = raw;
-        let kind = self.kind(kind, path);
-        self.must_look(&kind, path, "a gate");
-        let register = self.register(raw.register, path);
-        let mut time = |text: Option<String>, key, default, zero| {
-            self.time(text.as_deref(), default, zero, &path.key(key))
-        };
-        let every_ms = time(raw.every, "every", GATE_EVERY_MS, false);
-        let within_ms = time(raw.within, "within", GATE_WITHIN_MS, false);
-        let stable_for_ms = time(raw.stable_for, "stable_for", 0, true);
-        let valid_for_ms = time(raw.valid_for, "valid_for", GATE_VALID_FOR_MS, false);
-        if valid_for_ms < every_ms {
-            let message = "`valid_for` is shorter than `every`: the result would be too old before the next check";
-            self.report(path, message, None);
+    fn gate(&mut self, gate: &mut Gate, path: &DocPath) {
+        self.read_only(&gate.kind, path, "a gate");
+        self.register(gate.register.as_ref(), path);
+        gate.every_ms = self.time(&path.key("every"), GATE_EVERY_MS);
+        gate.within_ms = self.time(&path.key("within"), GATE_WITHIN_MS);
+        gate.stable_for_ms = self.time(&path.key("stable_for"), 0);
+        gate.valid_for_ms = self.time(&path.key("valid_for"), GATE_VALID_FOR_MS);
+        if gate.valid_for_ms < gate.every_ms {
+            self.error(path, "`valid_for` is shorter than `every`: the result would be too old before the next check");
         }
-        let when = raw.when.map(|when| self.condition(when, &path.key("when")));
-        Gate {
-            kind,
-            say: raw.say,
-            when,
-            register,
-            every_ms,
-            within_ms,
-            stable_for_ms,
-            valid_for_ms,
-        }
+        self.when(gate.when.as_ref(), path);
     }
 
-    fn looks(&mut self, raw: Vec<RawEntry<RawProbe>>, path: &DocPath, what: &str) -> Vec<Kind> {
-        raw.into_iter()
-            .enumerate()
-            .map(|(at, raw)| self.look(raw, &path.index(at), what))
-            .collect()
-    }
-
-    fn look(&mut self, raw: RawEntry<RawProbe>, path: &DocPath, what: &str) -> Kind {
-        let kind = self.kind(raw.kind, path);
-        self.must_look(&kind, path, what);
-        kind
-    }
-
-    fn must_look(&mut self, kind: &Kind, path: &DocPath, what: &str) {
+    /// Checks a kind that may not change anything.
+    fn read_only(&mut self, kind: &Kind, path: &DocPath, what: &str) {
+        self.kind(kind, path);
         if !kind.looks() {
-            let suggestion = kind
-                .get::<Command>()
-                .is_some()
-                .then(|| "write `reads: true` in the command if it changes nothing".to_owned());
             let message = format!(
                 "{what} can only check, but this `{}` may change something",
                 kind.name()
             );
-            self.report(path, message, suggestion);
+            self.report(
+                path,
+                message,
+                kind.get::<Command>().map(|_| WRITE_READS.to_owned()),
+            );
         }
     }
 
-    /// Checks the values of a kind.
-    fn kind(&mut self, kind: Kind, path: &DocPath) -> Kind {
+    fn kind(&mut self, kind: &Kind, path: &DocPath) {
         kind.check(self, &path.key(kind.name()));
-        kind
     }
 }
 
-fn say_undo() -> String {
-    "write a list of actions, or `{ none: … }` with the reason".to_owned()
+/// Returns the kinds of the actions that may change something.
+pub(crate) fn changes(actions: &[Action]) -> impl Iterator<Item = &Kind> {
+    actions
+        .iter()
+        .map(|action| &action.kind)
+        .filter(|kind| !kind.looks())
 }
 
 /// True if an action has an inverse, once the names that depend on the attempt are filled in.
-pub fn has_inverse(kind: &Kind) -> bool {
+pub(crate) fn has_inverse(kind: &Kind) -> bool {
     let mut kind = kind.clone();
     kind.settle_names("check");
     kind.inverse().is_some()

@@ -1,10 +1,14 @@
 //! Collects the problems of a document, and checks ids, names, times and addresses.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt::Display};
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::{
     locate::Node,
-    problem::{DocPath, Problem, Problems, Severity},
+    problem::{DocPath, Problem, Problems, Seg, Severity, did_you_mean},
+    shape::Shape,
     text::Text,
 };
 use text::units::duration;
@@ -17,7 +21,10 @@ const TIME_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// Collects problems with their places.
 pub struct Checker<'a> {
     file: &'a str,
-    node: &'a Node,
+    /// The document's structure. Without it, problems have no line numbers.
+    node: Option<&'a Node>,
+    /// The document's values, for what the model does not keep: which keys were written, and the texts of times.
+    pub(crate) values: Value,
     /// The problems so far.
     pub problems: Problems,
 }
@@ -26,70 +33,164 @@ impl<'a> Checker<'a> {
     /// Creates a checker for one document.
     pub fn new(file: &'a str, node: &'a Node) -> Self {
         Self {
+            node: Some(node),
+            ..Self::without_places(file)
+        }
+    }
+
+    pub(crate) fn without_places(file: &'a str) -> Self {
+        Self {
             file,
-            node,
+            node: None,
+            values: Value::Null,
             problems: Problems::default(),
         }
     }
 
-    /// Adds a problem.
+    /// Parses values of `what`. If their shape has problems, these already explain a failure.
+    pub(crate) fn parse<T: DeserializeOwned>(
+        &mut self,
+        value: &Value,
+        what: &str,
+        shape: &Shape,
+    ) -> Option<T> {
+        let parsed = T::deserialize(value);
+        if let Err(error) = &parsed
+            && shape.problems.0.is_empty()
+        {
+            self.error(
+                &DocPath::root(),
+                format!("it does not have the shape of {what}: {error}"),
+            );
+        }
+        parsed.ok()
+    }
+
+    /// Returns the value that the author wrote at a path.
+    pub(crate) fn written(&self, path: &DocPath) -> Option<&Value> {
+        path.0
+            .iter()
+            .try_fold(&self.values, |value, seg| match seg {
+                Seg::Key(key) => value.get(key),
+                Seg::Index(at) => value.get(at),
+            })
+    }
+
+    /// True if the author wrote this key in the map at a path.
+    pub(crate) fn has_key(&self, path: &DocPath, key: &str) -> bool {
+        self.written(&path.key(key)).is_some()
+    }
+
+    /// Returns the path of the first scalar with this text below `path`, or else `path`.
+    pub(crate) fn path_of(&self, text: &str, path: &DocPath) -> DocPath {
+        let below = self
+            .node
+            .and_then(|node| node.nearest(path).find_scalar(text));
+        DocPath([path.0.clone(), below.unwrap_or_default()].concat())
+    }
+
+    fn add(
+        &mut self,
+        severity: Severity,
+        path: &DocPath,
+        message: String,
+        suggestion: Option<String>,
+    ) {
+        let place = self.node.map(|node| node.nearest(path).place);
+        self.problems.0.push(Problem {
+            severity,
+            suggestion,
+            ..Problem::new(self.file, place, path, message)
+        });
+    }
+
+    /// Adds an error, with a suggestion if there is one.
     pub fn report(
         &mut self,
         path: &DocPath,
         message: impl Into<String>,
         suggestion: Option<String>,
     ) {
-        self.problems.0.push(Problem {
-            severity: Severity::Error,
-            file: self.file.to_owned(),
-            place: Some(self.node.nearest(path).place),
-            path: path.clone(),
-            message: message.into(),
-            suggestion,
-        });
+        self.add(Severity::Error, path, message.into(), suggestion);
+    }
+
+    /// Adds an error without a suggestion.
+    pub fn error(&mut self, path: &DocPath, message: impl Into<String>) {
+        self.report(path, message, None);
+    }
+
+    /// Adds an error that says what to do.
+    pub(crate) fn advise(&mut self, path: &DocPath, message: impl Into<String>, advice: &str) {
+        self.report(path, message, Some(advice.to_owned()));
+    }
+
+    pub(crate) fn warn(
+        &mut self,
+        path: &DocPath,
+        message: impl Into<String>,
+        advice: Option<&str>,
+    ) {
+        self.add(
+            Severity::Warning,
+            path,
+            message.into(),
+            advice.map(str::to_owned),
+        );
+    }
+
+    /// Reports a word that is not among the known ones, and suggests the most similar one.
+    pub(crate) fn known(
+        &mut self,
+        word: &str,
+        known: &[&str],
+        path: &DocPath,
+        message: impl Display,
+    ) {
+        if !known.contains(&word) {
+            self.report(
+                path,
+                message.to_string(),
+                did_you_mean(word, known.iter().copied()),
+            );
+        }
     }
 
     /// Reports an invalid id.
     pub fn id(&mut self, id: &str, path: &DocPath) {
         let well_formed = id.starts_with(|char: char| char.is_ascii_lowercase())
-            && id.chars().all(|char| {
-                char.is_ascii_lowercase() || char.is_ascii_digit() || "-_".contains(char)
-            });
+            && is_made_of(id, "-_")
+            && !id.contains(|char: char| char.is_ascii_uppercase());
         if !well_formed {
-            let message = format!(
-                "`{id}` is not an id: lower-case letters, digits, `-` and `_`, a letter first"
+            self.error(
+                path,
+                format!(
+                    "`{id}` is not an id: lower-case letters, digits, `-` and `_`, a letter first"
+                ),
             );
-            self.report(path, message, None);
-        } else if id.chars().count() > ID_CHARS_MAX {
-            self.report(
+        } else if id.len() > ID_CHARS_MAX {
+            self.error(
                 path,
                 format!("an id of more than {ID_CHARS_MAX} characters"),
-                None,
             );
         }
     }
 
     /// Reports a name that a placeholder cannot use.
-    pub fn var_name(&mut self, name: &str, path: &DocPath) {
-        let well_formed = !name.is_empty()
-            && name
-                .chars()
-                .all(|char| char.is_ascii_alphanumeric() || "-_".contains(char));
-        if !well_formed {
-            self.report(
+    pub(crate) fn var_name(&mut self, name: &str, path: &DocPath) {
+        if !is_made_of(name, "-_") {
+            self.error(
                 path,
                 format!("`{name}` is not a name: letters, digits, `_` and `-`"),
-                None,
             );
         } else if name == "name" {
-            self.report(path, "`name` always exists and cannot be a variable", None);
+            self.error(path, "`name` always exists and cannot be a variable");
         }
     }
 
     /// Reports an empty text.
     pub fn filled(&mut self, text: &str, path: &DocPath) {
         if text.trim().is_empty() {
-            self.report(path, "it is empty", None);
+            self.error(path, "it is empty");
         }
     }
 
@@ -97,39 +198,30 @@ impl<'a> Checker<'a> {
     pub fn plain(&mut self, text: &str, path: &DocPath) {
         self.filled(text, path);
         if text.contains("{{") {
-            self.report(path, "placeholders are not allowed here", None);
+            self.error(path, "placeholders are not allowed here");
         }
     }
 
     /// Reports an id that is used twice.
-    pub fn unique<'t>(&mut self, what: &str, ids: impl Iterator<Item = (DocPath, &'t str)>) {
+    pub fn unique<'t>(&mut self, what: &str, ids: impl IntoIterator<Item = (DocPath, &'t str)>) {
         let mut seen = BTreeSet::new();
         for (path, id) in ids {
             if !seen.insert(id) {
-                self.report(
+                self.error(
                     &path,
                     format!("`{id}` is already the name of another {what}"),
-                    None,
                 );
             }
         }
     }
 
-    /// Returns a time in milliseconds, or the default if there is none.
-    pub fn time(
-        &mut self,
-        text: Option<&str>,
-        default_ms: u64,
-        may_be_zero: bool,
-        path: &DocPath,
-    ) -> u64 {
-        let Some(text) = text else { return default_ms };
-        match duration_ms(text) {
-            Ok(0) if !may_be_zero => self.report(path, "it must be longer than 0", None),
-            Ok(ms) => return ms,
-            Err(message) => {
-                self.report(path, message, None);
-            }
+    /// Returns the time at a path in milliseconds, or the default. It may be 0 only if that is the default.
+    pub(crate) fn time(&mut self, path: &DocPath, default_ms: u64) -> u64 {
+        match self.written(path).and_then(Value::as_str).map(duration_ms) {
+            Some(Ok(0)) if default_ms > 0 => self.error(path, "it must be longer than 0"),
+            Some(Ok(ms)) => return ms,
+            Some(Err(message)) => self.error(path, message),
+            None => {}
         }
         default_ms
     }
@@ -160,10 +252,20 @@ impl<'a> Checker<'a> {
 
     /// Checks a time, unless it contains a placeholder.
     pub fn literal_time(&mut self, text: &Text, path: &DocPath) {
-        if !text.as_str().contains("{{") {
-            self.time(Some(text.as_str()), 0, true, path);
+        if !text.has_placeholder()
+            && let Err(message) = duration_ms(text.as_str())
+        {
+            self.error(path, message);
         }
     }
+}
+
+/// True if a text is not empty, and has only ASCII letters, digits and these other characters.
+pub(crate) fn is_made_of(text: &str, others: &str) -> bool {
+    !text.is_empty()
+        && text
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || others.contains(char))
 }
 
 /// Reads a time such as `90s`, `5m` or `1h 30m`, and returns milliseconds.

@@ -2,17 +2,18 @@
 //!
 //! A step that destroys something needs a guard, a typed confirmation, and an undo or the reason why there is none. A
 //! step that changes something needs a confirmation and a gate. An error refuses a runbook that is shipped with
-//! Firstlight; a warning is for the author to judge. The rules only read the checked model; [`lint_source`] adds the
-//! places in the file.
+//! Firstlight; a warning is for the author to judge. The rules only read the checked model.
 
 use super::{
-    check::{has_inverse, load_runbook},
-    kind::{Command, Kind, Role},
+    check::{CHANGES_NOTHING, changes, has_inverse, load_runbook},
+    checker::Checker,
+    kind::{Command, Role},
     locate::locate,
-    model::{Confirm, Danger, InputKind, Runbook, Step, Undo},
-    names::steps,
-    problem::{DocPath, Problem, Problems, Severity},
+    model::{Confirm, Danger, Runbook, Step, Undo},
+    names::{is_secret, steps},
+    problem::{DocPath, Problems, Severity},
     template,
+    text::Text,
 };
 
 /// The shortest phrase, in characters, that nobody types by habit.
@@ -25,17 +26,40 @@ const EVALUATES: [&str; 6] = ["eval", "ssh", "su", "sh -c", "bash -c", "xargs"];
 /// Loads a runbook and checks the safety rules. Returns every problem with its place.
 pub fn lint_source(name: &str, bytes: &[u8]) -> Problems {
     match load_runbook(name, bytes) {
-        Ok(runbook) => lint_loaded(name, bytes, &runbook),
+        Ok(runbook) => lint(name, bytes, &runbook),
         Err(problems) => problems,
     }
 }
 
-fn lint_loaded(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
-    let mut problems = lint(name, runbook);
+fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
+    let mut checker = Checker::without_places(name);
+    for (path, step) in steps(runbook) {
+        if step.kinds().next().is_none() && !has_items_or_inputs(step) && step.decision.is_none() {
+            checker.warn(
+                &path,
+                "the step has no action, no check and no question",
+                None,
+            );
+        }
+        danger(&mut checker, step, &path);
+        confirmation(&mut checker, step, &path);
+        gates(&mut checker, step, &path);
+        unknown_results(&mut checker, step, &path);
+        let mut kinds = path.list("guard", &step.guard);
+        kinds.extend(path.list("do", step.actions.iter().map(|action| &action.kind)));
+        kinds.extend(path.list("gates", step.gates.iter().map(|gate| &gate.kind)));
+        for (path, kind) in kinds {
+            if let Some(fields) = kind.get() {
+                command(&mut checker, runbook, fields, &path.key("command"));
+            }
+        }
+    }
+    serves(&mut checker, runbook);
+    unsettled(&mut checker, runbook);
+    let mut problems = checker.problems;
     // The places are only needed if there are problems.
-    if let Some(node) = (!problems.0.is_empty())
-        .then(|| locate(name, bytes).ok())
-        .flatten()
+    if !problems.0.is_empty()
+        && let Ok(node) = locate(name, bytes)
     {
         for problem in &mut problems.0 {
             problem.place = Some(node.nearest(&problem.path).place);
@@ -56,7 +80,7 @@ pub fn dangers(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         })
         .map(|(path, _)| path)
         .collect();
-    let mut found = lint_loaded(name, bytes, runbook);
+    let mut found = lint(name, bytes, runbook);
     found.0.retain(|problem| {
         problem.severity == Severity::Error
             && dangerous.iter().any(|path| path.holds(&problem.path))
@@ -64,391 +88,242 @@ pub fn dangers(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     found
 }
 
-/// Checks the safety rules for a checked runbook. `file` is the beginning of every problem.
-pub fn lint(file: &str, runbook: &Runbook) -> Problems {
-    let mut lint = Lint {
-        file,
-        runbook,
-        problems: Problems::default(),
-    };
-    for (path, step) in steps(runbook) {
-        lint.texts(step, &path);
-        lint.danger(step, &path);
-        lint.confirmation(step, &path);
-        lint.evidence(step, &path);
-        lint.doubt(step, &path);
-        lint.commands(step, &path);
-    }
-    lint.serves();
-    lint.cleanup();
-    lint.unsettled();
-    lint.problems
+fn has_items_or_inputs(step: &Step) -> bool {
+    !step.checklist.is_empty() || !step.inputs.is_empty()
 }
 
-struct Lint<'a> {
-    file: &'a str,
-    runbook: &'a Runbook,
-    problems: Problems,
-}
-
-impl Lint<'_> {
-    fn add(
-        &mut self,
-        severity: Severity,
-        path: &DocPath,
-        message: impl Into<String>,
-        suggestion: &str,
-    ) {
-        self.problems.0.push(Problem {
-            severity,
-            file: self.file.to_owned(),
-            place: None,
-            path: path.clone(),
-            message: message.into(),
-            suggestion: (!suggestion.is_empty()).then(|| suggestion.to_owned()),
-        });
-    }
-
-    fn error(&mut self, path: &DocPath, message: impl Into<String>, suggestion: &str) {
-        self.add(Severity::Error, path, message, suggestion);
-    }
-
-    fn warn(&mut self, path: &DocPath, message: impl Into<String>, suggestion: &str) {
-        self.add(Severity::Warning, path, message, suggestion);
-    }
-
-    fn texts(&mut self, step: &Step, path: &DocPath) {
-        for (key, text) in [
-            ("why", &step.why),
-            ("expect", &step.expect),
-            ("by_hand", &step.by_hand),
-        ] {
-            if text.as_str().trim().is_empty() {
-                self.error(
-                    &path.key(key),
-                    "it is empty: every step needs a reason, what to expect, and how to do it by hand",
-                    "",
+/// A phase with `serves: true` must be the last one, and may only check.
+fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
+    for (at, phase) in runbook
+        .phases
+        .iter()
+        .enumerate()
+        .filter(|(_, phase)| phase.serves)
+    {
+        let path = DocPath::root().key("phases").index(at);
+        if at + 1 != runbook.phases.len() {
+            checker.error(
+                &path.key("serves"),
+                "another phase comes after it: only the last phase can have `serves`",
+            );
+        }
+        for (path, step) in path.list("steps", &phase.steps) {
+            let asks = step.confirm != Confirm::None || has_items_or_inputs(step);
+            if asks || !step.actions.is_empty() || step.gates.is_empty() {
+                let message = "a phase with `serves` runs after everything else and only checks: its steps need gates, and \
+                               can have no `do` and no question";
+                checker.advise(
+                    &path,
+                    message,
+                    "write `confirm: none`, and put the checks under `gates`",
                 );
             }
         }
-        let does_nothing = step.actions.is_empty() && step.gates.is_empty();
-        let has_question =
-            !step.checklist.is_empty() || !step.inputs.is_empty() || step.decision.is_some();
-        if does_nothing && !has_question {
-            self.warn(path, "the step has no action, no check and no question", "");
-        }
     }
+}
 
-    /// A phase with `serves: true` must be the last one, and may only check.
-    fn serves(&mut self) {
-        let phases = DocPath::root().key("phases");
-        let last = self.runbook.phases.len().saturating_sub(1);
-        for (at, phase) in self
-            .runbook
-            .phases
-            .iter()
-            .enumerate()
-            .filter(|(_, phase)| phase.serves)
-        {
-            let path = phases.index(at);
-            if at != last {
-                self.error(
-                    &path.key("serves"),
-                    "another phase comes after it: only the last phase can have `serves`",
-                    "",
-                );
-            }
-            for (at, step) in phase.steps.iter().enumerate() {
-                let asks = step.confirm != Confirm::None
-                    || !step.checklist.is_empty()
-                    || !step.inputs.is_empty();
-                if asks || !step.actions.is_empty() || step.gates.is_empty() {
-                    let message = "a phase with `serves` runs after everything else and only checks: its steps need gates, and \
-                                   can have no `do` and no question";
-                    self.error(
-                        &path.key("steps").index(at),
-                        message,
-                        "write `confirm: none`, and put the checks under `gates`",
-                    );
-                }
-            }
-        }
-    }
-
-    /// A clean-up with `undo: everything` also restores what an earlier step replaced, unless another step settles
-    /// that one.
-    fn cleanup(&mut self) {
-        let undoing = self
-            .runbook
-            .phases
-            .iter()
-            .filter(|phase| phase.always)
-            .flat_map(|phase| &phase.steps);
-        let Some(cleanup) = undoing.into_iter().find(|step| step.runs_undo()) else {
-            return;
-        };
-        let runbook = self.runbook;
-        for (path, step) in steps(runbook) {
-            let replaces = step
+/// Warns about changes that no step makes final.
+///
+/// A clean-up with `undo: everything` also restores the files that they replaced. Without a clean-up, they count as
+/// unfinished: the next session on the cluster is refused, because it could take them for the original state.
+fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
+    let open = (steps(runbook).zip(runbook.steps()))
+        .map(|((path, step), (phase, _))| (path, step, phase.always))
+        .filter(|(_, step, _)| step.undo.why_not().is_none() && !runbook.is_settled(&step.id));
+    if let Some((_, cleanup)) = runbook
+        .steps()
+        .find(|(phase, step)| phase.always && step.runs_undo())
+    {
+        let message = format!(
+            "the renamed file replaces the new one at the end, because `{}` undoes everything",
+            cleanup.id
+        );
+        for (path, step, _) in open {
+            if step
                 .actions
                 .iter()
-                .any(|action| action.kind.role() == Some(Role::SetsAside));
-            if replaces && step.undo.why_not().is_none() && !runbook.is_settled(&step.id) {
-                let message = format!(
-                    "the renamed file replaces the new one at the end, because `{}` undoes everything",
-                    cleanup.id
-                );
-                let suggestion = format!(
+                .any(|action| action.kind.role() == Some(Role::SetsAside))
+            {
+                let advice = format!(
                     "write `settles: [{}]` in the step that makes the new file final",
                     step.id
                 );
-                self.warn(&path, message, &suggestion);
+                checker.warn(&path, &message, Some(&advice));
             }
         }
+        return;
     }
-
-    /// Changes that no step settles count as unfinished. The next session on the cluster is then refused, because it
-    /// could take the changes for the original state.
-    fn unsettled(&mut self) {
-        let runbook = self.runbook;
-        if runbook
-            .phases
-            .iter()
-            .filter(|phase| phase.always)
-            .flat_map(|phase| &phase.steps)
-            .any(Step::runs_undo)
-        {
-            return;
-        }
-        let walked = runbook
-            .steps()
-            .filter(|(phase, _)| !phase.always)
-            .map(|(_, step)| &step.id);
-        let walked: Vec<_> = walked.collect();
-        let open: Vec<(DocPath, &Step)> = steps(runbook)
-            .filter(|(_, step)| walked.contains(&&step.id) && step.undo.why_not().is_none())
-            .filter(|(_, step)| !runbook.is_settled(&step.id))
-            .collect();
-        let Some((path, _)) = open.last() else { return };
-        let ids = open
-            .iter()
-            .map(|(_, step)| step.id.as_str())
-            .collect::<Vec<_>>()
-            .join(", ");
+    let (paths, ids): (Vec<_>, Vec<_>) = open
+        .filter(|(_, _, always)| !always)
+        .map(|(path, step, _)| (path, step.id.as_str()))
+        .unzip();
+    if let Some(path) = paths.last() {
+        let ids = ids.join(", ");
         let message = format!(
             "no step makes the changes of `{ids}` final: a successful run still counts as unfinished, and the next run \
              on the cluster is refused"
         );
-        self.warn(
+        checker.warn(
             path,
             message,
-            &format!("write `settles: [{ids}]` in the last step"),
+            Some(&format!("write `settles: [{ids}]` in the last step")),
         );
     }
+}
 
-    /// `danger` must cover the actions, and a step that destroys something needs a guard.
-    fn danger(&mut self, step: &Step, path: &DocPath) {
-        for (at, action) in step.actions.iter().enumerate() {
-            let (least, why) = action.kind.least_danger();
-            if step.danger < least {
-                let message = format!("`danger` is too low for this action, which {why}");
-                self.error(
-                    &path.key("do").index(at),
-                    message,
-                    &format!("write `danger: {}`", word(least)),
-                );
-            }
+/// `danger` must cover the actions, and a step that destroys something needs a guard.
+fn danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+    for (path, action) in path.list("do", &step.actions) {
+        let (least, why) = action.kind.least_danger();
+        if step.danger < least {
+            let message = format!("`danger` is too low for this action, which {why}");
+            checker.advise(&path, message, &format!("write `danger: {}`", word(least)));
         }
-        if step.danger < Danger::Destroys {
-            return;
-        }
-        if step.guard.is_empty() {
-            let message = "a step that destroys something needs a guard, which is checked right before each action";
-            self.error(path, message, "add `guard`");
-        }
-        if matches!(&step.undo, Undo::None(reason) if reason == super::check::CHANGES_NOTHING) {
-            self.error(
-                path,
-                "a step that destroys something needs an undo, or the reason why there is none",
-                "add `undo`",
+    }
+    if step.danger < Danger::Destroys {
+        return;
+    }
+    if step.guard.is_empty() {
+        let message = "a step that destroys something needs a guard, which is checked right before each action";
+        checker.advise(path, message, "add `guard`");
+    }
+    if matches!(&step.undo, Undo::None(reason) if reason == CHANGES_NOTHING) {
+        let message =
+            "a step that destroys something needs an undo, or the reason why there is none";
+        checker.advise(path, message, "add `undo`");
+    }
+}
+
+fn confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+    let path = path.key("confirm");
+    match &step.confirm {
+        Confirm::None if step.danger > Danger::Reads => {
+            checker.advise(
+                &path,
+                "a step without a confirmation may only read",
+                "write `confirm: key`",
             );
         }
-    }
-
-    fn confirmation(&mut self, step: &Step, path: &DocPath) {
-        let own = path.key("confirm");
-        match &step.confirm {
-            Confirm::None if step.danger > Danger::Reads => {
-                self.error(
-                    &own,
-                    "a step without a confirmation may only read",
-                    "write `confirm: key`",
-                );
-            }
-            Confirm::Key if step.danger >= Danger::Destroys => {
-                let suggestion = "write `confirm: { type: … }`";
-                self.error(
-                    &own,
-                    "a step that destroys something needs a typed phrase, not a key",
-                    suggestion,
-                );
-            }
-            Confirm::Phrase(phrase) => {
-                if phrase.as_str().chars().count() < PHRASE_CHARS_MIN {
-                    let message = format!(
-                        "a phrase with less than {PHRASE_CHARS_MIN} characters is typed by habit"
-                    );
-                    self.warn(&own.key("type"), message, "");
-                }
-                if step.danger == Danger::PointOfNoReturn && !phrase.as_str().contains("{{") {
-                    let message = "the phrase is the same on every cluster";
-                    self.warn(
-                        &own.key("type"),
-                        message,
-                        "name the target, as in `{{ cluster.name }}`",
-                    );
-                }
-            }
-            Confirm::None | Confirm::Key => {}
+        Confirm::Key if step.danger >= Danger::Destroys => {
+            let message = "a step that destroys something needs a typed phrase, not a key";
+            checker.advise(&path, message, "write `confirm: { type: … }`");
         }
-    }
-
-    fn evidence(&mut self, step: &Step, path: &DocPath) {
-        // An undo needs no gate, because it checks each change while it restores it.
-        let changes = step
-            .actions
-            .iter()
-            .any(|action| !action.kind.looks() && !action.kind.undoes());
-        if changes && step.gates.is_empty() {
-            let message = "the step changes something, but no gate checks the result";
-            self.error(path, message, "add `gates`");
-        }
-        if step.danger > Danger::Reads && step.actions.is_empty() && step.gates.is_empty() {
-            let message = "the step is done by hand, but no gate checks the result";
-            self.warn(path, message, "add `gates`");
-        }
-        for (at, gate) in step.gates.iter().enumerate() {
-            if gate.stable_for_ms > gate.within_ms {
-                let message = "the gate counts as failed before it can pass for that long";
-                self.warn(
-                    &path.key("gates").index(at),
-                    message,
-                    "make `within` longer than `stable_for`",
-                );
-            }
-        }
-        if step.may_skip && step.danger == Danger::PointOfNoReturn {
-            self.warn(
-                &path.key("may_skip"),
-                "a step that cannot be undone can be skipped",
-                "",
-            );
-        }
-    }
-
-    fn doubt(&mut self, step: &Step, path: &DocPath) {
-        if step.idempotent || step.in_doubt.is_some() {
-            return;
-        }
-        for (at, action) in step.actions.iter().enumerate() {
-            let mut kind = action.kind.clone();
-            kind.settle_names("lint");
-            if !kind.looks() && kind.did_it_happen().is_none() && !kind.undoes() {
-                let message = "if its answer is lost, only a person can tell whether it happened";
-                let suggestion =
-                    "add `in_doubt`, or `idempotent: true` if repeating it does no harm";
-                self.warn(&path.key("do").index(at), message, suggestion);
-            }
-        }
-        if matches!(step.undo, Undo::Actions(_))
-            && step.actions.iter().all(|action| has_inverse(&action.kind))
-        {
-            let changes = step.actions.iter().any(|action| !action.kind.looks());
-            if changes {
-                self.warn(
-                    &path.key("undo"),
-                    "each of its actions already has an inverse",
-                    "leave `undo` out",
-                );
-            }
-        }
-    }
-
-    fn commands(&mut self, step: &Step, path: &DocPath) {
-        let actions = step
-            .actions
-            .iter()
-            .enumerate()
-            .map(|(at, action)| (path.key("do").index(at), &action.kind));
-        let gates = step
-            .gates
-            .iter()
-            .enumerate()
-            .map(|(at, gate)| (path.key("gates").index(at), &gate.kind));
-        let guards = step
-            .guard
-            .iter()
-            .enumerate()
-            .map(|(at, kind)| (path.key("guard").index(at), kind));
-        let kinds: Vec<(DocPath, &Kind)> = actions.chain(gates).chain(guards).collect();
-        for (path, kind) in kinds {
-            if let Some(command) = kind.get::<Command>() {
-                self.command(command, &path.key("command"));
-            }
-        }
-    }
-
-    fn command(&mut self, command: &Command, path: &DocPath) {
-        let program = command
-            .argv
-            .first()
-            .and_then(|text| text.as_str().rsplit('/').next())
-            .unwrap_or_default();
-        // The arguments of a script belong to the script, not to the shell that runs it.
-        let evaluates = command.script.is_none()
-            && SHELLS.contains(&program)
-            && command.argv.iter().any(|text| text.as_str() == "-c");
-        for (at, text) in command.argv.iter().enumerate() {
-            let path = path.key("argv").index(at);
-            if evaluates && text.as_str().contains("{{") {
-                self.error(
-                    &path,
-                    "a shell would run this value as a program",
-                    "use `shell`, which quotes it",
-                );
-            }
-            if self.uses_secret(text.as_str()) {
-                let message = "every user of the host can see a secret in the arguments";
-                self.error(&path, message, "give it to the program through `env`");
-            }
-        }
-        if let Some(shell) = command
-            .shell
-            .as_ref()
-            .filter(|shell| shell.as_str().contains("{{"))
-        {
-            let text = format!(" {} ", shell.as_str());
-            let word = EVALUATES
-                .iter()
-                .find(|word| text.contains(&format!(" {word} ")));
-            if let Some(word) = word {
+        Confirm::Phrase(phrase) => {
+            let path = path.key("type");
+            if phrase.0.chars().count() < PHRASE_CHARS_MIN {
                 let message = format!(
-                    "`{word}` reads its arguments again, and then the value is no longer quoted"
+                    "a phrase with less than {PHRASE_CHARS_MIN} characters is typed by habit"
                 );
-                self.warn(&path.key("shell"), message, "");
+                checker.warn(&path, message, None);
+            }
+            if step.danger == Danger::PointOfNoReturn && !phrase.has_placeholder() {
+                let advice = "name the target, as in `{{ cluster.name }}`";
+                checker.warn(
+                    &path,
+                    "the phrase is the same on every cluster",
+                    Some(advice),
+                );
             }
         }
+        Confirm::None | Confirm::Key => {}
     }
+}
 
-    fn uses_secret(&self, text: &str) -> bool {
-        let names = template::names(text).unwrap_or_default();
-        names.iter().any(|name| match name.parts().as_slice() {
-            ["inputs", id, ..] => self
-                .runbook
-                .inputs()
-                .any(|(_, input)| input.id.as_str() == *id && input.kind == InputKind::Secret),
-            _ => false,
-        })
+fn gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+    // An undo needs no gate, because it checks each change while it restores it.
+    if step.gates.is_empty() && changes(&step.actions).any(|kind| !kind.undoes()) {
+        checker.advise(
+            path,
+            "the step changes something, but no gate checks the result",
+            "add `gates`",
+        );
+    }
+    if step.danger > Danger::Reads && step.kinds().next().is_none() {
+        checker.warn(
+            path,
+            "the step is done by hand, but no gate checks the result",
+            Some("add `gates`"),
+        );
+    }
+    for (path, gate) in path.list("gates", &step.gates) {
+        if gate.stable_for_ms > gate.within_ms {
+            let message = "the gate counts as failed before it can pass for that long";
+            checker.warn(
+                &path,
+                message,
+                Some("make `within` longer than `stable_for`"),
+            );
+        }
+    }
+    if step.may_skip && step.danger == Danger::PointOfNoReturn {
+        checker.warn(
+            &path.key("may_skip"),
+            "a step that cannot be undone can be skipped",
+            None,
+        );
+    }
+}
+
+fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
+    if step.idempotent || step.in_doubt.is_some() {
+        return;
+    }
+    for (path, action) in path.list("do", &step.actions) {
+        let mut kind = action.kind.clone();
+        kind.settle_names("lint");
+        if !kind.looks() && kind.did_it_happen().is_none() && !kind.undoes() {
+            let message = "if its answer is lost, only a person can tell whether it happened";
+            let advice = "add `in_doubt`, or `idempotent: true` if repeating it does no harm";
+            checker.warn(&path, message, Some(advice));
+        }
+    }
+    if matches!(step.undo, Undo::Actions(_))
+        && step.actions.iter().all(|action| has_inverse(&action.kind))
+        && changes(&step.actions).next().is_some()
+    {
+        checker.warn(
+            &path.key("undo"),
+            "each of its actions already has an inverse",
+            Some("leave `undo` out"),
+        );
+    }
+}
+
+fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path: &DocPath) {
+    let program = command
+        .argv
+        .first()
+        .and_then(|text| text.0.rsplit('/').next());
+    // The arguments of a script belong to the script, not to the shell that runs it.
+    let evaluates = command.script.is_none()
+        && program.is_some_and(|program| SHELLS.contains(&program))
+        && command.argv.contains(&Text::from("-c"));
+    for (path, text) in path.list("argv", &command.argv) {
+        if evaluates && text.has_placeholder() {
+            checker.advise(
+                &path,
+                "a shell would run this value as a program",
+                "use `shell`, which quotes it",
+            );
+        }
+        if template::names(&text.0)
+            .iter()
+            .flatten()
+            .any(|name| is_secret(runbook, name))
+        {
+            let message = "every user of the host can see a secret in the arguments";
+            checker.advise(&path, message, "give it to the program through `env`");
+        }
+    }
+    if let Some(shell) = &command.shell
+        && shell.0.contains("{{")
+        && let Some(word) = EVALUATES
+            .iter()
+            .find(|word| format!(" {shell} ").contains(&format!(" {word} ")))
+    {
+        let message =
+            format!("`{word}` reads its arguments again, and then the value is no longer quoted");
+        checker.warn(&path.key("shell"), message, None);
     }
 }
 

@@ -6,16 +6,16 @@
 
 use std::collections::BTreeMap;
 
-use saphyr_parser::{Event, Parser, ScalarStyle, Span};
+use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 
-use super::problem::{DocPath, Place, Problem, Problems, Seg, Severity};
+use super::problem::{DocPath, Place, Problem, Problems, Seg};
 
 /// The largest file, in bytes. No procedure for people is that long.
 pub const FILE_BYTES_MAX: usize = 1024 * 1024;
 /// The deepest nesting. The deepest valid path (a condition within a condition of a gate) has about 16 levels.
-pub const DEPTH_MAX: usize = 32;
+const DEPTH_MAX: usize = 32;
 /// The largest number of nodes, keys included. A runbook with a hundred steps has about five thousand.
-pub const NODES_MAX: usize = 50_000;
+const NODES_MAX: usize = 50_000;
 
 /// A node of a document with its place.
 #[derive(Debug, Clone, PartialEq)]
@@ -60,39 +60,19 @@ impl Node {
         node
     }
 
-    /// Returns the place of the key at the end of this path, or of the nearest node if there is no such key.
-    pub fn key_place(&self, path: &DocPath) -> Place {
-        let Some((Seg::Key(last), above)) = path.0.split_last() else {
-            return self.nearest(path).place;
-        };
-        let parent = self.nearest(&DocPath(above.to_vec()));
-        match &parent.content {
-            Content::Map(entries) => entries
-                .iter()
-                .find(|entry| &entry.key == last)
-                .map_or(parent.place, |entry| entry.key_place),
-            Content::List(_) | Content::Scalar { .. } => parent.place,
-        }
-    }
-
     /// Returns the path, relative to this node, of the first scalar with this text.
-    pub fn find_scalar(&self, wanted: &str) -> Option<DocPath> {
-        let mut path = DocPath::root();
-        self.find_below(wanted, &mut path).then_some(path)
-    }
-
-    fn find_below(&self, wanted: &str, path: &mut DocPath) -> bool {
-        match &self.content {
-            Content::Scalar { text, .. } => text == wanted,
-            Content::List(items) => items.iter().enumerate().any(|(at, item)| {
-                path.0.push(Seg::Index(at));
-                item.find_below(wanted, path) || path.0.pop().is_none()
-            }),
-            Content::Map(entries) => entries.iter().any(|entry| {
-                path.0.push(Seg::Key(entry.key.clone()));
-                entry.value.find_below(wanted, path) || path.0.pop().is_none()
-            }),
-        }
+    pub(crate) fn find_scalar(&self, wanted: &str) -> Option<Vec<Seg>> {
+        let (first, rest) = match &self.content {
+            Content::Scalar { text, .. } => return (text == wanted).then(Vec::new),
+            Content::List(items) => (items.iter().enumerate()).find_map(|(at, item)| {
+                item.find_scalar(wanted).map(|rest| (Seg::Index(at), rest))
+            })?,
+            Content::Map(entries) => entries.iter().find_map(|entry| {
+                let rest = entry.value.find_scalar(wanted)?;
+                Some((Seg::Key(entry.key.clone()), rest))
+            })?,
+        };
+        Some([vec![first], rest].concat())
     }
 
     fn child(&self, seg: &Seg) -> Option<&Node> {
@@ -114,14 +94,10 @@ impl Node {
 pub fn locate(file: &str, bytes: &[u8]) -> Result<Node, Problems> {
     let mut builder = Builder {
         file,
-        problems: Problems::default(),
-        stack: Vec::new(),
-        nodes: 0,
-        root: None,
+        ..Builder::default()
     };
-    match builder.read(bytes) {
-        Ok(()) => {}
-        Err(fatal) => builder.problems.0.push(*fatal),
+    if let Err((place, message)) = builder.read(bytes) {
+        builder.refuse(place, &message, None);
     }
     builder.problems.settle();
     match builder.root {
@@ -130,20 +106,19 @@ pub fn locate(file: &str, bytes: &[u8]) -> Result<Node, Problems> {
     }
 }
 
+/// A problem that ends the search: its place and message.
+type Fatal = (Option<Place>, String);
+
 /// A list or map whose end has not been read yet.
-enum Open {
-    List {
-        place: Place,
-        items: Vec<Node>,
-    },
-    Map {
-        place: Place,
-        entries: Vec<Entry>,
-        key: Option<(String, Place)>,
-        seen: BTreeMap<String, Place>,
-    },
+struct Open {
+    node: Node,
+    /// The key whose value comes next.
+    key: Option<(String, Place)>,
+    /// The first place of each key.
+    seen: BTreeMap<String, Place>,
 }
 
+#[derive(Default)]
 struct Builder<'a> {
     file: &'a str,
     problems: Problems,
@@ -152,63 +127,45 @@ struct Builder<'a> {
     root: Option<Node>,
 }
 
-fn place_of(span: Span) -> Place {
+fn place_of(marker: Marker) -> Place {
     Place {
-        line: span.start.line().max(1),
-        column: span.start.col().saturating_add(1),
+        line: marker.line().max(1),
+        column: marker.col() + 1,
     }
 }
 
 impl Builder<'_> {
-    fn problem(
-        &self,
-        place: Option<Place>,
-        message: impl Into<String>,
-        suggestion: Option<&str>,
-    ) -> Problem {
-        Problem {
-            severity: Severity::Error,
-            file: self.file.to_owned(),
+    /// Adds a problem, with the path of the node that is being read.
+    fn refuse(&mut self, place: Option<Place>, message: &str, suggestion: Option<&str>) {
+        let path = self
+            .stack
+            .iter()
+            .filter_map(|open| match &open.node.content {
+                Content::List(items) => Some(Seg::Index(items.len())),
+                _ => open.key.clone().map(|(key, _)| Seg::Key(key)),
+            });
+        let problem = Problem::new(
+            self.file,
             place,
-            path: self.path(),
-            message: message.into(),
-            suggestion: suggestion.map(str::to_owned),
-        }
+            &DocPath(path.collect()),
+            message.to_owned(),
+        );
+        self.problems
+            .0
+            .push(problem.suggest(suggestion.map(str::to_owned)));
     }
 
-    fn refuse(&mut self, place: Place, message: impl Into<String>, suggestion: Option<&str>) {
-        let problem = self.problem(Some(place), message, suggestion);
-        self.problems.0.push(problem);
-    }
-
-    #[expect(
-        clippy::unnecessary_box_returns,
-        reason = "it is the error of every function here, and large"
-    )]
-    fn fatal(&self, place: Option<Place>, message: impl Into<String>) -> Box<Problem> {
-        Box::new(self.problem(place, message, None))
-    }
-
-    /// Returns the path of the node that is being read.
-    fn path(&self) -> DocPath {
-        let segs = self.stack.iter().filter_map(|open| match open {
-            Open::List { items, .. } => Some(Seg::Index(items.len())),
-            Open::Map { key, .. } => key.as_ref().map(|(key, _)| Seg::Key(key.clone())),
-        });
-        DocPath(segs.collect())
-    }
-
-    fn read(&mut self, bytes: &[u8]) -> Result<(), Box<Problem>> {
-        if bytes.len() > FILE_BYTES_MAX {
-            let message = format!(
-                "the file has {} bytes, more than the {FILE_BYTES_MAX} allowed",
-                bytes.len()
-            );
-            return Err(self.fatal(None, message));
+    fn read(&mut self, bytes: &[u8]) -> Result<(), Fatal> {
+        let size = bytes.len();
+        if size > FILE_BYTES_MAX {
+            return Err((
+                None,
+                format!("the file has {size} bytes, more than the {FILE_BYTES_MAX} allowed"),
+            ));
         }
         let bytes = text::decode::whole(bytes);
         let text = std::str::from_utf8(&bytes).map_err(|error| {
-            self.fatal(
+            (
                 None,
                 format!("the file is not UTF-8 after byte {}", error.valid_up_to()),
             )
@@ -216,179 +173,121 @@ impl Builder<'_> {
         let mut parser = Parser::new_from_str(text);
         while let Some(event) = parser.next_event() {
             let (event, span) = event.map_err(|error| {
-                let place = Place {
-                    line: error.marker().line().max(1),
-                    column: error.marker().col().saturating_add(1),
-                };
-                self.fatal(Some(place), format!("not valid YAML: {}", error.info()))
+                (
+                    Some(place_of(*error.marker())),
+                    format!("not valid YAML: {}", error.info()),
+                )
             })?;
-            self.event(&event, place_of(span))?;
+            self.event(event, place_of(span.start))?;
         }
         if self.root.is_none() {
-            return Err(self.fatal(None, "the file is empty"));
+            return Err((None, "the file is empty".to_owned()));
         }
         Ok(())
     }
 
-    fn event(&mut self, event: &Event<'_>, place: Place) -> Result<(), Box<Problem>> {
-        match event {
+    fn event(&mut self, event: Event<'_>, place: Place) -> Result<(), Fatal> {
+        let here = Some(place);
+        let (content, anchor, tag) = match event {
             Event::DocumentStart(_) if self.root.is_some() => {
-                return Err(self.fatal(
-                    Some(place),
-                    "a second document begins here, but a file can only have one",
-                ));
+                let message = "a second document begins here, but a file can only have one";
+                return Err((here, message.to_owned()));
             }
             Event::Alias(_) => {
-                self.refuse(place, "an alias is not allowed: write the value", None);
-                self.count(place)?;
-                self.put(Node {
-                    place,
-                    content: Content::Scalar {
-                        text: String::new(),
-                        plain: false,
-                    },
-                });
+                self.refuse(here, "an alias is not allowed: write the value", None);
+                let (text, plain) = (String::new(), false);
+                (Content::Scalar { text, plain }, 0, None)
             }
             Event::Scalar(text, style, anchor, tag) => {
-                self.decorations(place, *anchor, tag.is_some());
-                self.count(place)?;
-                let plain = *style == ScalarStyle::Plain;
-                self.put(Node {
-                    place,
-                    content: Content::Scalar {
-                        text: text.to_string(),
-                        plain,
-                    },
-                });
+                let (text, plain) = (text.into_owned(), style == ScalarStyle::Plain);
+                (Content::Scalar { text, plain }, anchor, tag)
             }
-            Event::SequenceStart(anchor, tag) => {
-                self.decorations(place, *anchor, tag.is_some());
-                self.open(
-                    place,
-                    Open::List {
-                        place,
-                        items: Vec::new(),
-                    },
-                )?;
+            Event::SequenceStart(anchor, tag) => (Content::List(Vec::new()), anchor, tag),
+            Event::MappingStart(anchor, tag) => (Content::Map(Vec::new()), anchor, tag),
+            Event::SequenceEnd | Event::MappingEnd => {
+                if let Some(open) = self.stack.pop() {
+                    self.put(open.node);
+                }
+                return Ok(());
             }
-            Event::MappingStart(anchor, tag) => {
-                self.decorations(place, *anchor, tag.is_some());
-                self.open(
-                    place,
-                    Open::Map {
-                        place,
-                        entries: Vec::new(),
-                        key: None,
-                        seen: BTreeMap::new(),
-                    },
-                )?;
-            }
-            Event::SequenceEnd | Event::MappingEnd => self.close(),
-            Event::Nothing
-            | Event::StreamStart
-            | Event::StreamEnd
-            | Event::DocumentStart(_)
-            | Event::DocumentEnd => {}
-        }
-        Ok(())
-    }
-
-    fn decorations(&mut self, place: Place, anchor: usize, tagged: bool) {
+            _ => return Ok(()),
+        };
         if anchor > 0 {
             self.refuse(
-                place,
+                here,
                 "an anchor is not allowed: write the value where it is needed",
                 None,
             );
         }
-        if tagged {
+        if tag.is_some() {
             self.refuse(
-                place,
+                here,
                 "a tag is not allowed",
                 Some("put the value in quotes if it is a text"),
             );
         }
-    }
-
-    fn count(&mut self, place: Place) -> Result<(), Box<Problem>> {
-        self.nodes = self.nodes.saturating_add(1);
+        self.nodes += 1;
         if self.nodes > NODES_MAX {
-            return Err(self.fatal(
-                Some(place),
-                format!("more than the {NODES_MAX} nodes allowed"),
-            ));
+            return Err((here, format!("more than the {NODES_MAX} nodes allowed")));
         }
-        Ok(())
-    }
-
-    fn open(&mut self, place: Place, open: Open) -> Result<(), Box<Problem>> {
-        self.count(place)?;
-        if self.stack.len() >= DEPTH_MAX {
-            return Err(self.fatal(
-                Some(place),
+        let node = Node { place, content };
+        if matches!(node.content, Content::Scalar { .. }) {
+            self.put(node);
+        } else if self.stack.len() < DEPTH_MAX {
+            self.stack.push(Open {
+                node,
+                key: None,
+                seen: BTreeMap::new(),
+            });
+        } else {
+            return Err((
+                here,
                 format!("nested deeper than the {DEPTH_MAX} levels allowed"),
             ));
         }
-        self.stack.push(open);
         Ok(())
-    }
-
-    fn close(&mut self) {
-        match self.stack.pop() {
-            Some(Open::List { place, items }) => self.put(Node {
-                place,
-                content: Content::List(items),
-            }),
-            Some(Open::Map { place, entries, .. }) => self.put(Node {
-                place,
-                content: Content::Map(entries),
-            }),
-            None => {}
-        }
     }
 
     /// Adds a finished node to the document, as its root, an item, a key or a value.
     fn put(&mut self, node: Node) {
-        match self.stack.last_mut() {
+        match self
+            .stack
+            .last_mut()
+            .map(|open| (&mut open.node.content, open.key.take()))
+        {
             None => self.root = Some(node),
-            Some(Open::List { items, .. }) => items.push(node),
-            Some(Open::Map { entries, key, .. }) => match key.take() {
-                Some((key, key_place)) => entries.push(Entry {
-                    key,
-                    key_place,
-                    value: node,
-                }),
-                None => self.key(node),
-            },
+            Some((Content::List(items), _)) => items.push(node),
+            Some((Content::Map(entries), Some((key, key_place)))) => entries.push(Entry {
+                key,
+                key_place,
+                value: node,
+            }),
+            Some(_) => self.key(node),
         }
     }
 
-    fn key(&mut self, node: Node) {
-        let place = node.place;
-        let (text, plain) = match node.content {
-            Content::Scalar { text, plain } => (text, plain),
-            Content::List(_) | Content::Map(_) => {
-                let suggestion = "put quotes around a text that begins with `{{`";
-                self.refuse(place, "a key must be a word", Some(suggestion));
-                // Makes the key unique, so that only this problem is reported, and no duplicate key.
-                (format!("\0{}:{}", place.line, place.column), false)
+    fn key(&mut self, Node { place, content }: Node) {
+        let here = Some(place);
+        let text = if let Content::Scalar { text, plain } = content {
+            if plain && text == "<<" {
+                self.refuse(here, "a merge key is not allowed: write the entries", None);
             }
+            text
+        } else {
+            let suggestion = "put quotes around a text that begins with `{{`";
+            self.refuse(here, "a key must be a word", Some(suggestion));
+            // Makes the key unique, so that only this problem is reported, and no duplicate key.
+            format!("\0{}:{}", place.line, place.column)
         };
-        if plain && text == "<<" {
-            self.refuse(place, "a merge key is not allowed: write the entries", None);
-        }
-        let Some(Open::Map { key, seen, .. }) = self.stack.last_mut() else {
+        let Some(open) = self.stack.last_mut() else {
             return;
         };
-        let first = seen.get(&text).copied();
-        seen.entry(text.clone()).or_insert(place);
-        *key = Some((text.clone(), place));
-        if let Some(first) = first {
-            self.refuse(
-                place,
-                format!("`{text}` is a duplicate of the key in line {}", first.line),
-                None,
-            );
+        open.key = Some((text.clone(), place));
+        if let Some(first) = open.seen.get(&text) {
+            let message = format!("`{text}` is a duplicate of the key in line {}", first.line);
+            self.refuse(here, &message, None);
+        } else {
+            open.seen.insert(text, place);
         }
     }
 }

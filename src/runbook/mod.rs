@@ -1,12 +1,11 @@
 //! Reads and checks runbooks, and describes them.
 //!
-//! `locate` finds the place of each node of a YAML document. `raw` has the types for the author's text, and is the
-//! only user of `serde_yaml`. `check` turns them into the [`model`] and reports all problems at once. `lint` checks
-//! the safety rules. `schema` and `plan` describe a runbook. There is no I/O here. The engine does not know Aurora's
-//! procedure, which is data in `runbooks/`.
+//! `locate` finds the place of each node of a YAML document, and `shape` compares its values with the `schema`. They
+//! are then parsed into the [`model`]. `check` and `names` report all problems at once, and `lint` checks the safety
+//! rules. `plan` describes a runbook. There is no I/O here. The engine does not know Aurora's procedure, which is data
+//! in `runbooks/`.
 
 pub mod check;
-mod check_input;
 pub mod checker;
 pub mod compare;
 pub mod describe;
@@ -16,20 +15,15 @@ pub mod lint;
 pub mod locate;
 pub mod model;
 mod names;
-mod never_so;
 pub mod plan;
 pub mod problem;
 pub mod raw;
-mod raw_condition;
-mod raw_input;
-pub mod reference;
 mod reuse;
 pub mod schema;
 pub mod scripts;
 mod shape;
 mod shell;
 pub mod shipped;
-mod step_names;
 pub mod template;
 pub mod text;
 

@@ -1,8 +1,11 @@
 //! A checked runbook. The session sees runbooks only in this form, and every value of it is valid.
 //!
-//! `check` is the only code that creates it, apart from tests. It also ensures what the types cannot: ids are unique,
-//! every name in a text is defined, gates only check, and a step that another one names exists and comes in the right
-//! order.
+//! Files are parsed straight into these types, and the JSON Schema and the manual's reference are generated from them:
+//! **users read these doc comments**. `raw` has the few written forms that differ.
+//!
+//! `check` is the only code that creates a runbook, apart from tests. It sets the times and the defaults that depend on
+//! other keys. It also ensures what the types cannot: ids are unique, every name in a text is defined, gates only
+//! check, and a step that another one names exists and comes in the right order.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +14,16 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     kind::{Command, Kind},
+    raw,
     text::Text,
 };
 
 macro_rules! id_type {
     ($(#[$meta:meta])* $name:ident) => {
         $(#[$meta])*
-        #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
         #[serde(transparent)]
+        #[schemars(inline, description = "")]
         pub struct $name(pub String);
 
         impl $name {
@@ -74,98 +79,129 @@ id_type! {
 /// The engineer's own machine. A step without `on` runs there.
 pub const LOCAL: &str = "local";
 
-/// A procedure.
-#[derive(Debug, Clone, PartialEq)]
+/// A runbook.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+// A file also has `format` and `checks`, which `check` reads.
+#[schemars(deny_unknown_fields)]
 pub struct Runbook {
-    /// Stable name of the procedure.
+    /// Stable name: lower-case letters, digits, `-` and `_`.
     pub id: String,
     /// One line.
     pub title: String,
     /// A description for someone who has never seen the procedure.
     pub summary: String,
-    /// Consequences to acknowledge before the first step, with the text that was shown.
+    /// Consequences to acknowledge before the first step.
+    #[serde(default)]
     pub consequences: Vec<Item>,
     /// Requirements for the inventory.
+    #[serde(default)]
     pub needs: Needs,
     /// Questions before the first step.
+    #[serde(default)]
     pub inputs: Vec<Input>,
-    /// Commands that steps use by name.
+    /// Commands for several steps, by name. `command: { use: NAME }` runs one, and can add keys to it.
+    #[serde(default)]
     pub commands: BTreeMap<String, Command>,
-    /// Scripts that steps use by name.
+    /// Scripts for `command: { script: NAME }`, by name. Without this key, a session reads them from the runbook's
+    /// directory when it begins, and keeps them.
+    #[serde(default)]
     pub scripts: BTreeMap<String, String>,
-    /// Future events with a countdown.
+    /// Future events with a countdown on the screen.
+    #[serde(default)]
     pub clocks: Vec<Clock>,
-    /// The state of the cluster after an abort.
+    /// The state of the cluster after an abort, in one sentence. It is shown before someone aborts.
     pub abandon: Option<Text>,
-    /// In order.
+    /// The parts of the procedure, in order.
     pub phases: Vec<Phase>,
 }
 
-/// A future event with a countdown.
-#[derive(Debug, Clone, PartialEq)]
+/// A future event. Every page shows the time that is left until then.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Clock {
+    /// Its id, unique among the clocks.
     pub id: ItemId,
     /// The event, in a word or two.
     pub title: String,
-    /// The time in milliseconds since 1970 UTC, once it is known.
+    /// The time in milliseconds since 1970 UTC, usually an output of an earlier step. The countdown appears
+    /// once it is known.
     pub at: Text,
-    /// The consequences, once they are known.
+    /// The consequences, once they are known. The last page shows them if the event is still to come.
     pub means: Option<Text>,
     /// The countdown disappears when this step is over.
     pub until: Option<StepId>,
 }
 
-/// The requirements of a runbook for an inventory. They are checked before a session begins.
-#[derive(Debug, Clone, PartialEq, Default)]
+/// Requirements for the inventory.
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Needs {
-    /// Cluster variables.
+    /// Variables of the cluster.
+    #[serde(default)]
     pub cluster: Vec<String>,
-    /// Groups, each with the host variables that it must have, and the smallest number of hosts.
+    /// Groups of hosts.
+    #[serde(default)]
     pub groups: BTreeMap<GroupName, GroupNeeds>,
+    /// Services.
+    #[serde(default)]
     pub services: Vec<String>,
 }
 
-/// The requirements of a runbook for one group.
-#[derive(Debug, Clone, PartialEq, Default)]
+/// Requirements for one group of the inventory.
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct GroupNeeds {
     /// Variables that every host must have. It can also inherit them from its group or the cluster.
+    #[serde(default)]
     pub vars: Vec<String>,
     /// Variables that a host may have. On other hosts they are empty.
+    #[serde(default)]
     pub optional: Vec<String>,
-    /// The smallest number of hosts.
+    /// The smallest number of hosts. Without it, 1.
+    #[serde(default = "raw::one")]
+    #[schemars(with = "u16")]
     pub hosts_min: usize,
-    /// The number of hosts that a session needs until its end. The others can be excluded with a reason. Without it,
-    /// no host can be excluded.
+    /// The number of hosts that a session needs until its end, such as `{{ cluster.quorum }}`, or `majority`. If the
+    /// others cannot be reached, they can be excluded with a reason. Without it, no host can be excluded.
     pub remain: Option<Text>,
 }
 
 /// Something to acknowledge or tick.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Item {
+    /// Its id.
     pub id: ItemId,
+    /// The text.
     pub text: Text,
-    /// It is left out unless this is true. A consequence always applies.
+    /// The item of a checklist is left out unless this is true. A consequence always applies.
     pub when: Option<Condition>,
 }
 
 /// A part of the procedure.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Phase {
+    /// Its id.
     pub id: PhaseId,
     /// One line.
     pub title: String,
     /// True if it also runs after the procedure ended early or was aborted.
+    #[serde(default)]
     pub always: bool,
-    /// True if it checks whether the system is up. Its result comes first in the report. A gate that does not pass in
-    /// time is a result, and does not block the phase.
+    /// True for a last phase that only checks whether the system is up. It runs however the session ends, and its
+    /// result comes first in the report. A gate that does not pass in time is a result, and does not block the phase.
+    #[serde(default)]
     pub serves: bool,
-    /// In order.
+    /// Its steps, in order.
     pub steps: Vec<Step>,
 }
 
-/// One step.
-#[derive(Debug, Clone, PartialEq)]
+/// A step.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Step {
+    /// Its id, unique in the runbook.
     pub id: StepId,
     /// One line.
     pub title: String,
@@ -173,55 +209,78 @@ pub struct Step {
     pub why: Text,
     /// The result to expect, and what can go wrong.
     pub expect: Text,
-    /// How to do the same by hand.
+    /// How to do the same by hand. `{{ service.NAME.start }}` is the command that starts a service on the host; also
+    /// `stop`, `hold` and `release`.
     pub by_hand: Text,
-    /// The hosts on which something has to be done by hand.
+    /// The hosts on which something has to be done by hand, if not all. The condition can use `host`.
     pub by_hand_when: Option<Condition>,
-    /// The hosts on which it runs. It has one row for each.
+    /// The hosts on which it runs: a group (one row for each host) or one host. Without it, your own machine.
+    #[serde(default)]
     pub on: Target,
-    /// The order of its rows.
+    /// The order of its rows. Without it, `parallel`.
+    #[serde(default)]
     pub order: Order,
-    /// The step is skipped, with the reason, unless this is true.
+    /// The step is skipped unless this is true.
     pub when: Option<Condition>,
     /// The danger for the cluster.
     pub danger: Danger,
-    /// Items that a person ticks before the step runs.
+    /// Items that a person ticks before it runs.
+    #[serde(default)]
     pub checklist: Vec<Item>,
-    /// Questions before the step runs.
+    /// Questions before it runs.
+    #[serde(default)]
     pub inputs: Vec<Input>,
     /// Checks right before each action. If one does not pass, the action is refused.
+    #[serde(default)]
     pub guard: Vec<Kind>,
-    /// How the engineer confirms the step.
+    /// How the engineer confirms the step. Needed unless it only reads.
+    #[serde(default)]
     pub confirm: Confirm,
-    /// Earlier confirmations that include this step. Any one of them is enough, and the engineer is not asked again.
+    /// An earlier confirmation that includes this step: the id of an earlier step, `begin` for the beginning of the
+    /// session, or `abandon` for an abort. The engineer is not asked again if everything goes as expected. With a
+    /// list, any one of them is enough. Only for steps with `confirm: key`.
+    #[serde(default, deserialize_with = "raw::with")]
+    #[schemars(with = "raw::Together")]
     pub with: Vec<With>,
-    /// The decision screen, if the step asks for a decision.
+    /// Shows one decision screen instead of the step's own page.
     pub decision: Option<Decision>,
     /// The actions on each row, in order.
+    #[serde(default, rename = "do")]
     pub actions: Vec<Action>,
     /// Checks that must pass before the step is complete.
+    #[serde(default)]
     pub gates: Vec<Gate>,
-    /// How it is undone.
+    /// How it is undone. Without it, `inverse`, if every action that changes something has an inverse.
+    #[serde(default)]
     pub undo: Undo,
     /// True if an action without a result may be repeated without asking.
+    #[serde(default)]
     pub idempotent: bool,
     /// How to tell whether an action without a result has happened.
     pub in_doubt: Option<InDoubt>,
-    /// Longest time for one action, in milliseconds.
+    /// The longest time for one action, such as `90s`. Without it, `60s`.
+    #[serde(rename = "timeout", default, deserialize_with = "raw::time")]
+    #[schemars(with = "String")]
     pub timeout_ms: u64,
-    /// Until that step is done, the steps between need this step's gates. After a resume, the gates are checked again.
+    /// The id of a later step. Until that step is done, the steps between need this step's gates.
     pub holds_until: Option<StepId>,
-    /// If this step runs again, results from that later step on no longer count.
+    /// The id of a later step. If this step runs again, the results from that later step on no longer count, and the
+    /// session continues there. For a step that asks, it can also be an earlier step. It has no effect if anything was
+    /// changed since then, unless that was confirmed together with this step and is `idempotent`.
     pub again_from: Option<StepId>,
-    /// The steps whose changes become final when this step is done. They are not undone any more.
+    /// The ids of steps whose changes become final when this step is done. They are not undone any more.
+    #[serde(default)]
     pub settles: Vec<StepId>,
-    /// Instructions for a host that was excluded from this step, once it returns.
+    /// Instructions for a host that was excluded from this step, once it returns. They stay on the session's list of
+    /// follow-up tasks.
     pub on_return: Option<Text>,
-    /// The result for the whole procedure. It is shown with the end of the session.
+    /// The result for the whole procedure, in a few words, such as `restored from SNAPSHOT`. It is shown with the end
+    /// of the session.
     pub outcome: Option<Text>,
-    /// When the step is done and this is true, the session skips the rest of the procedure.
+    /// Ends the procedure early if its condition is true when the step is done.
     pub ends: Option<End>,
     /// True if it may be skipped with a reason.
+    #[serde(default)]
     pub may_skip: bool,
 }
 
@@ -247,8 +306,7 @@ impl Step {
 
     /// True if it undoes the changes of other steps.
     pub fn runs_undo(&self) -> bool {
-        let mut actions = self.actions.iter();
-        actions.any(|action| action.kind.undoes())
+        self.actions.iter().any(|action| action.kind.undoes())
     }
 
     /// Returns its actions and checks.
@@ -273,21 +331,29 @@ impl Step {
 }
 
 /// The hosts on which a step runs.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Target {
     /// The engineer's own machine.
+    #[default]
+    #[serde(skip)]
     Local,
-    /// Every host of a group.
+    /// One host.
+    Host(
+        /// Its name. It can come from an output or an input.
+        Text,
+    ),
+    /// Every host of this group.
+    #[serde(untagged)]
     Group(GroupName),
-    /// One host, whose name is known when the step begins.
-    Host(Text),
 }
 
 /// The order in which the rows of a step run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Order {
     /// All at once.
+    #[default]
     Parallel,
     /// The next row begins when the previous one is done and its gates pass.
     OneAtATime,
@@ -310,13 +376,20 @@ pub enum Danger {
 }
 
 /// How the engineer confirms a step.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Confirm {
-    /// The step runs when its turn comes. Only for steps that change nothing.
+    /// The step runs when its turn comes, without a confirmation.
+    #[default]
     None,
+    /// One key.
     Key,
-    /// Type this phrase.
-    Phrase(Text),
+    /// A phrase to be typed.
+    #[serde(rename = "type")]
+    Phrase(
+        /// The phrase.
+        Text,
+    ),
 }
 
 /// An earlier confirmation that includes other steps.
@@ -331,24 +404,29 @@ pub enum With {
 }
 
 /// The screen on which the engineer decides whether a step runs.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Decision {
     /// The situation in one line.
     pub headline: Text,
     /// True if the headline is bad news, although the step itself changes nothing.
+    #[serde(default)]
     pub warns: bool,
     /// The consequences if the engineer continues, in a sentence or two.
     pub means: Option<Text>,
     /// The costs of continuing. Hidden while one of its values is unknown.
     pub costs: Option<Text>,
-    /// Earlier steps whose results are shown, each with its label.
+    /// Earlier steps whose results are shown below it, with one line for each host.
+    #[serde(default, deserialize_with = "raw::evidence")]
+    #[schemars(with = "Vec<raw::Evidence>")]
     pub evidence: Vec<(String, StepId)>,
-    /// A list that an earlier step found.
+    /// A list that an earlier step found, shown as a table.
     pub table: Option<Shown>,
 }
 
 /// A list that an earlier step found, shown as a table.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Shown {
     /// The register.
     pub from: Register,
@@ -358,9 +436,12 @@ pub struct Shown {
     pub show: Vec<String>,
 }
 
-/// A kind, with the keys that a step adds to it.
-#[derive(Debug, Clone, PartialEq)]
+/// One action: exactly one kind, with the keys that the step adds to it.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct Action {
+    #[serde(flatten)]
+    #[schemars(skip)]
     pub kind: Kind,
     /// The name under which later steps find its outputs.
     pub register: Option<Register>,
@@ -368,38 +449,58 @@ pub struct Action {
     pub when: Option<Condition>,
 }
 
-/// A check that must pass before the step is complete.
-#[derive(Debug, Clone, PartialEq)]
+/// One check that must pass: exactly one kind, with the keys that the step adds to it.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct Gate {
-    /// The check.
+    #[serde(flatten)]
+    #[schemars(skip)]
     pub kind: Kind,
-    /// The meaning of a passed check, in words. Without it, Firstlight describes the check.
-    pub say: Option<Text>,
-    /// Not needed unless this is true.
-    pub when: Option<Condition>,
     /// The name under which later steps find its outputs.
     pub register: Option<Register>,
-    /// Milliseconds between two checks.
+    /// Not needed unless this is true.
+    pub when: Option<Condition>,
+    /// The meaning of a passed check, in words, such as `it has prices`.
+    pub say: Option<Text>,
+    /// The time between two checks. Without it, `1s`.
+    #[serde(rename = "every", default, deserialize_with = "raw::time")]
+    #[schemars(with = "String")]
     pub every_ms: u64,
-    /// If it does not pass within this many milliseconds, the step is shown as blocked. Checking continues.
+    /// If it does not pass within this time, the step is shown as blocked. Without it, `60s`.
+    #[serde(rename = "within", default, deserialize_with = "raw::time")]
+    #[schemars(with = "String")]
     pub within_ms: u64,
-    /// It must pass without a break for this many milliseconds.
+    /// It must pass without a break for this time. Without it, `0s`.
+    #[serde(rename = "stable_for", default, deserialize_with = "raw::time")]
+    #[schemars(with = "String")]
     pub stable_for_ms: u64,
-    /// A result older than this many milliseconds does not count.
+    /// A result older than this does not count. Without it, `60s`.
+    #[serde(rename = "valid_for", default, deserialize_with = "raw::time")]
+    #[schemars(with = "String")]
     pub valid_for_ms: u64,
 }
 
 /// How a step is undone.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum Undo {
-    /// Each of its actions is undone by its inverse.
+    /// The inverse of each action.
+    #[default]
     Inverse,
-    /// These actions undo it on the row's host. They are registered when the row's actions are done.
+    /// It is not undone: the change stays after an abort.
+    None(
+        /// The reason.
+        String,
+    ),
+    /// There is nothing left to undo: a later step, or the undo of an earlier one, removes the change.
+    Unneeded(
+        /// The reason.
+        String,
+    ),
+    /// These actions undo it.
+    // They run on the row's host, and are registered when the row's actions are done.
+    #[serde(untagged)]
     Actions(Vec<Undoing>),
-    /// It is not undone, for this reason: the change stays after an abort.
-    None(String),
-    /// There is nothing left to undo, for this reason.
-    Unneeded(String),
 }
 
 impl Undo {
@@ -412,16 +513,20 @@ impl Undo {
     }
 }
 
-/// An action that undoes a step.
-#[derive(Debug, Clone, PartialEq)]
+/// One action that undoes a step: exactly one kind.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct Undoing {
+    #[serde(flatten)]
+    #[schemars(skip)]
     pub kind: Kind,
     /// Skipped unless this was true when the row's actions were done.
     pub when: Option<Condition>,
 }
 
 /// How to tell whether an action without a result has happened.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct InDoubt {
     /// If this check passes, the action happened.
     pub happened: Kind,
@@ -429,8 +534,9 @@ pub struct InDoubt {
     pub did_not: Option<Kind>,
 }
 
-/// A condition that ends the session early.
-#[derive(Debug, Clone, PartialEq)]
+/// Ends the procedure early.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct End {
     /// The condition.
     pub when: Condition,
@@ -439,18 +545,22 @@ pub struct End {
 }
 
 /// A question to the engineer.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct Input {
+    /// Its id, unique in the runbook.
     pub id: InputId,
     /// The question.
     pub title: String,
     /// Help for the answer.
     pub help: Option<Text>,
-    /// The type of the answer.
+    #[serde(flatten)]
+    #[schemars(with = "raw::InputKeys")]
     pub kind: InputKind,
     /// The answer that is filled in at first.
     pub default: Option<Text>,
     /// True if the step can run without an answer.
+    #[serde(default)]
     pub optional: bool,
     /// Not asked unless this is true.
     pub when: Option<Condition>,
@@ -466,15 +576,15 @@ impl Pattern {
     /// # Errors
     /// The regular expression is invalid.
     pub fn fits(&self, text: &str) -> Result<bool, String> {
-        let found = regex_lite::Regex::new(&format!("^(?:{})$", self.0));
-        found
+        regex_lite::Regex::new(&format!("^(?:{})$", self.0))
             .map(|found| found.is_match(text))
             .map_err(|why| format!("`{}` is not a regular expression: {why}", self.0))
     }
 }
 
 /// The type of an answer.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Deserialize)]
+#[serde(from = "raw::InputKeys")]
 pub enum InputKind {
     /// Any text, or one that matches a pattern.
     Text(Option<Pattern>),
@@ -512,20 +622,25 @@ pub enum InputKind {
     YesNoUnsure,
 }
 
-/// One answer of a choice.
-#[derive(Debug, Clone, PartialEq, Default)]
+/// An answer with details.
+#[derive(Debug, Clone, PartialEq, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Choice {
     /// The answer.
+    #[serde(rename = "choice")]
     pub value: String,
-    /// The text that is shown instead of the answer.
+    /// The text that is shown instead of the answer, once its values are known. The answer itself stays the same.
     pub shown: Option<Text>,
-    /// The consequences and costs of this answer.
+    /// Its consequences and costs, in a few words.
     pub means: Option<Text>,
     /// Not offered unless this is true.
     pub when: Option<Condition>,
-    /// Recommended if this is true. The first recommended answer is selected until the engineer selects another.
+    /// Recommended if this is true. The first recommended answer is selected, and used if the engineer continues.
+    /// Without a terminal, only `default` counts.
     pub advised: Option<Condition>,
-    /// True if this answer brings excluded hosts that are back into the session again.
+    /// True if this answer brings excluded hosts that are back into the session again. The session then continues at
+    /// the first step that they missed.
+    #[serde(default)]
     pub takes_in: bool,
 }
 
@@ -544,19 +659,16 @@ impl InputKind {
         match self {
             Self::Choice(choices) => choices.iter().map(|choice| choice.value.as_str()).collect(),
             Self::YesNoUnsure => vec!["yes", "no", "unsure"],
-            Self::Text(_)
-            | Self::Pick { .. }
-            | Self::Rows { .. }
-            | Self::Duration
-            | Self::Path
-            | Self::Host(_)
-            | Self::Secret => Vec::new(),
+            _ => Vec::new(),
         }
     }
 }
 
-/// A condition on a step, an action, a gate, a question or an answer.
-#[derive(Debug, Clone, PartialEq)]
+/// A condition: exactly one of `mode`, `all`, `any` and `not`, or a `text` with one of `is`, `at_least`, `at_most`,
+/// `more_than`, `less_than` and `known`.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(from = "raw::ConditionKeys")]
+#[schemars(with = "raw::ConditionKeys")]
 pub enum Condition {
     /// The session's mode.
     Mode(super::Mode),
@@ -615,7 +727,7 @@ impl Runbook {
     }
 
     /// True if a later step makes the changes of this one final.
-    pub fn is_settled(&self, id: &StepId) -> bool {
+    pub(crate) fn is_settled(&self, id: &StepId) -> bool {
         self.all_steps().any(|step| step.settles.contains(id))
     }
 

@@ -8,19 +8,19 @@
 use std::collections::BTreeMap;
 
 use super::{
+    checker::Checker,
+    inventory::{SERVICE_VERBS, model::CLUSTER_ALWAYS},
     kind::{Kind, Reference},
-    locate::Node,
     model::{
-        Condition, Confirm, GroupName, Input, InputId, InputKind, Register, Runbook, Step, StepId,
-        Target, Undo,
+        Condition, Confirm, GroupName, Input, InputKind, Register, Runbook, Step, Target, Undo,
+        With,
     },
-    never_so,
     problem::{DocPath, did_you_mean},
     shell,
     template::{self, Name, Part},
     text::{Slot, Text},
 };
-use crate::inventory::SERVICE_VERBS;
+use text::units::meaning;
 
 /// The first parts of names.
 const ROOTS: [&str; 7] = [
@@ -40,38 +40,28 @@ const SESSION: [&str; 10] = [
     "returned",
 ];
 
-/// Receives a problem: path, message, suggestion.
-pub(crate) type Report<'a> = dyn FnMut(&DocPath, String, Option<String>) + 'a;
-
 /// Returns every step in order, with its path.
 pub(crate) fn steps(runbook: &Runbook) -> impl Iterator<Item = (DocPath, &Step)> {
-    runbook
-        .phases
-        .iter()
-        .enumerate()
-        .flat_map(|(phase_at, phase)| {
-            let steps = DocPath::root().key("phases").index(phase_at).key("steps");
-            phase
-                .steps
-                .iter()
-                .enumerate()
-                .map(move |(at, step)| (steps.index(at), step))
-        })
+    let phases = DocPath::root().list("phases", &runbook.phases);
+    phases
+        .into_iter()
+        .flat_map(|(path, phase)| path.list("steps", &phase.steps))
 }
 
 /// Checks every name of a runbook.
-pub(crate) fn check(runbook: &Runbook, node: &Node, report: &mut Report<'_>) {
+pub(crate) fn check(runbook: &Runbook, checker: &mut Checker<'_>) {
     let mut names = Names {
         runbook,
-        node,
+        steps: runbook.all_steps().collect(),
         registers: BTreeMap::new(),
         inputs: BTreeMap::new(),
-        report,
+        checker,
     };
     names.collect();
-    names.first();
+    names.outside_of_steps();
     for (at, (path, step)) in steps(runbook).enumerate() {
-        names.step(at, &path, step);
+        names.step(at, step, &path);
+        names.other_steps(at, step, &path);
     }
 }
 
@@ -83,33 +73,36 @@ struct Writer<'a> {
     outputs: Option<Vec<String>>,
 }
 
-pub(super) struct Names<'a, 'r> {
-    pub(super) runbook: &'a Runbook,
-    pub(super) node: &'a Node,
-    registers: BTreeMap<&'a Register, Vec<Writer<'a>>>,
+struct Names<'a, 'c> {
+    runbook: &'a Runbook,
+    steps: Vec<&'a Step>,
+    registers: BTreeMap<&'a str, Vec<Writer<'a>>>,
     /// Each input with the step that asks it (`None`: before the first step).
-    inputs: BTreeMap<&'a InputId, (Option<usize>, &'a Input)>,
-    pub(super) report: &'r mut Report<'r>,
+    inputs: BTreeMap<&'a str, (Option<usize>, &'a Input)>,
+    checker: &'a mut Checker<'c>,
 }
 
 /// The position in the runbook from which a name is used.
-#[derive(Clone)]
-pub(super) struct Scope<'a> {
+#[derive(Clone, Default)]
+struct Scope<'a> {
     /// The step; `None` before the first.
-    pub(super) step: Option<usize>,
-    /// True if the inputs of this step are answered.
+    step: Option<usize>,
+    /// True if all inputs of this step are answered.
     asked: bool,
+    /// The inputs of this step that are answered so far.
+    answered: Vec<&'a str>,
     /// The registers that this step has written so far.
-    written: Vec<&'a Register>,
-    /// The row's host.
-    pub(super) row: Row<'a>,
+    written: Vec<&'a str>,
+    row: Row<'a>,
     /// True if a person types the text.
     by_hand: bool,
 }
 
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Row<'a> {
+/// The host of a text.
+#[derive(Clone, Copy, PartialEq, Default)]
+enum Row<'a> {
     /// No host: the step runs on the engineer's machine, or the text is about the whole step.
+    #[default]
     None,
     /// Each host of a group, one after another.
     Group(&'a GroupName),
@@ -117,615 +110,579 @@ pub(super) enum Row<'a> {
     One,
 }
 
-impl<'a> Row<'a> {
-    fn of(target: &'a Target) -> Self {
-        match target {
-            Target::Local => Self::None,
-            Target::Group(group) => Self::Group(group),
-            Target::Host(_) => Self::One,
-        }
-    }
-}
-
 impl<'a> Names<'a, '_> {
     fn collect(&mut self) {
         for input in &self.runbook.inputs {
-            self.inputs.entry(&input.id).or_insert((None, input));
+            self.inputs.entry(&input.id.0).or_insert((None, input));
         }
-        for (at, (_, step)) in self.runbook.steps().enumerate() {
+        for (at, step) in self.runbook.all_steps().enumerate() {
             for input in &step.inputs {
-                self.inputs.entry(&input.id).or_insert((Some(at), input));
+                self.inputs.entry(&input.id.0).or_insert((Some(at), input));
             }
-            let actions = step
-                .actions
-                .iter()
-                .map(|action| (&action.kind, action.register.as_ref()));
-            let gates = step
-                .gates
-                .iter()
-                .map(|gate| (&gate.kind, gate.register.as_ref()));
-            for (kind, register) in actions.chain(gates) {
+            let actions = step.actions.iter().map(|action| &action.register);
+            let registers = actions.chain(step.gates.iter().map(|gate| &gate.register));
+            for (kind, register) in step.kinds().zip(registers) {
                 if let Some(register) = register {
                     let writer = Writer {
                         step: at,
                         on: &step.on,
                         outputs: kind.outputs(),
                     };
-                    self.registers.entry(register).or_default().push(writer);
+                    self.registers.entry(&register.0).or_default().push(writer);
                 }
             }
         }
     }
 
-    fn first(&mut self) {
-        let root = DocPath::root();
-        let scope = Scope {
-            step: None,
-            asked: false,
-            written: Vec::new(),
-            row: Row::None,
-            by_hand: false,
-        };
-        for (at, item) in self.runbook.consequences.iter().enumerate() {
-            self.text(
-                &item.text,
-                &root.key("consequences").index(at).key("text"),
-                &Scope {
-                    asked: true,
-                    ..scope.clone()
-                },
-            );
+    fn outside_of_steps(&mut self) {
+        let (root, runbook) = (DocPath::root(), self.runbook);
+        let mut scope = Scope::default();
+        self.inputs(&runbook.inputs, &root, scope.clone());
+        for (group, needs) in &runbook.needs.groups {
+            let path = root.key("needs").key("groups").key(&group.0);
+            self.text(&needs.remain, &path.key("remain"), &scope);
         }
-        self.inputs(&self.runbook.inputs, &root.key("inputs"), &scope);
-        for (group, needs) in &self.runbook.needs.groups {
-            let path = root
-                .key("needs")
-                .key("groups")
-                .key(group.as_str())
-                .key("remain");
-            needs
-                .remain
-                .iter()
-                .for_each(|remain| self.text(remain, &path, &scope));
+        scope.asked = true;
+        for (path, item) in root.list("consequences", &runbook.consequences) {
+            self.text([&item.text], &path.key("text"), &scope);
         }
         // A clock is shown once its time is known, so it can use the results of all steps.
-        let end = self.runbook.steps().count();
-        let last = Scope {
-            step: Some(end),
-            asked: true,
-            ..scope
-        };
-        self.runbook
-            .abandon
-            .iter()
-            .for_each(|text| self.text(text, &root.key("abandon"), &last));
-        for (at, clock) in self.runbook.clocks.iter().enumerate() {
-            let path = root.key("clocks").index(at);
-            self.text(&clock.at, &path.key("at"), &last);
-            clock
-                .means
-                .iter()
-                .for_each(|means| self.text(means, &path.key("means"), &last));
-            if let Some(until) = &clock.until
-                && self.runbook.step(until).is_none()
-            {
-                self.no_step(until, &path.key("until"));
+        scope.step = Some(self.steps.len());
+        self.text(&runbook.abandon, &root.key("abandon"), &scope);
+        for (path, clock) in root.list("clocks", &runbook.clocks) {
+            self.text([&clock.at], &path.key("at"), &scope);
+            self.text(&clock.means, &path.key("means"), &scope);
+            if let Some(until) = &clock.until {
+                self.find_step(&until.0, &path.key("until"));
             }
         }
     }
 
-    /// Checks inputs in order. Each can use those before it.
-    fn inputs(&mut self, inputs: &'a [Input], path: &DocPath, scope: &Scope<'a>) {
-        for (at, input) in inputs.iter().enumerate() {
-            let path = path.index(at);
-            let before: Vec<&InputId> = inputs.iter().take(at).map(|input| &input.id).collect();
-            let own = |names: &mut Self, text: &Text, path: &DocPath| {
-                names.text_with(text, path, scope, &before);
-            };
-            if let Some(help) = &input.help {
-                own(self, help, &path.key("help"));
-            }
-            if let Some(default) = &input.default {
-                own(self, default, &path.key("default"));
-            }
-            if let Some(when) = &input.when {
-                each_text(when, &path.key("when"), &mut |text, path| {
-                    own(self, text, path);
-                });
-            }
+    /// Checks the `inputs` of the runbook or step at `path`. Each can use those before it.
+    fn inputs(&mut self, inputs: &'a [Input], path: &DocPath, mut scope: Scope<'a>) {
+        for (path, input) in path.list("inputs", inputs) {
+            self.text(&input.help, &path.key("help"), &scope);
+            self.text(&input.default, &path.key("default"), &scope);
+            self.texts_of(&input.when, &path.key("when"), &scope);
             match &input.kind {
-                InputKind::Host(group) => self.group(group, &path.key("group")),
-                InputKind::Pick { from, list, .. } => self.pick(from, list, "list", &path, scope),
-                InputKind::Rows { from, table } => self.pick(from, table, "table", &path, scope),
+                InputKind::Host(group) => self.group(&group.0, &path.key("group")),
+                InputKind::Pick { from, list, .. } => self.pick(from, list, "list", &path, &scope),
+                InputKind::Rows { from, table } => self.pick(from, table, "table", &path, &scope),
                 InputKind::Choice(choices) => {
-                    for (at, choice) in choices.iter().enumerate() {
-                        let path = path.key("choices").index(at);
-                        for (key, text) in [("shown", &choice.shown), ("means", &choice.means)] {
-                            text.iter().for_each(|text| own(self, text, &path.key(key)));
-                        }
-                        for (key, condition) in
-                            [("when", &choice.when), ("advised", &choice.advised)]
-                        {
-                            if let Some(condition) = condition {
-                                each_text(condition, &path.key(key), &mut |text, path| {
-                                    own(self, text, path);
-                                });
-                            }
-                        }
+                    for (path, choice) in path.list("choices", choices) {
+                        self.text(&choice.shown, &path.key("shown"), &scope);
+                        self.text(&choice.means, &path.key("means"), &scope);
+                        self.texts_of(&choice.when, &path.key("when"), &scope);
+                        self.texts_of(&choice.advised, &path.key("advised"), &scope);
                     }
                 }
-                InputKind::Text(_)
-                | InputKind::Duration
-                | InputKind::Path
-                | InputKind::Secret
-                | InputKind::YesNoUnsure => {}
+                _ => {}
             }
+            scope.answered.push(&input.id.0);
         }
     }
 
-    fn pick(&mut self, from: &Register, list: &str, key: &str, path: &DocPath, scope: &Scope<'a>) {
-        self.register(from, &path.key("from"), scope);
-        if let Some(outputs) = self.outputs_of(from)
-            && !outputs.iter().any(|output| output == list)
-        {
-            let suggestion = did_you_mean(list, outputs.iter().map(String::as_str));
-            (self.report)(
-                &path.key(key),
-                format!("`{from}` has no output `{list}`"),
-                suggestion,
-            );
-        }
+    fn pick(
+        &mut self,
+        from: &Register,
+        output: &str,
+        key: &str,
+        path: &DocPath,
+        scope: &Scope<'a>,
+    ) {
+        self.register(&from.0, &path.key("from"), scope);
+        self.has_output(&from.0, output, &path.key(key));
     }
 
-    fn step(&mut self, at: usize, path: &DocPath, step: &'a Step) {
-        let before = Scope {
+    /// Checks the texts of a step, in the order in which their values become known.
+    fn step(&mut self, at: usize, step: &'a Step, path: &DocPath) {
+        let mut scope = Scope {
             step: Some(at),
-            asked: false,
-            written: Vec::new(),
-            row: Row::None,
-            by_hand: false,
+            ..Scope::default()
         };
-        let asked = Scope {
-            asked: true,
-            ..before.clone()
-        };
-        match &step.on {
-            Target::Local => {}
-            Target::Group(group) => self.group(group, &path.key("on")),
-            // The hosts of a step are known when its own inputs are answered.
-            Target::Host(host) => self.text(host, &path.key("on").key("host"), &asked),
-        }
-        if let Some(when) = &step.when {
-            self.condition(when, &path.key("when"), &before);
-        }
-        self.inputs(&step.inputs, &path.key("inputs"), &before);
-        for (at, item) in step.checklist.iter().enumerate() {
-            let path = path.key("checklist").index(at);
-            self.text(&item.text, &path.key("text"), &asked);
-            if let Some(when) = &item.when {
-                self.condition(when, &path.key("when"), &asked);
-            }
-        }
-        if let Confirm::Phrase(phrase) = &step.confirm {
-            self.text(phrase, &path.key("confirm").key("type"), &asked);
-        }
+        self.condition(&step.when, &path.key("when"), &scope);
+        self.inputs(&step.inputs, path, scope.clone());
         if let Some(decision) = &step.decision {
             let path = path.key("decision");
-            self.text(&decision.headline, &path.key("headline"), &before);
-            for (text, key) in [(&decision.means, "means"), (&decision.costs, "costs")] {
-                text.iter()
-                    .for_each(|text| self.text(text, &path.key(key), &before));
-            }
+            self.text([&decision.headline], &path.key("headline"), &scope);
+            self.text(&decision.means, &path.key("means"), &scope);
+            self.text(&decision.costs, &path.key("costs"), &scope);
             if let Some(table) = &decision.table {
-                self.pick(
-                    &table.from,
-                    &table.list,
-                    "list",
-                    &path.key("table"),
-                    &before,
-                );
+                self.pick(&table.from, &table.list, "list", &path.key("table"), &scope);
             }
         }
-        let mut row = Scope {
-            row: Row::of(&step.on),
-            ..asked.clone()
+
+        scope.asked = true;
+        for (path, item) in path.list("checklist", &step.checklist) {
+            self.text([&item.text], &path.key("text"), &scope);
+            self.condition(&item.when, &path.key("when"), &scope);
+        }
+        if let Confirm::Phrase(phrase) = &step.confirm {
+            self.text([phrase], &path.key("confirm").key("type"), &scope);
+        }
+
+        scope.row = match &step.on {
+            Target::Local => Row::None,
+            Target::Group(group) => {
+                self.group(&group.0, &path.key("on"));
+                Row::Group(group)
+            }
+            Target::Host(host) => {
+                self.text([host], &path.key("on").key("host"), &scope);
+                Row::One
+            }
         };
-        for (at, kind) in step.guard.iter().enumerate() {
-            self.kind(kind, &path.key("guard").index(at), &row);
+        for (path, kind) in path.list("guard", &step.guard) {
+            self.kind(kind, &path, &scope);
         }
         if let Some(in_doubt) = &step.in_doubt {
             let path = path.key("in_doubt");
-            self.kind(&in_doubt.happened, &path.key("happened"), &row);
+            self.kind(&in_doubt.happened, &path.key("happened"), &scope);
             if let Some(did_not) = &in_doubt.did_not {
-                self.kind(did_not, &path.key("did_not"), &row);
+                self.kind(did_not, &path.key("did_not"), &scope);
             }
         }
-        self.actions_and_gates(step, path, &mut row);
-        if let Undo::Actions(undoing) = &step.undo {
-            for (at, one) in undoing.iter().enumerate() {
-                let path = path.key("undo").index(at);
-                self.kind(&one.kind, &path, &row);
-                if let Some(when) = &one.when {
-                    self.condition(when, &path.key("when"), &row);
-                }
+        for (path, action) in path.list("do", &step.actions) {
+            self.condition(&action.when, &path.key("when"), &scope);
+            self.kind(&action.kind, &path, &scope);
+            scope
+                .written
+                .extend(action.register.iter().map(Register::as_str));
+        }
+        for (path, gate) in path.list("gates", &step.gates) {
+            self.condition(&gate.when, &path.key("when"), &scope);
+            self.text(&gate.say, &path.key("say"), &scope);
+            self.kind(&gate.kind, &path, &scope);
+            scope
+                .written
+                .extend(gate.register.iter().map(Register::as_str));
+        }
+        if let Undo::Actions(list) = &step.undo {
+            for (path, undoing) in path.list("undo", list) {
+                self.kind(&undoing.kind, &path, &scope);
+                self.condition(&undoing.when, &path.key("when"), &scope);
             }
         }
-        let after = Scope {
-            row: Row::None,
-            ..row.clone()
-        };
-        self.text(&step.why, &path.key("why"), &after);
-        self.text(&step.expect, &path.key("expect"), &after);
-        self.text(
-            &step.by_hand,
-            &path.key("by_hand"),
-            &Scope {
-                by_hand: true,
-                ..row.clone()
-            },
-        );
-        if let Some(when) = &step.by_hand_when {
-            self.condition(when, &path.key("by_hand_when"), &row);
-        }
-        let at_the_end = Scope {
+        self.condition(&step.by_hand_when, &path.key("by_hand_when"), &scope);
+
+        let mut typed = Scope {
             by_hand: true,
-            step: Some(self.runbook.steps().count()),
-            ..row.clone()
+            ..scope.clone()
         };
-        step.on_return
-            .iter()
-            .for_each(|text| self.text(text, &path.key("on_return"), &at_the_end));
-        step.outcome
-            .iter()
-            .for_each(|text| self.text(text, &path.key("outcome"), &after));
+        self.text([&step.by_hand], &path.key("by_hand"), &typed);
+        typed.step = Some(self.steps.len());
+        self.text(&step.on_return, &path.key("on_return"), &typed);
+
+        scope.row = Row::None;
+        self.text([&step.why], &path.key("why"), &scope);
+        self.text([&step.expect], &path.key("expect"), &scope);
+        self.text(&step.outcome, &path.key("outcome"), &scope);
         if let Some(ends) = &step.ends {
-            self.condition(&ends.when, &path.key("ends").key("when"), &after);
-            self.text(&ends.outcome, &path.key("ends").key("outcome"), &after);
-        }
-        self.other_steps(at, step, path);
-    }
-
-    fn actions_and_gates(&mut self, step: &'a Step, path: &DocPath, row: &mut Scope<'a>) {
-        for (at, action) in step.actions.iter().enumerate() {
-            let path = path.key("do").index(at);
-            if let Some(when) = &action.when {
-                self.condition(when, &path.key("when"), row);
-            }
-            self.kind(&action.kind, &path, row);
-            row.written.extend(&action.register);
-        }
-        for (at, gate) in step.gates.iter().enumerate() {
-            let path = path.key("gates").index(at);
-            if let Some(when) = &gate.when {
-                self.condition(when, &path.key("when"), row);
-            }
-            if let Some(say) = &gate.say {
-                self.text(say, &path.key("say"), row);
-            }
-            self.kind(&gate.kind, &path, row);
-            row.written.extend(&gate.register);
+            self.condition([&ends.when], &path.key("ends").key("when"), &scope);
+            self.text([&ends.outcome], &path.key("ends").key("outcome"), &scope);
         }
     }
 
-    fn group(&mut self, group: &GroupName, path: &DocPath) {
-        let groups = &self.runbook.needs.groups;
-        if !groups.contains_key(group) {
-            let suggestion = did_you_mean(group.as_str(), groups.keys().map(GroupName::as_str));
-            let message = format!("`{group}` is not in `needs.groups`");
-            (self.report)(
-                path,
-                message,
-                suggestion.or_else(|| Some("add it to `needs.groups`".to_owned())),
+    /// Checks the steps that this one names: each must exist and come in the right order.
+    fn other_steps(&mut self, at: usize, step: &Step, path: &DocPath) {
+        if let Some(id) = &step.holds_until {
+            self.later_step(at, &id.0, &path.key("holds_until"));
+        }
+        if let Some(id) = &step.again_from {
+            // A step that asks a question can name an earlier step, to find the current choices again.
+            let is_earlier = self.steps.iter().take(at).any(|step| &step.id == id);
+            if step.inputs.is_empty() || !is_earlier {
+                self.later_step(at, &id.0, &path.key("again_from"));
+            }
+        }
+        let mut earlier = path.list("settles", &step.settles);
+        for (entry, with) in path.list("with", &step.with) {
+            if let With::Step(id) = with {
+                earlier.push((
+                    if step.with.len() > 1 {
+                        entry
+                    } else {
+                        path.key("with")
+                    },
+                    id,
+                ));
+            }
+        }
+        let evidence = step.decision.iter().flat_map(|decision| &decision.evidence);
+        for (path, (_, id)) in path.key("decision").list("evidence", evidence) {
+            earlier.push((path.key("step"), id));
+        }
+        for (path, id) in earlier {
+            if self
+                .find_step(&id.0, &path)
+                .is_some_and(|(found, _)| found >= at)
+            {
+                self.checker
+                    .error(&path, format!("step `{id}` does not come before this one"));
+            }
+        }
+    }
+
+    /// Returns a step with its position, or reports that there is none.
+    fn find_step(&mut self, id: &str, path: &DocPath) -> Option<(usize, &'a Step)> {
+        let known: Vec<&str> = self.steps.iter().map(|step| step.id.as_str()).collect();
+        self.checker
+            .known(id, &known, path, format_args!("there is no step `{id}`"));
+        self.steps
+            .iter()
+            .copied()
+            .enumerate()
+            .find(|(_, step)| step.id.0 == id)
+    }
+
+    /// Returns a step that comes after the one at `at`, or reports that there is none.
+    fn later_step(&mut self, at: usize, id: &str, path: &DocPath) -> Option<&'a Step> {
+        let (found, step) = self.find_step(id, path)?;
+        if found <= at {
+            self.checker
+                .error(path, format!("step `{id}` does not come after this one"));
+            return None;
+        }
+        Some(step)
+    }
+
+    /// Checks a step whose actions are predicted. It must come later, have actions, and run on the same hosts.
+    fn predicted_step(&mut self, id: &str, path: &DocPath, scope: &Scope<'a>) {
+        let path = self.checker.path_of(id, path);
+        let Some(step) = self.later_step(scope.step.unwrap_or(usize::MAX), id, &path) else {
+            return;
+        };
+        let same_hosts = match (scope.row, &step.on) {
+            (Row::None, on) => *on == Target::Local,
+            (Row::Group(here), Target::Group(there)) => here == there,
+            (_, on) => *on != Target::Local,
+        };
+        if step.actions.is_empty() {
+            self.checker
+                .error(&path, format!("step `{id}` has no actions to predict"));
+        } else if !same_hosts {
+            let message = format!(
+                "step `{id}` runs on other hosts than this one: predict it in a step that runs on the same hosts"
             );
+            self.checker.error(&path, message);
         }
     }
 
-    fn service(&mut self, service: &Text, path: &DocPath) {
-        let services = &self.runbook.needs.services;
-        if !service.as_str().contains("{{")
-            && !services.iter().any(|known| known == service.as_str())
-        {
-            let suggestion = did_you_mean(service.as_str(), services.iter().map(String::as_str));
-            let message = format!("`{service}` is not in `needs.services`");
-            (self.report)(
-                path,
-                message,
-                suggestion.or_else(|| Some("add it to `needs.services`".to_owned())),
-            );
+    fn group(&mut self, group: &str, path: &DocPath) {
+        let known = self.runbook.needs.groups.keys().map(GroupName::as_str);
+        self.needed(group, known.collect(), "`needs.groups`", path);
+    }
+
+    fn service(&mut self, service: &str, path: &DocPath) {
+        let known = self.runbook.needs.services.iter().map(String::as_str);
+        if !service.contains("{{") {
+            self.needed(service, known.collect(), "`needs.services`", path);
+        }
+    }
+
+    /// Reports a name that is not in a list of `needs`.
+    fn needed(&mut self, name: &str, known: Vec<&str>, list: &str, path: &DocPath) {
+        if !known.contains(&name) {
+            let advice = did_you_mean(name, known).unwrap_or_else(|| format!("add it to {list}"));
+            self.checker
+                .advise(path, format!("`{name}` is not in {list}"), &advice);
         }
     }
 
     fn kind(&mut self, kind: &Kind, path: &DocPath, scope: &Scope<'a>) {
-        let mut copy = kind.clone();
-        let below = self.node.nearest(path);
-        let mut texts = Vec::new();
-        copy.texts(&mut |slot| {
-            texts.push(match slot {
-                Slot::Plain(text) | Slot::Private(text) => (text.0.clone(), false),
-                Slot::Shell(text) => (text.0.clone(), true),
-            });
+        kind.clone().texts(&mut |slot| {
+            let path = self.checker.path_of(slot.as_str(), path);
+            self.placeholders(slot.as_str(), matches!(slot, Slot::Shell(_)), &path, scope);
         });
-        for (text, shell) in texts {
-            let relative = below.find_scalar(&text).unwrap_or_default();
-            let path = DocPath(path.0.iter().cloned().chain(relative.0).collect());
-            self.parsed(&text, shell, &path, scope, &[]);
-        }
-        let own = path.key(kind.name());
         for register in kind.registers() {
-            let relative = below.find_scalar(register).unwrap_or_default();
-            let path = DocPath(path.0.iter().cloned().chain(relative.0).collect());
-            self.register(&Register::from(register), &path, scope);
+            self.register(register, &self.checker.path_of(register, path), scope);
         }
         kind.references(&mut |keys, reference| {
-            let path = keys.iter().fold(own.clone(), |path, key| path.key(key));
-            self.reference(&reference, &path, scope);
-        });
-    }
-
-    fn reference(&mut self, reference: &Reference<'_>, path: &DocPath, scope: &Scope<'a>) {
-        match reference {
-            Reference::Service(service) => self.service(service, path),
-            Reference::Group(group) => self.group(&GroupName::from(*group), path),
-            Reference::GroupVar { group, var } => {
-                self.host_var(var, &[&GroupName::from(*group)], path);
-            }
-            Reference::RowVar(var) => match scope.row {
-                Row::Group(group) => self.host_var(var, &[group], path),
-                Row::None | Row::One => {
-                    let message = "this action allows connections from the hosts of its group, so the step needs `on` with a group".to_owned();
-                    (self.report)(path, message, None);
+            let path = &keys.iter().fold(path.key(kind.name()), |path, key| path.key(key));
+            match (reference, scope.row) {
+                (Reference::Service(service), _) => self.service(&service.0, path),
+                (Reference::Group(group), _) => self.group(group, path),
+                (Reference::GroupVar { group, var }, _) => self.host_var(var, Some(group), path),
+                (Reference::RowVar(var), Row::Group(group)) => self.host_var(var, Some(&group.0), path),
+                (Reference::RowVar(_), _) => {
+                    let message = "this action allows connections from the hosts of its group, so the step needs `on` with a group";
+                    self.checker.error(path, message);
                 }
-            },
-            Reference::LaterStep(id) => self.later_step(&StepId::from(*id), path, scope),
-        }
-    }
-
-    fn condition(&mut self, condition: &Condition, path: &DocPath, scope: &Scope<'a>) {
-        each_text(condition, path, &mut |text, path| {
-            self.text(text, path, scope);
+                (Reference::LaterStep(id), _) => self.predicted_step(id, path, scope),
+            }
         });
-        never_so::check(self.runbook, condition, path, &mut *self.report);
     }
 
-    fn text(&mut self, text: &Text, path: &DocPath, scope: &Scope<'a>) {
-        self.parsed(text.as_str(), false, path, scope, &[]);
-    }
-
-    fn text_with(&mut self, text: &Text, path: &DocPath, scope: &Scope<'a>, asked: &[&InputId]) {
-        self.parsed(text.as_str(), false, path, scope, asked);
-    }
-
-    fn parsed(
+    /// Checks a condition, if there is one.
+    fn condition(
         &mut self,
-        text: &str,
-        shell: bool,
+        condition: impl IntoIterator<Item = &'a Condition>,
         path: &DocPath,
         scope: &Scope<'a>,
-        asked: &[&InputId],
     ) {
-        let parts = match template::parse(text) {
-            Ok(parts) => parts,
-            Err(error) => return (self.report)(path, error.to_string(), None),
-        };
-        if shell && let Err(error) = shell::check(&parts) {
-            (self.report)(path, error.to_string(), None);
+        for condition in condition {
+            self.texts_of([condition], path, scope);
+            self.impossible_answer(condition, path);
         }
-        for part in &parts {
-            if let Part::Placeholder(name) = part {
-                self.name(name, path, scope, asked);
-                if shell && self.is_secret(name) {
-                    let suggestion = Some("give it to the program through `env`".to_owned());
-                    (self.report)(
-                        path,
-                        format!("`{name}` is a secret, but other users can see a shell line"),
-                        suggestion,
-                    );
+    }
+
+    /// Checks only the texts of a condition, if there is one.
+    fn texts_of(
+        &mut self,
+        condition: impl IntoIterator<Item = &'a Condition>,
+        path: &DocPath,
+        scope: &Scope<'a>,
+    ) {
+        for condition in condition {
+            let mut parts = Vec::new();
+            match condition {
+                Condition::Mode(_) => {}
+                Condition::Is { text, values } => {
+                    self.text([text], &path.key("text"), scope);
+                    self.text(values, &path.key("is"), scope);
                 }
+                Condition::Compare { text, than, .. } => {
+                    self.text([text], &path.key("text"), scope);
+                    self.text([than], path, scope);
+                }
+                Condition::Known(text) => self.text([text], &path.key("text"), scope),
+                Condition::All(all) => parts = path.list("all", all),
+                Condition::Any(any) => parts = path.list("any", any),
+                Condition::Not(part) => parts.push((path.key("not"), part)),
+            }
+            for (path, part) in parts {
+                self.texts_of([part], &path, scope);
             }
         }
     }
 
-    fn name(&mut self, name: &Name, path: &DocPath, scope: &Scope<'a>, asked: &[&InputId]) {
-        let parts = name.parts();
-        let [root, second, rest @ ..] = parts.as_slice() else {
+    /// Reports a condition that compares an answer with a value that it cannot have. After a choice is renamed, such
+    /// a condition would silently skip a step, or run it.
+    fn impossible_answer(&mut self, condition: &Condition, path: &DocPath) {
+        let (text, values) = match condition {
+            Condition::Is { text, values } => (text, values),
+            Condition::All(parts) | Condition::Any(parts) => {
+                return parts
+                    .iter()
+                    .for_each(|part| self.impossible_answer(part, path));
+            }
+            Condition::Not(part) => return self.impossible_answer(part, path),
+            _ => return,
+        };
+        let id =
+            template::between_braces(text.0.trim()).and_then(|name| name.strip_prefix("inputs."));
+        let Some((
+            _,
+            Input {
+                id,
+                kind: kind @ InputKind::Choice(_),
+                ..
+            },
+        )) = id.and_then(|id| self.inputs.get(id))
+        else {
             return;
         };
-        if matches!(*root, "cluster" | "host" | "session") && !rest.is_empty() {
-            return (self.report)(
-                path,
-                format!("`{name}`: values of `{root}` have no members"),
-                None,
-            );
-        }
-        match *root {
-            "cluster" => {
-                let needed = self.runbook.needs.cluster.iter().map(String::as_str);
-                let known = needed.chain(crate::inventory::model::CLUSTER_ALWAYS);
-                self.known(
-                    second,
-                    known.collect(),
-                    path,
-                    |known| format!("`{name}` is not in {known}"),
-                    "`needs.cluster`",
-                );
-            }
-            "host" => self.host(second, path, scope),
-            "hosts" => self.every_host(name, second, rest, path),
-            "session" => {
-                self.known(
-                    second,
-                    SESSION.to_vec(),
-                    path,
-                    |known| format!("`{name}` is not defined for {known}"),
-                    "a session",
-                );
-            }
-            "service" => match rest {
-                _ if !scope.by_hand => {
-                    let message = format!("`{name}` is only allowed in `by_hand` and `on_return`");
-                    (self.report)(path, message, None);
-                }
-                [doing] if SERVICE_VERBS.contains(doing) => {
-                    self.service(&Text::from(*second), path);
-                }
-                _ => {
-                    let suggestion =
-                        did_you_mean(rest.first().copied().unwrap_or_default(), SERVICE_VERBS);
-                    let message = format!(
-                        "`{name}` is not one of service.NAME.{}",
-                        SERVICE_VERBS.join("|")
-                    );
-                    (self.report)(path, message, suggestion);
-                }
-            },
-            "inputs" => self.input(second, rest, path, scope, asked),
-            "outputs" => self.output(name, second, rest, path, scope),
-            _ => {
-                let suggestion = did_you_mean(root, ROOTS);
-                (self.report)(
-                    path,
-                    format!("`{name}` is not defined: there is no `{root}`"),
-                    suggestion,
-                );
-            }
+        let offered = kind.offers();
+        let values: Vec<&str> = values.iter().map(Text::as_str).collect();
+        let may_be_true = values.iter().map(|value| value.trim()).any(|value| {
+            value.is_empty()
+                || value.contains("{{")
+                || offered.iter().any(|choice| meaning::is_same(choice, value))
+        });
+        if !offered.is_empty() && !may_be_true {
+            let (wanted, choices) = (values.join("` or `"), offered.join(", "));
+            let message = format!("`inputs.{id}` cannot be `{wanted}`: its choices are {choices}");
+            let suggestion = values
+                .first()
+                .and_then(|value| did_you_mean(value, offered));
+            self.checker.report(path, message, suggestion);
         }
     }
 
-    fn is_secret(&self, name: &Name) -> bool {
-        match name.parts().as_slice() {
-            ["inputs", id, ..] => self
-                .inputs
-                .get(&InputId::from(*id))
-                .is_some_and(|(_, input)| input.kind == InputKind::Secret),
-            _ => false,
-        }
-    }
-
-    fn known(
+    /// Checks the texts at a path: an optional one, or a list.
+    fn text(
         &mut self,
-        word: &str,
-        known: Vec<&str>,
-        path: &DocPath,
-        say: impl Fn(&str) -> String,
-        place: &str,
-    ) {
-        if !known.contains(&word) {
-            (self.report)(path, say(place), did_you_mean(word, known));
-        }
-    }
-
-    fn host(&mut self, var: &str, path: &DocPath, scope: &Scope<'a>) {
-        let needs = &self.runbook.needs;
-        match scope.row {
-            Row::None => {
-                let message = format!("`host.{var}` is not allowed here: this text has no host");
-                (self.report)(path, message, None);
-            }
-            Row::Group(group) => self.host_var(var, &[group], path),
-            // The group of this host is not known yet, so it is enough if one group has the variable.
-            Row::One => self.host_var(var, &needs.groups.keys().collect::<Vec<_>>(), path),
-        }
-    }
-
-    /// Checks `hosts.GROUP.VAR`, a variable of all hosts of a group.
-    fn every_host(&mut self, name: &Name, group: &str, rest: &[&str], path: &DocPath) {
-        let group = GroupName::from(group);
-        self.group(&group, path);
-        match rest {
-            [var] => self.host_var(var, &[&group], path),
-            _ => (self.report)(
-                path,
-                format!("`{name}` does not have the form hosts.GROUP.VARIABLE"),
-                None,
-            ),
-        }
-    }
-
-    fn host_var(&mut self, var: &str, groups: &[&GroupName], path: &DocPath) {
-        let needs = &self.runbook.needs.groups;
-        let known: Vec<&str> = groups
-            .iter()
-            .filter_map(|group| needs.get(*group))
-            .flat_map(|needs| needs.vars.iter().chain(&needs.optional).map(String::as_str))
-            .chain(["name"])
-            .collect();
-        let all_known = groups.iter().any(|group| needs.contains_key(*group));
-        if all_known && !known.contains(&var) {
-            let suggestion = did_you_mean(var, known);
-            (self.report)(
-                path,
-                format!("`host.{var}` is not in the `vars` that `needs.groups` asks for"),
-                suggestion,
-            );
-        }
-    }
-
-    fn input(
-        &mut self,
-        id: &str,
-        rest: &[&str],
+        texts: impl IntoIterator<Item = &'a Text>,
         path: &DocPath,
         scope: &Scope<'a>,
-        asked: &[&InputId],
     ) {
-        let input_id = InputId(id.to_owned());
-        let Some((step, input)) = self.inputs.get(&input_id).copied() else {
-            let suggestion = did_you_mean(id, self.inputs.keys().map(|id| id.as_str()));
-            return (self.report)(path, format!("there is no input `{id}`"), suggestion);
-        };
-        let answered = asked.contains(&&input_id)
-            || match (step, scope.step) {
-                (None, here) => here.is_some() || scope.asked,
-                (Some(step), Some(here)) => step < here || step == here && scope.asked,
-                (Some(_), None) => false,
-            };
-        if !answered {
-            (self.report)(path, format!("input `{id}` is asked later"), None);
-        }
-        match (&input.kind, rest) {
-            (_, []) | (InputKind::Pick { .. }, [_]) => {}
-            (InputKind::Pick { .. }, _) => {
-                (self.report)(
-                    path,
-                    format!("the members of `inputs.{id}` have no members themselves"),
-                    None,
-                );
-            }
-            _ => (self.report)(path, format!("`inputs.{id}` has no members"), None),
+        for text in texts {
+            self.placeholders(&text.0, false, path, scope);
         }
     }
 
-    fn outputs_of(&self, register: &Register) -> Option<Vec<String>> {
-        let writers = self.registers.get(register)?;
-        let all: Option<Vec<&[String]>> = writers
+    fn placeholders(&mut self, text: &str, is_shell: bool, path: &DocPath, scope: &Scope<'a>) {
+        let parts = match template::parse(text) {
+            Ok(parts) => parts,
+            Err(error) => return self.checker.error(path, error.to_string()),
+        };
+        if is_shell && let Err(message) = shell::check(&parts) {
+            self.checker.error(path, message);
+        }
+        for part in &parts {
+            let Part::Placeholder(name) = part else {
+                continue;
+            };
+            self.name(name, path, scope);
+            if is_shell && is_secret(self.runbook, name) {
+                let message = format!("`{name}` is a secret, but other users can see a shell line");
+                self.checker
+                    .advise(path, message, "give it to the program through `env`");
+            }
+        }
+    }
+
+    fn name(&mut self, name: &Name, path: &DocPath, scope: &Scope<'a>) {
+        match *name.parts() {
+            [root @ ("cluster" | "host" | "session"), _, _, ..] => {
+                self.checker.error(
+                    path,
+                    format!("`{name}`: values of `{root}` have no members"),
+                );
+            }
+            ["cluster", var] => {
+                let needed = self.runbook.needs.cluster.iter().map(String::as_str);
+                let known: Vec<&str> = needed.chain(CLUSTER_ALWAYS).collect();
+                self.checker.known(
+                    var,
+                    &known,
+                    path,
+                    format_args!("`{name}` is not in `needs.cluster`"),
+                );
+            }
+            ["host", var] => match scope.row {
+                Row::None => self.checker.error(
+                    path,
+                    format!("`{name}` is not allowed here: this text has no host"),
+                ),
+                Row::Group(group) => self.host_var(var, Some(&group.0), path),
+                Row::One => self.host_var(var, None, path),
+            },
+            ["hosts", group, ref rest @ ..] => {
+                self.group(group, path);
+                match rest {
+                    [var] => self.host_var(var, Some(group), path),
+                    _ => self.checker.error(
+                        path,
+                        format!("`{name}` does not have the form hosts.GROUP.VARIABLE"),
+                    ),
+                }
+            }
+            ["session", var] => self.checker.known(
+                var,
+                &SESSION,
+                path,
+                format_args!("`{name}` is not defined for a session"),
+            ),
+            ["service", ..] if !scope.by_hand => {
+                self.checker.error(
+                    path,
+                    format!("`{name}` is only allowed in `by_hand` and `on_return`"),
+                );
+            }
+            ["service", service, verb] if SERVICE_VERBS.contains(&verb) => {
+                self.service(service, path);
+            }
+            ["service", _, ref rest @ ..] => {
+                let message = format!(
+                    "`{name}` is not one of service.NAME.{}",
+                    SERVICE_VERBS.join("|")
+                );
+                self.checker.report(
+                    path,
+                    message,
+                    did_you_mean(rest.first().unwrap_or(&""), SERVICE_VERBS),
+                );
+            }
+            ["inputs", id, ref members @ ..] => self.input(id, members.len(), path, scope),
+            ["outputs", register, ref rest @ ..] => self.output(name, register, rest, path, scope),
+            [root, ..] => self.checker.known(
+                root,
+                &ROOTS,
+                path,
+                format_args!("`{name}` is not defined: there is no `{root}`"),
+            ),
+            [] => {}
+        }
+    }
+
+    /// Checks a variable of the hosts of a group. If the group is not known yet, it is enough if any group has it.
+    fn host_var(&mut self, var: &str, group: Option<&str>, path: &DocPath) {
+        let groups = self.runbook.needs.groups.iter();
+        let groups = groups.filter(|(name, _)| group.is_none_or(|group| name.0 == group));
+        // An unknown group is reported where it is named.
+        if groups.clone().next().is_some() {
+            let vars = groups.flat_map(|(_, needs)| needs.vars.iter().chain(&needs.optional));
+            let known: Vec<&str> = vars.map(String::as_str).chain(["name"]).collect();
+            self.checker.known(
+                var,
+                &known,
+                path,
+                format_args!("`host.{var}` is not in the `vars` that `needs.groups` asks for"),
+            );
+        }
+    }
+
+    fn input(&mut self, id: &str, members: usize, path: &DocPath, scope: &Scope<'a>) {
+        let Some(&(step, input)) = self.inputs.get(id) else {
+            let suggestion = did_you_mean(id, self.inputs.keys().copied());
+            return self
+                .checker
+                .report(path, format!("there is no input `{id}`"), suggestion);
+        };
+        if !(step < scope.step || step == scope.step && scope.asked || scope.answered.contains(&id))
+        {
+            self.checker
+                .error(path, format!("input `{id}` is asked later"));
+        }
+        let message = match (&input.kind, members) {
+            (_, 0) | (InputKind::Pick { .. }, 1) => return,
+            (InputKind::Pick { .. }, _) => {
+                format!("the members of `inputs.{id}` have no members themselves")
+            }
+            _ => format!("`inputs.{id}` has no members"),
+        };
+        self.checker.error(path, message);
+    }
+
+    /// Reports an output that a register does not have, if all its outputs are known.
+    fn has_output(&mut self, register: &str, output: &str, path: &DocPath) {
+        let Some(writers) = self.registers.get(register) else {
+            return;
+        };
+        let lists: Option<Vec<_>> = writers
             .iter()
-            .map(|writer| writer.outputs.as_deref())
+            .map(|writer| writer.outputs.as_ref())
             .collect();
-        Some(all?.concat())
+        if let Some(lists) = lists {
+            let known: Vec<&str> = lists.into_iter().flatten().map(String::as_str).collect();
+            self.checker.known(
+                output,
+                &known,
+                path,
+                format_args!("`{register}` has no output `{output}`"),
+            );
+        }
     }
 
     /// Reports a register that is not written before it is used. Returns true if it is.
-    fn register(&mut self, register: &Register, path: &DocPath, scope: &Scope<'a>) -> bool {
+    fn register(&mut self, register: &str, path: &DocPath, scope: &Scope<'a>) -> bool {
         let Some(writers) = self.registers.get(register) else {
-            let suggestion = did_you_mean(
-                register.as_str(),
-                self.registers.keys().map(|known| known.as_str()),
-            );
-            (self.report)(
+            let suggestion = did_you_mean(register, self.registers.keys().copied());
+            self.checker.report(
                 path,
                 format!("nothing has `register: {register}`"),
                 suggestion,
             );
             return false;
         };
-        let by_then = writers
-            .iter()
-            .any(|writer| scope.step.is_some_and(|here| writer.step < here));
-        if !by_then && !scope.written.contains(&register) {
-            (self.report)(path, format!("`{register}` is written later"), None);
-            return false;
+        let is_written = scope.written.contains(&register)
+            || writers.iter().any(|writer| Some(writer.step) < scope.step);
+        if !is_written {
+            self.checker
+                .error(path, format!("`{register}` is written later"));
         }
-        true
+        is_written
     }
 
     fn output(
@@ -736,70 +693,36 @@ impl<'a> Names<'a, '_> {
         path: &DocPath,
         scope: &Scope<'a>,
     ) {
-        let register = Register(register.to_owned());
-        if !self.register(&register, path, scope) {
+        if !self.register(register, path, scope) {
             return;
         }
-        let Some(first) = rest.first() else {
-            let message = format!("`{name}` has several outputs: name one of them");
-            return (self.report)(path, message, None);
-        };
-        if let Some(outputs) = self.outputs_of(&register)
-            && !outputs.iter().any(|output| output == first)
-        {
-            let suggestion = did_you_mean(first, outputs.iter().map(String::as_str));
-            (self.report)(
+        let Some(output) = rest.first() else {
+            return self.checker.error(
                 path,
-                format!("`{register}` has no output `{first}`"),
-                suggestion,
+                format!("`{name}` has several outputs: name one of them"),
             );
-        }
-        let writers = self.registers.get(&register).into_iter().flatten();
-        let elsewhere = writers
-            .filter(|writer| scope.step.is_some_and(|here| writer.step <= here))
-            .find_map(|writer| {
-                let Target::Group(group) = writer.on else {
-                    return None;
-                };
-                let same_host = scope.row == Row::One || scope.row == Row::Group(group);
-                (!same_host).then_some(group)
-            });
-        if let Some(group) = elsewhere {
-            let message = format!(
-                "`{name}` has a value for each host of `{group}`, and this text does not say which host"
-            );
-            (self.report)(path, message, None);
+        };
+        self.has_output(register, output, path);
+        for writer in self.registers.get(register).into_iter().flatten() {
+            if let Target::Group(group) = writer.on
+                && Some(writer.step) <= scope.step
+                && ![Row::One, Row::Group(group)].contains(&scope.row)
+            {
+                let message = format!(
+                    "`{name}` has a value for each host of `{group}`, and this text does not say which host"
+                );
+                return self.checker.error(path, message);
+            }
         }
     }
 }
 
-/// Passes every text of a condition to `give`, with its path.
-fn each_text(condition: &Condition, path: &DocPath, give: &mut dyn FnMut(&Text, &DocPath)) {
-    match condition {
-        Condition::Mode(_) => {}
-        Condition::Is { text, values } => {
-            give(text, &path.key("text"));
-            for value in values {
-                give(value, &path.key("is"));
-            }
-        }
-        Condition::Compare { text, how: _, than } => {
-            give(text, &path.key("text"));
-            give(than, path);
-        }
-        Condition::Known(text) => give(text, &path.key("text")),
-        Condition::All(parts) => {
-            parts
-                .iter()
-                .enumerate()
-                .for_each(|(at, part)| each_text(part, &path.key("all").index(at), give));
-        }
-        Condition::Any(parts) => {
-            parts
-                .iter()
-                .enumerate()
-                .for_each(|(at, part)| each_text(part, &path.key("any").index(at), give));
-        }
-        Condition::Not(part) => each_text(part, &path.key("not"), give),
-    }
+/// True if a name stands for a secret input.
+pub(crate) fn is_secret(runbook: &Runbook, name: &Name) -> bool {
+    let ["inputs", id, ..] = *name.parts() else {
+        return false;
+    };
+    runbook
+        .input(&id.into())
+        .is_some_and(|(_, input)| input.kind == InputKind::Secret)
 }

@@ -9,7 +9,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt::{self, Write as _},
+    sync::LazyLock,
 };
 
 use serde_json::Value;
@@ -19,14 +19,14 @@ use super::{
     Mode,
     kind::{Command, Kind, Possible},
     model::{
-        Condition, Confirm, Danger, Gate, HostName, Input, InputId, InputKind, LOCAL, Order, Phase,
-        Runbook, Step, StepId, Target, Undo, With,
+        Condition, Confirm, Danger, Gate, GroupName, HostName, Input, InputId, InputKind, LOCAL,
+        Order, Runbook, Step, StepId, Target, Undo, With,
     },
     template::{self, Lookup, LookupError},
     text::Text,
 };
-use crate::inventory::Inventory;
-use ::text::clean;
+use crate::inventory::{Inventory, scalar_text};
+use ::text::{clean, words};
 
 /// The values that are known when a plan is made.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -77,95 +77,78 @@ impl Plan {
 
     /// Returns the plan as Markdown, with explanations, and with the digest at the end.
     pub fn markdown(&self) -> String {
-        let mut out = String::new();
-        for block in &self.blocks {
-            let _ = markdown_block(&mut out, block);
-        }
-        let _ = writeln!(out, "\nDigest of this plan: `{}`", self.digest());
-        clean::text(&out)
+        let blocks: String = self.blocks.iter().map(Block::markdown).collect();
+        let blocks = blocks.strip_prefix('\n').unwrap_or(&blocks);
+        clean::text(&format!(
+            "{blocks}\nDigest of this plan: `{}`\n",
+            self.digest
+        ))
     }
 }
 
 fn text_of(blocks: &[Block]) -> String {
-    let mut out = String::new();
-    for block in blocks {
-        // Writing to a string cannot fail.
-        let _ = text_block(&mut out, block);
-    }
-    clean::text(&out)
+    let text: String = blocks.iter().map(Block::text).collect();
+    // The first heading needs no empty line above it.
+    clean::text(text.strip_prefix('\n').unwrap_or(&text))
 }
 
-fn text_block(out: &mut String, block: &Block) -> fmt::Result {
-    match block {
-        Block::Heading(level, title) => {
-            let line = match level {
-                1 => "=",
-                2 => "-",
-                _ => "",
-            };
-            writeln!(out, "{}{title}", if out.is_empty() { "" } else { "\n" })?;
-            if !line.is_empty() {
-                writeln!(out, "{}", line.repeat(title.chars().count()))?;
+impl Block {
+    fn text(&self) -> String {
+        match self {
+            Self::Heading(level @ (1 | 2), title) => {
+                let line = if *level == 1 { "=" } else { "-" };
+                format!("\n{title}\n{}\n", line.repeat(title.chars().count()))
             }
-            Ok(())
+            Self::Heading(_, title) => format!("\n{title}\n"),
+            Self::Paragraph(text) => indented("", text),
+            Self::Field(label, text) => indented(&format!("  {label}: "), text),
+            Self::List(label, lines) | Self::Commands(label, lines) => {
+                let lines: String = lines.iter().map(|line| indented("    - ", line)).collect();
+                format!("  {label}:\n{lines}")
+            }
         }
-        Block::Paragraph(text) => indented(out, "", text),
-        Block::Field(word, text) => indented(out, &format!("  {word}: "), text),
-        Block::List(word, lines) | Block::Commands(word, lines) => {
-            writeln!(out, "  {word}:")?;
-            lines
-                .iter()
-                .try_for_each(|line| indented(out, "    - ", line))
+    }
+
+    fn markdown(&self) -> String {
+        match self {
+            Self::Heading(level, title) => {
+                format!("\n{} {}\n\n", "#".repeat(*level), escape(title))
+            }
+            Self::Paragraph(text) => escape(text.trim_end()) + "\n\n",
+            Self::Field(label, text) => format!("- **{label}**: {}\n", escape(&one_line(text))),
+            Self::List(label, lines) => {
+                let lines: String = lines
+                    .iter()
+                    .map(|line| format!("  - {}\n", escape(&one_line(line))))
+                    .collect();
+                format!("- **{}**:\n{lines}", escape(label))
+            }
+            Self::Commands(label, lines) => {
+                let lines: String = lines
+                    .iter()
+                    .flat_map(|line| line.lines())
+                    .map(|line| format!("  {line}\n"))
+                    .collect();
+                // The fence is longer than any run of backquotes in the lines, so that no command can end the block.
+                let runs = lines.split(|char| char != '`').map(str::len);
+                let fence = "`".repeat(runs.fold(2, usize::max) + 1);
+                format!(
+                    "- **{}**:\n\n  {fence}\n{lines}  {fence}\n\n",
+                    escape(label)
+                )
+            }
         }
     }
 }
 
-/// Writes a text, with its other lines indented below the first.
-fn indented(out: &mut String, first: &str, text: &str) -> fmt::Result {
+/// Returns a text with `first` in front of it, and its other lines indented as far.
+fn indented(first: &str, text: &str) -> String {
     let below = " ".repeat(first.chars().count());
-    for (at, line) in text.trim_end().lines().enumerate() {
-        let before = if at == 0 { first } else { below.as_str() };
-        writeln!(out, "{}", format!("{before}{line}").trim_end())?;
-    }
-    Ok(())
-}
-
-fn markdown_block(out: &mut String, block: &Block) -> fmt::Result {
-    match block {
-        Block::Heading(level, title) => {
-            writeln!(
-                out,
-                "{}{} {}\n",
-                if out.is_empty() { "" } else { "\n" },
-                "#".repeat(*level),
-                escape(title)
-            )
-        }
-        Block::Paragraph(text) => writeln!(out, "{}\n", escape(text.trim_end())),
-        Block::Field(word, text) => writeln!(out, "- **{word}**: {}", escape(&one_line(text))),
-        Block::List(word, lines) => {
-            writeln!(out, "- **{}**:", escape(word))?;
-            lines
-                .iter()
-                .try_for_each(|line| writeln!(out, "  - {}", escape(&one_line(line))))
-        }
-        Block::Commands(word, lines) => {
-            writeln!(out, "- **{}**:\n", escape(word))?;
-            // The fence is longer than any run of backquotes in the lines, so that no command can end the block.
-            let longest = lines
-                .iter()
-                .flat_map(|line| line.split(|char| char != '`'))
-                .map(str::len)
-                .max();
-            let fence = "`".repeat(longest.unwrap_or(0).max(2).saturating_add(1));
-            writeln!(out, "  {fence}")?;
-            lines
-                .iter()
-                .flat_map(|line| line.lines())
-                .try_for_each(|line| writeln!(out, "  {line}"))?;
-            writeln!(out, "  {fence}\n")
-        }
-    }
+    let lines = text.trim_end().lines().enumerate().map(|(at, line)| {
+        let before = if at == 0 { first } else { &below };
+        format!("{before}{line}").trim_end().to_owned() + "\n"
+    });
+    lines.collect()
 }
 
 fn one_line(text: &str) -> String {
@@ -186,174 +169,92 @@ fn escape(text: &str) -> String {
 
 /// Makes the plan of a procedure, for a cluster if one is given.
 pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &Known) -> Plan {
-    let blocks = |explains| {
-        let mut planner = Planner {
-            runbook,
-            inventory,
-            known,
+    let all = Row {
+        runbook,
+        inventory,
+        known,
+        host: None,
+    };
+    let [plain, blocks] = [false, true].map(|explains| {
+        Planner {
+            all,
             explains,
             blocks: Vec::new(),
-        };
-        planner.whole();
-        planner.blocks
-    };
-    let text = text_of(&blocks(false));
+        }
+        .whole()
+    });
+    let text = text_of(&plain);
     Plan {
-        blocks: blocks(true),
+        blocks,
         digest: text::digest::sha256_hex(&text),
         text,
     }
 }
 
-fn step_heading(number: &str, step: &Step) -> String {
-    let danger = match step.danger {
-        Danger::Reads => String::new(),
-        Danger::Changes | Danger::Destroys | Danger::PointOfNoReturn => {
-            format!("  [{}]", step.danger_label())
-        }
-    };
-    format!("{number} {}{danger}", step.title)
+fn step_heading(phase_at: usize, at: usize, step: &Step) -> String {
+    let heading = format!("{phase_at}.{at} {}", step.title);
+    match step.danger {
+        Danger::Reads => heading,
+        _ => format!("{heading}  [{}]", step.danger_label()),
+    }
 }
 
+/// Puts the blocks of a plan together.
 struct Planner<'a> {
-    runbook: &'a Runbook,
-    inventory: Option<&'a Inventory>,
-    known: &'a Known,
+    /// The values for texts without a host.
+    all: Row<'a>,
     /// Whether to add explanations for a reader.
     explains: bool,
     blocks: Vec<Block>,
 }
 
-/// The names and values of one row.
-struct Row<'a> {
-    planner: &'a Planner<'a>,
-    host: Option<&'a HostName>,
-}
-
-impl Lookup for Row<'_> {
-    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        let inventory = self.planner.inventory;
-        match path {
-            ["cluster", var] => inventory
-                .ok_or(LookupError::NotYet)?
-                .cluster_var(var)
-                .ok_or(LookupError::Undefined),
-            ["host", "name"] => self
-                .host
-                .map(|host| Value::from(host.as_str()))
-                .ok_or(LookupError::NotYet),
-            ["host", var] => {
-                let (Some(inventory), Some(host)) = (inventory, self.host) else {
-                    return Err(LookupError::NotYet);
-                };
-                self.planner
-                    .runbook
-                    .host_var(inventory, host, var)
-                    .ok_or(LookupError::Undefined)
-            }
-            ["hosts", group, var] => inventory
-                .ok_or(LookupError::NotYet)?
-                .every_host(group, var)
-                .ok_or(LookupError::Undefined),
-            ["service", name, doing] => {
-                let (Some(inventory), Some(host)) = (inventory, self.host) else {
-                    return Err(LookupError::NotYet);
-                };
-                inventory
-                    .typed(host, name, doing)
-                    .map(Value::from)
-                    .ok_or(LookupError::Undefined)
-            }
-            ["inputs", id, rest @ ..] => self.planner.input(id, rest),
-            ["session", "mode"] => self
-                .planner
-                .known
-                .mode
-                .map(Mode::word)
-                .map(Value::from)
-                .ok_or(LookupError::NotYet),
-            _ => Err(LookupError::NotYet),
-        }
-    }
-}
-
-impl Planner<'_> {
-    fn input(&self, id: &str, rest: &[&str]) -> Result<Value, LookupError> {
-        let id = InputId::from(id);
-        let input = self
-            .runbook
-            .inputs()
-            .map(|(_, input)| input)
-            .find(|input| input.id == id);
-        let input = input.ok_or(LookupError::Undefined)?;
-        let answer = self.known.inputs.get(&id).ok_or(LookupError::NotYet)?;
-        match (&input.kind, rest) {
-            (InputKind::Secret, _) => Err(LookupError::NotYet),
-            (InputKind::Pick { value, .. }, []) if answer.is_object() => {
-                answer.get(value).cloned().ok_or(LookupError::NotYet)
-            }
-            (_, []) => Ok(answer.clone()),
-            (_, [member, ..]) => answer.get(*member).cloned().ok_or(LookupError::NotYet),
-        }
-    }
-
-    fn show(&self, text: &Text) -> String {
-        template::render_known(
-            text,
-            &Row {
-                planner: self,
-                host: None,
-            },
-        )
-    }
-
-    fn whole(&mut self) {
-        let runbook = self.runbook;
+impl<'a> Planner<'a> {
+    fn whole(mut self) -> Vec<Block> {
+        let all = self.all;
+        let runbook = all.runbook;
         self.blocks.push(Block::Heading(1, runbook.title.clone()));
         self.blocks.push(Block::Paragraph(runbook.summary.clone()));
         let mut about = vec![format!("runbook {}", runbook.id)];
-        about.extend(self.inventory.map(|inventory| {
+        if let Some(inventory) = all.inventory {
             let practice = if inventory.practice {
                 " (practice)"
             } else {
                 ""
             };
-            format!("cluster {}{practice}", inventory.cluster)
-        }));
-        about.extend(self.known.mode.map(|mode| format!("mode {}", mode.word())));
-        self.blocks.push(Block::List("for".to_owned(), about));
+            about.push(format!("cluster {}{practice}", inventory.cluster));
+        }
+        about.extend(all.known.mode.map(|mode| format!("mode {}", mode.word())));
+        self.list("for", about);
         self.list(
             "consequences to acknowledge",
-            runbook
-                .consequences
-                .iter()
-                .map(|item| self.show(&item.text))
-                .collect(),
+            runbook.consequences.iter().map(|item| all.show(&item.text)),
         );
         self.list(
             "asked first",
-            runbook
-                .inputs
-                .iter()
-                .map(|input| self.question(input))
-                .collect(),
+            runbook.inputs.iter().map(|input| all.question(input)),
         );
         if self.explains {
-            self.overview();
+            // An overview with one line for each step, because the details fill many pages.
+            let lines = (1..).zip(&runbook.phases).flat_map(|(phase_at, phase)| {
+                (1..).zip(&phase.steps).map(move |(at, step)| {
+                    step_heading(phase_at, at, step)
+                        + step.when.as_ref().map_or("", |_| ", if needed")
+                })
+            });
+            self.list("steps", lines);
         }
-        for (phase_at, phase) in runbook.phases.iter().enumerate() {
-            let always = match phase {
-                Phase { serves: true, .. } => " (always; its result comes first in the report)",
-                Phase { always: true, .. } => " (always)",
-                Phase { .. } => "",
+        for (phase_at, phase) in (1..).zip(&runbook.phases) {
+            let always = match (phase.serves, phase.always) {
+                (true, _) => " (always; its result comes first in the report)",
+                (false, true) => " (always)",
+                (false, false) => "",
             };
             self.blocks.push(Block::Heading(
                 2,
-                format!("{}. {}{always}", phase_at.saturating_add(1), phase.title),
+                format!("{phase_at}. {}{always}", phase.title),
             ));
-            for (at, step) in phase.steps.iter().enumerate() {
-                let number = format!("{}.{}", phase_at.saturating_add(1), at.saturating_add(1));
-                self.step(&number, step);
+            for (at, step) in (1..).zip(&phase.steps) {
+                self.step(step_heading(phase_at, at, step), step);
             }
         }
         if !runbook.commands.is_empty() {
@@ -363,14 +264,14 @@ impl Planner<'_> {
             ));
         }
         for (name, command) in &runbook.commands {
-            let line = describe(
-                &Command {
-                    env: BTreeMap::new(),
-                    ..command.clone()
-                }
-                .into(),
-            );
-            self.blocks.push(Block::Commands(name.clone(), vec![line]));
+            let command = Command {
+                env: BTreeMap::new(),
+                ..command.clone()
+            };
+            self.blocks.push(Block::Commands(
+                name.clone(),
+                vec![describe(&command.into())],
+            ));
         }
         if !runbook.scripts.is_empty() {
             self.blocks.push(Block::Heading(2, "Scripts".to_owned()));
@@ -381,194 +282,211 @@ impl Planner<'_> {
                 vec![script.trim_end().to_owned()],
             ));
         }
+        self.blocks
     }
 
-    /// Lists all steps in a line each, because the details fill many pages.
-    fn overview(&mut self) {
-        let numbered = (1..).zip(&self.runbook.phases);
-        let lines = numbered.flat_map(|(phase_at, phase)| {
-            (1..).zip(&phase.steps).map(move |(at, step)| {
-                let sometimes = if step.when.is_some() {
-                    ", if needed"
-                } else {
-                    ""
-                };
-                let heading = step_heading(&format!("{phase_at}.{at}"), step);
-                format!("{heading}{sometimes}")
-            })
-        });
-        let lines = lines.collect();
-        self.list("steps", lines);
+    fn field(&mut self, label: &'static str, text: String) {
+        self.blocks.push(Block::Field(label, text));
     }
 
-    fn list(&mut self, word: &str, lines: Vec<String>) {
+    fn list(&mut self, label: &str, lines: impl IntoIterator<Item = String>) {
+        let lines = Vec::from_iter(lines);
         if !lines.is_empty() {
-            self.blocks.push(Block::List(word.to_owned(), lines));
+            self.blocks.push(Block::List(label.to_owned(), lines));
         }
+    }
+
+    fn step(&mut self, heading: String, step: &Step) {
+        let (all, before) = (self.all, self.blocks.len());
+        self.blocks.push(Block::Heading(3, heading));
+        self.field("why", all.show(&step.why));
+        self.field("expect", all.show(&step.expect));
+        if let Some(when) = &step.when {
+            let (label, condition) = all.only(when);
+            self.field(label, condition);
+        }
+        self.field("where", all.place(step));
+        match &step.confirm {
+            Confirm::None => {}
+            Confirm::Key => self.field("confirm", all.one_key(&step.with)),
+            Confirm::Phrase(phrase) => {
+                self.field("confirm", format!("type \"{}\"", all.show(phrase)));
+            }
+        }
+        self.list(
+            "tick",
+            step.checklist
+                .iter()
+                .map(|item| all.show(&item.text) + &all.when(" (", item.when.as_ref(), ")")),
+        );
+        self.list("asked", step.inputs.iter().map(|input| all.question(input)));
+        let rows = all.rows(&step.on);
+        self.each_row("refused unless", &rows, Block::List, &|row| {
+            step.guard.iter().map(|kind| row.kind(kind)).collect()
+        });
+        self.each_row("do", &rows, Block::Commands, &|row| {
+            let actions = step.actions.iter();
+            actions
+                .map(|action| {
+                    row.kind(&action.kind) + &row.when("    # ", action.when.as_ref(), "")
+                })
+                .collect()
+        });
+        self.each_row("done when", &rows, Block::List, &|row| {
+            step.gates.iter().map(|gate| row.gate(gate)).collect()
+        });
+        match step.undo.why_not() {
+            Some(reason) => self.field("undo", format!("none: {reason}")),
+            None => self.each_row("undo", &rows, Block::Commands, &|row| row.undo(step)),
+        }
+        let by_hand = rows
+            .iter()
+            .filter_map(|(row, _)| row.by_hand(step, self.explains));
+        let mut by_hand: Vec<String> = by_hand.collect();
+        by_hand.dedup();
+        self.blocks
+            .push(Block::Commands("by hand".to_owned(), by_hand));
+        if let Some(ends) = &step.ends {
+            self.field(
+                "may end here",
+                format!(
+                    "if {}: {}",
+                    all.condition(&ends.when),
+                    all.show(&ends.outcome)
+                ),
+            );
+        }
+        if step.may_skip {
+            self.field("skip", "allowed, with a reason".to_owned());
+        }
+        if self.explains {
+            let text = text_of(self.blocks.get(before..).unwrap_or_default());
+            self.list("values in <>", sources(all.runbook, step, &text));
+        }
+    }
+
+    /// Adds a block for each row that has lines.
+    fn each_row(
+        &mut self,
+        label: &str,
+        rows: &[(Row<'a>, String)],
+        block: fn(String, Vec<String>) -> Block,
+        lines: &dyn Fn(&Row<'a>) -> Vec<String>,
+    ) {
+        for (row, place) in rows {
+            let lines = lines(row);
+            if !lines.is_empty() {
+                self.blocks.push(block(format!("{label}{place}"), lines));
+            }
+        }
+    }
+}
+
+/// Says where the values come from that the text of a step names in angle brackets.
+fn sources(runbook: &Runbook, step: &Step, text: &str) -> Vec<String> {
+    let mut sources: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    for part in text.split('<').skip(1) {
+        if let Some((name, _)) = part.split_once('>')
+            && let Some(source) = source(runbook, step, name)
+        {
+            sources.entry(source).or_default().insert(name);
+        }
+    }
+    let lines = sources
+        .into_iter()
+        .map(|(source, names)| format!("<{}>: {source}", Vec::from_iter(names).join(">, <")));
+    lines.collect()
+}
+
+fn source(runbook: &Runbook, user: &Step, name: &str) -> Option<String> {
+    Some(match *name.split('.').collect::<Vec<_>>() {
+        ["outputs", register, ..] => {
+            // Several steps can use one register. The last one before this step counts.
+            let earlier = runbook.all_steps().take_while(|step| step.id != user.id);
+            let step = [user]
+                .into_iter()
+                .chain(earlier)
+                .filter(|step| step.has_register(register))
+                .last()?;
+            format!("found by the step “{}”", step.title)
+        }
+        ["inputs", id, ..] => format!("your answer to “{}”", runbook.input(&id.into())?.1.title),
+        ["host", _] => "the value of that host in the inventory".to_owned(),
+        ["cluster", _] | ["hosts" | "service", _, _] => "the value in the inventory".to_owned(),
+        ["session", _] => "known when the session runs".to_owned(),
+        _ => return None,
+    })
+}
+
+/// Describes the parts of a step with the values that are known for one row.
+#[derive(Clone, Copy)]
+struct Row<'a> {
+    runbook: &'a Runbook,
+    inventory: Option<&'a Inventory>,
+    known: &'a Known,
+    /// `None` for a text about a whole step, or if the hosts are not known yet.
+    host: Option<&'a HostName>,
+}
+
+impl Lookup for Row<'_> {
+    fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
+        let inventory = self.inventory.ok_or(LookupError::NotYet);
+        let host = self.host.ok_or(LookupError::NotYet);
+        let found = match path {
+            ["cluster", var] => inventory?.cluster_var(var),
+            ["host", "name"] => Some(host?.as_str().into()),
+            ["host", var] => self.runbook.host_var(inventory?, host?, var),
+            ["hosts", group, var] => inventory?.every_host(group, var),
+            ["service", name, verb] => inventory?.typed(host?, name, verb).map(Value::from),
+            ["inputs", id, rest @ ..] => return self.answer(id, rest).ok_or(LookupError::NotYet),
+            ["session", "mode"] => Some(self.known.mode.ok_or(LookupError::NotYet)?.word().into()),
+            _ => return Err(LookupError::NotYet),
+        };
+        found.ok_or(LookupError::Undefined)
+    }
+}
+
+impl<'a> Row<'a> {
+    fn answer(&self, id: &str, rest: &[&str]) -> Option<Value> {
+        let id = InputId::from(id);
+        let answer = self.known.inputs.get(&id)?;
+        match (&self.runbook.input(&id)?.1.kind, rest) {
+            (InputKind::Secret, _) => None,
+            (InputKind::Pick { value, .. }, []) if answer.is_object() => answer.get(value).cloned(),
+            (_, []) => Some(answer.clone()),
+            (_, [member, ..]) => answer.get(*member).cloned(),
+        }
+    }
+
+    fn show(&self, text: &Text) -> String {
+        template::render_known(text, self)
     }
 
     fn question(&self, input: &Input) -> String {
         let kind = match &input.kind {
             InputKind::Text(None) => "text".to_owned(),
             InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
-            InputKind::Choice(_) => input.kind.offers().join(" | "),
+            InputKind::Choice(_) | InputKind::YesNoUnsure => input.kind.offers().join(" | "),
             InputKind::Pick { from, list, .. } => format!("one of outputs.{from}.{list}"),
             InputKind::Rows { from, table } => format!("rows of outputs.{from}.{table}"),
             InputKind::Duration => "a time".to_owned(),
             InputKind::Path => "a path".to_owned(),
             InputKind::Host(group) => format!("a host of {group}"),
             InputKind::Secret => "a secret".to_owned(),
-            InputKind::YesNoUnsure => "yes | no | unsure".to_owned(),
         };
         let mut line = format!("{} ({}: {kind})", input.title, input.id);
-        match self.input(input.id.as_str(), &[]) {
-            Ok(Value::String(answer)) => line.extend([" = ", &answer]),
-            Ok(answer) if !answer.is_null() => line.extend([" = ", &answer.to_string()]),
-            _ => line.extend(
-                input
-                    .default
-                    .as_ref()
-                    .map(|default| format!(", default {}", self.show(default))),
-            ),
+        match (self.answer(&input.id.0, &[]), &input.default) {
+            (Some(answer), _) if !answer.is_null() => line.extend([" = ", &scalar_text(&answer)]),
+            (_, Some(default)) => line.extend([", default ", &self.show(default)]),
+            _ => {}
         }
         if input.optional {
             line.push_str(", optional");
         }
-        line.extend(
-            input
-                .when
-                .as_ref()
-                .map(|when| format!(", if {}", self.condition(when, None))),
-        );
+        if let Some(when) = &input.when {
+            line.extend([", if ", &self.condition(when)]);
+        }
         line
-    }
-
-    fn step(&mut self, number: &str, step: &Step) {
-        let before = self.blocks.len();
-        self.blocks
-            .push(Block::Heading(3, step_heading(number, step)));
-        let mut fields = vec![
-            ("why", self.show(&step.why)),
-            ("expect", self.show(&step.expect)),
-        ];
-        fields.extend(step.when.as_ref().map(|when| self.only(when, None)));
-        fields.push(("where", self.place(step)));
-        fields.extend(match &step.confirm {
-            Confirm::None => None,
-            Confirm::Key => Some(("confirm", self.one_key(&step.with))),
-            Confirm::Phrase(phrase) => Some(("confirm", format!("type \"{}\"", self.show(phrase)))),
-        });
-        self.blocks.extend(
-            fields
-                .into_iter()
-                .map(|(word, text)| Block::Field(word, text)),
-        );
-        let items = step.checklist.iter().map(|item| {
-            let text = self.show(&item.text);
-            match &item.when {
-                Some(when) => {
-                    let (word, condition) = self.only(when, None);
-                    format!("{text} ({word} {condition})")
-                }
-                None => text,
-            }
-        });
-        self.list("tick", items.collect());
-        self.list(
-            "asked",
-            step.inputs
-                .iter()
-                .map(|input| self.question(input))
-                .collect(),
-        );
-        let hosts = self.hosts(&step.on);
-        self.rows("refused unless", step, &hosts, false, |planner, host| {
-            step.guard
-                .iter()
-                .map(|kind| planner.kind(kind, host))
-                .collect()
-        });
-        self.rows("do", step, &hosts, true, |planner, host| {
-            let lines = step.actions.iter().map(|action| {
-                let line = planner.kind(&action.kind, host);
-                match action.when.as_ref().map(|when| planner.only(when, host)) {
-                    Some((word, condition)) => format!("{line}    # {word} {condition}"),
-                    None => line,
-                }
-            });
-            lines.collect()
-        });
-        self.rows("done when", step, &hosts, false, |planner, host| {
-            step.gates
-                .iter()
-                .map(|gate| planner.gate(gate, host))
-                .collect()
-        });
-        self.undo(step, &hosts);
-        self.by_hand(step, &hosts);
-        if let Some(ends) = &step.ends {
-            let text = format!(
-                "if {}: {}",
-                self.condition(&ends.when, None),
-                self.show(&ends.outcome)
-            );
-            self.blocks.push(Block::Field("may end here", text));
-        }
-        if step.may_skip {
-            self.blocks
-                .push(Block::Field("skip", "allowed, with a reason".to_owned()));
-        }
-        if self.explains {
-            let text = text_of(self.blocks.get(before..).unwrap_or_default());
-            self.list("values in <>", self.sources(step, &text));
-        }
-    }
-
-    /// Says where the values come from that a text names in angle brackets.
-    fn sources(&self, step: &Step, text: &str) -> Vec<String> {
-        let mut sources: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-        for part in text.split('<').skip(1) {
-            let Some((name, _)) = part.split_once('>') else {
-                continue;
-            };
-            let parts: Vec<&str> = name.split('.').collect();
-            if let Some(source) = self.source(step, &parts) {
-                sources.entry(source).or_default().insert(name);
-            }
-        }
-        let lines = sources.into_iter().map(|(source, names)| {
-            let names: Vec<String> = names.iter().map(|name| format!("<{name}>")).collect();
-            format!("{}: {source}", names.join(", "))
-        });
-        lines.collect()
-    }
-
-    fn source(&self, user: &Step, name: &[&str]) -> Option<String> {
-        match name {
-            ["outputs", register, ..] => {
-                // Several steps can use one register. The last one before this step counts.
-                let earlier = self
-                    .runbook
-                    .all_steps()
-                    .take_while(|step| step.id != user.id);
-                let step = earlier
-                    .filter(|step| step.has_register(register))
-                    .last()
-                    .or(Some(user).filter(|user| user.has_register(register)))?;
-                Some(format!("found by the step \u{201c}{}\u{201d}", step.title))
-            }
-            ["inputs", id, ..] => {
-                let id = InputId::from(*id);
-                let (_, input) = self.runbook.inputs().find(|(_, input)| input.id == id)?;
-                Some(format!("your answer to \u{201c}{}\u{201d}", input.title))
-            }
-            ["host", _] => Some("the value of that host in the inventory".to_owned()),
-            ["cluster", _] | ["hosts" | "service", _, _] => {
-                Some("the value in the inventory".to_owned())
-            }
-            ["session", _] => Some("known when the session runs".to_owned()),
-            _ => None,
-        }
     }
 
     /// Describes a confirmation with one key, and whether it is asked for.
@@ -579,14 +497,23 @@ impl Planner<'_> {
         let before = with.iter().map(|with| match with {
             With::Begin => "the beginning".to_owned(),
             With::Abandon => "an abandon".to_owned(),
-            With::Step(id) => {
-                let step = self.runbook.step(id);
-                let title = step.map_or(id.as_str(), |step| step.title.as_str());
-                format!("\u{201c}{title}\u{201d}")
-            }
+            With::Step(id) => format!(
+                "“{}”",
+                self.runbook.step(id).map_or(&id.0, |step| &step.title)
+            ),
         });
         let before = before.collect::<Vec<_>>().join(" or ");
         format!("together with {before}; one key if anything is not as expected")
+    }
+
+    fn hosts_of(&self, group: &GroupName) -> impl Iterator<Item = &'a HostName> {
+        let group = self
+            .inventory
+            .and_then(|inventory| inventory.groups.get(group));
+        group
+            .into_iter()
+            .flat_map(|group| &group.hosts)
+            .map(|host| &host.name)
     }
 
     fn place(&self, step: &Step) -> String {
@@ -597,244 +524,159 @@ impl Planner<'_> {
         match &step.on {
             Target::Local => "this machine".to_owned(),
             Target::Group(group) => {
-                let hosts = self
-                    .inventory
-                    .map(|inventory| inventory.hosts_of(group))
-                    .unwrap_or_default();
-                let names: Vec<&str> = hosts.iter().map(HostName::as_str).collect();
-                let names = if names.is_empty() {
-                    String::new()
-                } else {
-                    format!(": {}", names.join(", "))
-                };
-                format!("every host of {group}, {order}{names}")
+                let names: Vec<&str> = self.hosts_of(group).map(HostName::as_str).collect();
+                let colon = if names.is_empty() { "" } else { ": " };
+                format!("every host of {group}, {order}{colon}{}", names.join(", "))
             }
             Target::Host(host) => format!("host {}", self.show(host)),
         }
     }
 
-    /// Returns the rows of a step. If its hosts are not known yet, it has one row without a host.
-    fn hosts(&self, target: &Target) -> Vec<Option<HostName>> {
+    /// Returns the rows of a step, each with the end of its labels. If the hosts are not known yet, there is one row
+    /// without a host.
+    fn rows(self, target: &Target) -> Vec<(Self, String)> {
+        static OWN_MACHINE: LazyLock<HostName> = LazyLock::new(|| LOCAL.into());
+        let on = |host| Self { host, ..self };
         match target {
-            Target::Local => vec![Some(HostName::from(LOCAL))],
-            Target::Group(group) => {
-                let hosts = self
-                    .inventory
-                    .map(|inventory| inventory.hosts_of(group))
-                    .unwrap_or_default();
-                if hosts.is_empty() {
-                    vec![None]
-                } else {
-                    hosts.into_iter().map(Some).collect()
-                }
+            Target::Local => vec![(on(Some(&OWN_MACHINE)), String::new())],
+            Target::Group(group) if self.hosts_of(group).next().is_none() => {
+                vec![(self, format!(", on each of {group}"))]
             }
+            Target::Group(group) => self
+                .hosts_of(group)
+                .map(|host| (on(Some(host)), format!(", on {host}")))
+                .collect(),
             Target::Host(host) => {
                 let name = HostName(self.show(host));
-                let known = self
-                    .inventory
-                    .is_some_and(|inventory| inventory.host(&name).is_some());
-                vec![known.then_some(name)]
+                let known = self.inventory.and_then(|inventory| inventory.host(&name));
+                vec![(
+                    on(known.map(|(_, _, host)| &host.name)),
+                    format!(", on {name}"),
+                )]
             }
         }
     }
 
-    /// Returns the lines of each row of a step. Empty if there are none.
-    fn rows(
-        &mut self,
-        word: &str,
-        step: &Step,
-        hosts: &[Option<HostName>],
-        commands: bool,
-        lines: impl Fn(&Self, Option<&HostName>) -> Vec<String>,
-    ) {
-        for host in hosts {
-            let lines = lines(self, host.as_ref());
-            if lines.is_empty() {
-                continue;
-            }
-            let label = match (host, &step.on) {
-                (_, Target::Local) => word.to_owned(),
-                (Some(host), _) => format!("{word}, on {host}"),
-                (None, Target::Host(host)) => format!("{word}, on {}", self.show(host)),
-                (None, Target::Group(group)) => format!("{word}, on each of {group}"),
-            };
-            self.blocks.push(if commands {
-                Block::Commands(label, lines)
-            } else {
-                Block::List(label, lines)
-            });
-        }
-    }
-
-    fn kind(&self, kind: &Kind, host: Option<&HostName>) -> String {
-        let mut shown = if let Some(possible) = kind.get::<Possible>() {
-            possible
+    fn kind(&self, kind: &Kind) -> String {
+        let mut shown = match kind.get::<Possible>() {
+            Some(possible) => possible
                 .titled(|id| Some(self.runbook.step(&StepId::from(id))?.title.as_str()))
-                .into()
-        } else {
-            kind.clone()
+                .into(),
+            None => kind.clone(),
         };
-        template::render_known_kind(
-            &mut shown,
-            &Row {
-                planner: self,
-                host,
-            },
-        );
+        template::render_known_kind(&mut shown, self);
         match self.inventory {
-            Some(inventory) => shown.describe_on(&HostLookup { inventory, host }),
-            None => describe(&shown),
+            Some(inventory) => shown.describe_on(&HostLookup {
+                inventory,
+                host: self.host,
+            }),
+            None => shown.describe(),
         }
     }
 
-    fn gate(&self, gate: &Gate, host: Option<&HostName>) -> String {
-        let mut line = self.kind(&gate.kind, host);
+    fn gate(&self, gate: &Gate) -> String {
+        let mut line = self.kind(&gate.kind);
         if gate.stable_for_ms > 0 {
-            line.push_str(", for ");
-            line.push_str(&time(gate.stable_for_ms));
+            line.extend([", for ", &words::duration(gate.stable_for_ms)]);
         }
-        line.push_str(", within ");
-        line.push_str(&time(gate.within_ms));
-        line.extend(gate.when.as_ref().map(|when| {
-            let (word, condition) = self.only(when, host);
-            format!(", {word} {condition}")
-        }));
-        line
+        line + ", within "
+            + &words::duration(gate.within_ms)
+            + &self.when(", ", gate.when.as_ref(), "")
     }
 
-    fn undo(&mut self, step: &Step, hosts: &[Option<HostName>]) {
-        match &step.undo {
-            Undo::None(reason) | Undo::Unneeded(reason) => {
-                self.blocks
-                    .push(Block::Field("undo", format!("none: {reason}")));
-            }
-            Undo::Inverse => self.rows("undo", step, hosts, true, |planner, host| {
-                let inverses = step.actions.iter().rev().filter_map(|action| {
-                    let mut kind = action.kind.clone();
-                    // The path of a saved original contains the number of the attempt, which is not known yet.
-                    kind.settle_names("<attempt>");
-                    Some(planner.kind(&kind.inverse()?, host))
-                });
-                inverses.collect()
-            }),
-            Undo::Actions(undoing) => self.rows("undo", step, hosts, true, |planner, host| {
-                let lines = undoing.iter().map(|one| {
-                    let kind = planner.kind(&one.kind, host);
-                    match one.when.as_ref().map(|when| planner.only(when, host)) {
-                        Some((word, when)) => format!("{kind} ({word} {when})"),
-                        None => kind,
-                    }
-                });
-                lines.collect()
-            }),
+    fn undo(&self, step: &Step) -> Vec<String> {
+        if let Undo::Actions(list) = &step.undo {
+            return list
+                .iter()
+                .map(|one| self.kind(&one.kind) + &self.when(" (", one.when.as_ref(), ")"))
+                .collect();
         }
-    }
-
-    fn by_hand(&mut self, step: &Step, hosts: &[Option<HostName>]) {
-        // If no action runs on a host, nothing has to be done there by hand either.
-        let whens: Vec<_> = step
-            .actions
-            .iter()
-            .map(|action| action.when.as_ref())
-            .collect();
-        let shared = whens
-            .first()
-            .copied()
-            .flatten()
-            .filter(|when| whens.iter().all(|other| *other == Some(*when)));
-        let when = step.by_hand_when.as_ref().or(shared);
-        let shown = hosts.iter().filter_map(|host| {
-            let typed = template::render_typed(
-                &step.by_hand,
-                &Row {
-                    planner: self,
-                    host: host.as_ref(),
-                },
-            );
-            let typed = match self.inventory.filter(|_| self.explains) {
-                Some(inventory) => inventory.with_destinations(&typed),
-                None => typed,
-            };
-            let Some(when) = when else { return Some(typed) };
-            match self.holds(when, host.as_ref()) {
-                Some(holds) => holds.then_some(typed),
-                None => {
-                    let (word, when) = self.only(when, host.as_ref());
-                    Some(format!("# {word} {when}:\n{typed}"))
-                }
-            }
+        let inverses = step.actions.iter().rev().filter_map(|action| {
+            let mut kind = action.kind.clone();
+            // The path of a saved original contains the number of the attempt, which is not known yet.
+            kind.settle_names("<attempt>");
+            Some(self.kind(&kind.inverse()?))
         });
-        let mut lines: Vec<String> = shown.collect();
-        lines.dedup();
-        self.blocks
-            .push(Block::Commands("by hand".to_owned(), lines));
+        inverses.collect()
+    }
+
+    /// Returns the commands to type, or `None` if there is nothing to do on this host.
+    fn by_hand(&self, step: &Step, explains: bool) -> Option<String> {
+        let mut typed = template::render_typed(&step.by_hand, self);
+        if explains && let Some(inventory) = self.inventory {
+            typed = inventory.with_destinations(&typed);
+        }
+        // If no action runs on a host, nothing has to be done there by hand either.
+        let first = step.actions.first().and_then(|action| action.when.as_ref());
+        let shared = first.filter(|_| {
+            step.actions
+                .iter()
+                .all(|action| action.when.as_ref() == first)
+        });
+        let when = step.by_hand_when.as_ref().or(shared);
+        match when.map_or(Some(true), |when| self.holds(when)) {
+            Some(holds) => holds.then_some(typed),
+            None => Some(self.when("# ", when, ":\n") + &typed),
+        }
     }
 
     /// Returns whether a condition is true, if that is already known.
-    fn holds(&self, condition: &Condition, host: Option<&HostName>) -> Option<bool> {
-        let row = Row {
-            planner: self,
-            host,
-        };
-        let holds =
-            template::holds(condition, self.known.mode.unwrap_or(Mode::Recovery), &row).ok()?;
-        let is_certain = self.known.mode.is_some()
-            || template::holds(condition, Mode::Training, &row) == Ok(holds);
+    fn holds(&self, condition: &Condition) -> Option<bool> {
+        let mode = self.known.mode;
+        let holds = template::holds(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
+        let is_certain =
+            mode.is_some() || template::holds(condition, Mode::Training, self) == Ok(holds);
         is_certain.then_some(holds)
     }
 
-    /// Returns a condition with the word in front of it. A negated condition becomes an exception.
-    fn only(&self, condition: &Condition, host: Option<&HostName>) -> (&'static str, String) {
-        if let Condition::Not(part) = condition {
-            return ("unless", self.condition(part, host));
-        }
-        ("only if", self.condition(condition, host))
+    /// Describes a condition between two texts. Empty if there is no condition.
+    fn when(&self, before: &str, condition: Option<&Condition>, after: &str) -> String {
+        let parts = condition.map(|condition| self.only(condition));
+        parts.map_or_else(String::new, |(word, condition)| {
+            format!("{before}{word} {condition}{after}")
+        })
     }
 
-    fn condition(&self, condition: &Condition, host: Option<&HostName>) -> String {
-        let row = Row {
-            planner: self,
-            host,
-        };
-        let show = |text: &Text| template::render_known(text, &row);
-        let several = |parts: &[Condition], between: &str| {
-            parts
-                .iter()
-                .map(|part| self.condition(part, host))
-                .collect::<Vec<_>>()
-                .join(between)
-        };
+    /// Returns a condition with the word in front of it. A negated condition becomes an exception.
+    fn only(&self, condition: &Condition) -> (&'static str, String) {
+        match condition {
+            Condition::Not(part) => ("unless", self.condition(part)),
+            _ => ("only if", self.condition(condition)),
+        }
+    }
+
+    fn condition(&self, condition: &Condition) -> String {
         match condition {
             Condition::Mode(mode) => format!("the mode is {}", mode.word()),
             Condition::Is { text, values } => {
-                let values = values.iter().map(|value| match show(value) {
+                let values = values.iter().map(|value| match self.show(value) {
                     value if value.is_empty() => "empty".to_owned(),
                     value => value,
                 });
-                let (values, value) = (values.collect::<Vec<_>>().join(" or "), show(text));
-                // Without the name, nobody would know what the value means.
-                let name = text
-                    .as_str()
-                    .strip_prefix("{{")
-                    .and_then(|text| text.strip_suffix("}}"))
-                    .map(str::trim);
-                let name = name.filter(|name| !name.contains("{{") && !value.contains(name));
-                match name.filter(|_| !value.contains("{{")) {
-                    Some(name) => format!("{name} ({value}) is {values}"),
-                    None => format!("{value} is {values}"),
+                let (values, value) = (values.collect::<Vec<_>>().join(" or "), self.show(text));
+                match template::between_braces(&text.0) {
+                    // Without the name, nobody would know what the value means.
+                    Some(name)
+                        if !name.contains("{{")
+                            && !value.contains("{{")
+                            && !value.contains(name) =>
+                    {
+                        format!("{name} ({value}) is {values}")
+                    }
+                    _ => format!("{value} is {values}"),
                 }
             }
             Condition::Compare { text, how, than } => {
-                format!("{} is {} {}", show(text), how.word(), show(than))
+                format!("{} is {} {}", self.show(text), how.word(), self.show(than))
             }
-            Condition::Known(text) => format!("{} is known", show(text)),
-            Condition::All(parts) => several(parts, " and "),
-            Condition::Any(parts) => format!("({})", several(parts, " or ")),
-            Condition::Not(part) => format!("not ({})", self.condition(part, host)),
+            Condition::Known(text) => format!("{} is known", self.show(text)),
+            Condition::All(parts) => self.conditions(parts).join(" and "),
+            Condition::Any(parts) => format!("({})", self.conditions(parts).join(" or ")),
+            Condition::Not(part) => format!("not ({})", self.condition(part)),
         }
     }
-}
 
-fn time(ms: u64) -> String {
-    ::text::words::duration(ms)
+    fn conditions(&self, parts: &[Condition]) -> Vec<String> {
+        parts.iter().map(|part| self.condition(part)).collect()
+    }
 }

@@ -3,7 +3,7 @@
 //! All readers of runbooks and inventories report problems in this form: file, place, path in the document, message
 //! and suggestion. A check collects as many problems as it can and reports them together.
 
-use std::fmt::{self, Display, Formatter, Write as _};
+use std::fmt::{self, Display, Formatter};
 
 /// The smallest similarity (Jaro-Winkler, 0 to 1) at which a known word is suggested. With less, a suggestion would
 /// mislead more often than help.
@@ -51,6 +51,12 @@ impl DocPath {
         path
     }
 
+    /// Returns each item of the list at `key`, with its path.
+    pub(crate) fn list<T>(&self, key: &str, items: impl IntoIterator<Item = T>) -> Vec<(Self, T)> {
+        let (list, items) = (self.key(key), items.into_iter().enumerate());
+        items.map(|(at, item)| (list.index(at), item)).collect()
+    }
+
     /// True if `other` is this path or is below it.
     pub fn holds(&self, other: &Self) -> bool {
         other.0.starts_with(&self.0)
@@ -82,18 +88,34 @@ pub enum Severity {
 /// A problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// How bad it is.
     pub severity: Severity,
     /// The file's name as the caller gave it.
     pub file: String,
     /// The place; `None` if the document has no source, such as a checked runbook.
     pub place: Option<Place>,
-    /// The path in the document.
     pub path: DocPath,
     /// The message, which begins in lower case.
     pub message: String,
     /// A suggestion: the word that was probably meant, or what to do.
     pub suggestion: Option<String>,
+}
+
+impl Problem {
+    /// Creates an error without a suggestion.
+    pub(crate) fn new(file: &str, place: Option<Place>, path: &DocPath, message: String) -> Self {
+        Self {
+            severity: Severity::Error,
+            file: file.to_owned(),
+            place,
+            path: path.clone(),
+            message,
+            suggestion: None,
+        }
+    }
+
+    pub(crate) fn suggest(self, suggestion: Option<String>) -> Self {
+        Self { suggestion, ..self }
+    }
 }
 
 impl Display for Problem {
@@ -125,13 +147,8 @@ impl std::error::Error for Problems {}
 
 impl Display for Problems {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        for (at, problem) in self.0.iter().enumerate() {
-            if at > 0 {
-                f.write_char('\n')?;
-            }
-            Display::fmt(problem, f)?;
-        }
-        Ok(())
+        let lines: Vec<String> = self.0.iter().map(Problem::to_string).collect();
+        f.write_str(&lines.join("\n"))
     }
 }
 

@@ -6,148 +6,116 @@
 use serde_json::{Map, Value};
 
 use super::{
+    checker::Checker,
     problem::{DocPath, did_you_mean},
     scripts,
 };
 
 /// The shared parts of a runbook.
-struct Known {
+struct Shared<'a, 'c> {
     checks: Map<String, Value>,
     commands: Map<String, Value>,
     scripts: Map<String, Value>,
+    checker: &'a mut Checker<'c>,
 }
 
-/// Inserts the runbook's `commands` and `scripts` into the steps that name them.
-pub(super) fn put_in(
-    runbook: &mut Value,
-    report: &mut dyn FnMut(&DocPath, String, Option<String>),
-) {
-    let commands = runbook
-        .get("commands")
-        .and_then(Value::as_object)
-        .cloned()
-        .unwrap_or_default();
-    let scripts = runbook
-        .get("scripts")
-        .and_then(Value::as_object)
-        .cloned()
-        .unwrap_or_default();
-    let checks = runbook
-        .get("checks")
-        .and_then(Value::as_object)
-        .cloned()
-        .unwrap_or_default();
-    let known = Known {
-        checks,
-        commands,
-        scripts,
-    };
-    let commands = &known.commands;
+/// Inserts the runbook's `checks`, `commands` and `scripts` into the steps that name them.
+pub(super) fn insert_shared(runbook: &mut Value, checker: &mut Checker<'_>) {
+    let [checks, commands, scripts] = ["checks", "commands", "scripts"].map(|key| {
+        runbook
+            .get(key)
+            .and_then(Value::as_object)
+            .cloned()
+            .unwrap_or_default()
+    });
     let root = DocPath::root();
-    for (name, command) in commands {
+    for (name, command) in &commands {
         if command.get("use").is_some() {
-            let path = root.key("commands").key(name).key("use");
-            report(
-                &path,
-                "a shared command cannot use another one".to_owned(),
-                None,
+            checker.error(
+                &root.key("commands").key(name).key("use"),
+                "a shared command cannot use another one",
             );
         }
     }
     if let Some(phases) = runbook.get_mut("phases") {
-        walk(phases, &root.key("phases"), &known, report);
+        Shared {
+            checks,
+            commands,
+            scripts,
+            checker,
+        }
+        .walk(phases, &root.key("phases"));
     }
 }
 
-fn walk(
-    value: &mut Value,
-    path: &DocPath,
-    known: &Known,
-    report: &mut dyn FnMut(&DocPath, String, Option<String>),
-) {
-    match value {
-        Value::Array(items) => {
-            items
-                .iter_mut()
-                .enumerate()
-                .for_each(|(at, item)| walk(item, &path.index(at), known, report));
-        }
-        Value::Object(map) => {
-            checked(map, path, &known.checks, report);
-            for (key, value) in map {
-                let path = path.key(key);
-                match (key.as_str(), value) {
-                    ("command", Value::Object(command)) => {
-                        used(command, &path, &known.commands, report);
-                        scripts::put_in(command, &path, &known.scripts, report);
+impl Shared<'_, '_> {
+    fn walk(&mut self, value: &mut Value, path: &DocPath) {
+        match value {
+            Value::Array(items) => {
+                for (at, item) in items.iter_mut().enumerate() {
+                    self.walk(item, &path.index(at));
+                }
+            }
+            Value::Object(map) => {
+                self.insert_gates(map, path);
+                for (key, value) in map {
+                    let path = path.key(key);
+                    match value {
+                        Value::Object(command) if key == "command" => {
+                            self.insert_command(command, &path);
+                            scripts::insert(command, &path, &self.scripts, self.checker);
+                        }
+                        _ => self.walk(value, &path),
                     }
-                    (_, value) => walk(value, &path, known, report),
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the shared gates that a step names to its own gates.
+    fn insert_gates(&mut self, step: &mut Map<String, Value>, path: &DocPath) {
+        let Some(Value::Array(names)) = step.remove("checks") else {
+            return;
+        };
+        let mut gates = match step.remove("gates") {
+            Some(Value::Array(gates)) => gates,
+            _ => Vec::new(),
+        };
+        for (path, name) in path.list("checks", &names) {
+            let Some(name) = name.as_str() else { continue };
+            match self.checks.get(name).and_then(Value::as_array) {
+                Some(more) => gates.extend_from_slice(more),
+                None => {
+                    let suggestion = did_you_mean(name, self.checks.keys().map(String::as_str));
+                    self.checker
+                        .report(&path, format!("`{name}` is not in `checks`"), suggestion);
                 }
             }
         }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+        step.insert("gates".to_owned(), gates.into());
     }
-}
 
-/// Adds the shared gates that a step names to its own gates.
-fn checked(
-    step: &mut Map<String, Value>,
-    path: &DocPath,
-    checks: &Map<String, Value>,
-    report: &mut dyn FnMut(&DocPath, String, Option<String>),
-) {
-    let Some(Value::Array(names)) = step.remove("checks") else {
-        return;
-    };
-    let mut gates = step
-        .remove("gates")
-        .and_then(|gates| gates.as_array().cloned())
-        .unwrap_or_default();
-    for (at, name) in names
-        .iter()
-        .enumerate()
-        .filter_map(|(at, name)| Some((at, name.as_str()?)))
-    {
-        match checks.get(name).and_then(Value::as_array) {
-            Some(more) => gates.extend(more.iter().cloned()),
-            None => {
-                let suggestion = did_you_mean(name, checks.keys().map(String::as_str));
-                report(
-                    &path.key("checks").index(at),
-                    format!("`{name}` is not in `checks`"),
-                    suggestion,
-                );
+    /// Inserts the named command, changed by the keys next to its name. `env` is the only key that is merged.
+    fn insert_command(&mut self, command: &mut Map<String, Value>, path: &DocPath) {
+        let Some(Value::String(name)) = command.get("use").cloned() else {
+            return;
+        };
+        let Some(Value::Object(shared)) = self.commands.get(&name).cloned() else {
+            let suggestion = did_you_mean(&name, self.commands.keys().map(String::as_str));
+            // The command is unknown, so no other problem about it is reported.
+            command.insert("reads".to_owned(), true.into());
+            return self.checker.report(
+                &path.key("use"),
+                format!("`{name}` is not in `commands`"),
+                suggestion,
+            );
+        };
+        for (key, own) in std::mem::replace(command, shared) {
+            match (command.get_mut(&key), own) {
+                (Some(Value::Object(env)), Value::Object(own)) if key == "env" => env.extend(own),
+                (_, own) => drop(command.insert(key, own)),
             }
         }
     }
-    step.insert("gates".to_owned(), Value::Array(gates));
-}
-
-/// Returns the named command, changed by the keys next to its name. `env` is the only key that is merged.
-fn used(
-    command: &mut Map<String, Value>,
-    path: &DocPath,
-    commands: &Map<String, Value>,
-    report: &mut dyn FnMut(&DocPath, String, Option<String>),
-) {
-    let Some(Value::String(name)) = command.get("use").cloned() else {
-        return;
-    };
-    let Some(Value::Object(mut whole)) = commands.get(&name).cloned() else {
-        let suggestion = did_you_mean(&name, commands.keys().map(String::as_str));
-        // The command is unknown, so no other problem about it is reported.
-        command.insert("reads".to_owned(), Value::Bool(true));
-        return report(
-            &path.key("use"),
-            format!("`{name}` is not in `commands`"),
-            suggestion,
-        );
-    };
-    for (key, own) in std::mem::take(command) {
-        match (whole.get_mut(&key), own) {
-            (Some(Value::Object(env)), Value::Object(own)) if key == "env" => env.extend(own),
-            (_, own) => drop(whole.insert(key, own)),
-        }
-    }
-    *command = whole;
 }

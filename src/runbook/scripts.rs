@@ -1,15 +1,11 @@
 //! Inserts the scripts next to a runbook into its text when a session begins. The record, a resumed session and
 //! another machine then have them, too, and a changed script gives the plan another digest.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeSet, fmt::Write as _};
 
 use serde_json::{Map, Value};
 
-use super::{
-    locate::locate,
-    problem::{DocPath, did_you_mean},
-    raw,
-};
+use super::{checker::Checker, locate::locate, problem::DocPath, raw};
 
 /// The number of arguments before those of the script: the shell, `-c`, its command, the name and the script.
 pub(crate) const HEAD: usize = 5;
@@ -22,29 +18,24 @@ pub fn missing(bytes: &[u8]) -> Vec<String> {
     if !text.contains("script") {
         return Vec::new();
     }
-    let Some(value) = locate("", bytes)
-        .ok()
-        .and_then(|node| raw::values(text, &node).ok())
-    else {
-        return Vec::new();
-    };
-    let mut named = Vec::new();
-    if value.get("scripts").is_none() {
+    let mut named = BTreeSet::new();
+    if let Ok(node) = locate("", bytes)
+        && let Ok(value) = raw::values(text, &node)
+        && value.get("scripts").is_none()
+    {
         names(&value, &mut named);
     }
-    named.sort();
-    named.dedup();
-    named
+    named.into_iter().collect()
 }
 
-fn names(value: &Value, named: &mut Vec<String>) {
+fn names(value: &Value, named: &mut BTreeSet<String>) {
     match value {
         Value::Array(items) => items.iter().for_each(|item| names(item, named)),
         Value::Object(map) => {
             named.extend(map.get("script").and_then(Value::as_str).map(str::to_owned));
             map.values().for_each(|value| names(value, named));
         }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+        _ => {}
     }
 }
 
@@ -65,11 +56,11 @@ pub fn with(bytes: &[u8], scripts: &[(impl AsRef<str>, impl AsRef<str>)]) -> Vec
 }
 
 /// Replaces the name of a script with the command that runs it.
-pub(super) fn put_in(
+pub(super) fn insert(
     command: &mut Map<String, Value>,
     path: &DocPath,
     scripts: &Map<String, Value>,
-    report: &mut dyn FnMut(&DocPath, String, Option<String>),
+    checker: &mut Checker<'_>,
 ) {
     let Some(Value::String(name)) = command.get("script").cloned() else {
         return;
@@ -78,36 +69,26 @@ pub(super) fn put_in(
         .into_iter()
         .find(|other| command.contains_key(*other))
     {
-        report(
+        checker.error(
             &path.key(other),
             format!("`script` and `{other}` exclude each other; keep one"),
-            None,
         );
     }
     command.remove("shell");
-    let script = scripts.get(&name).and_then(Value::as_str);
-    if script.is_none() {
-        let suggestion = did_you_mean(&name, scripts.keys().map(String::as_str));
-        let message =
-            format!("there is no script `{name}` next to the runbook or in its `scripts`");
-        report(&path.key("script"), message, suggestion);
-    }
-    let script = script.unwrap_or_default();
-    let args = command
-        .remove("args")
-        .and_then(|args| args.as_array().cloned())
+    let known: Vec<&str> = scripts.keys().map(String::as_str).collect();
+    let message = format!("there is no script `{name}` next to the runbook or in its `scripts`");
+    checker.known(&name, &known, &path.key("script"), message);
+    let script = scripts
+        .get(&name)
+        .and_then(Value::as_str)
         .unwrap_or_default();
     // Double braces in a script are not placeholders.
     let text = script.replace("{{", "\\{{");
-    let head = [
-        "/bin/sh".to_owned(),
-        "-c".to_owned(),
-        runner(script),
-        name,
-        text,
-    ];
-    let argv = head.into_iter().map(Value::String).chain(args).collect();
-    command.insert("argv".to_owned(), Value::Array(argv));
+    let mut argv = Vec::from(["/bin/sh", "-c", &runner(script), &name, &text].map(Value::from));
+    if let Some(Value::Array(args)) = command.remove("args") {
+        argv.extend(args);
+    }
+    command.insert("argv".to_owned(), argv.into());
 }
 
 /// Returns the shell command that runs a script. It also works if programs in the directory for temporary files cannot

@@ -1,7 +1,7 @@
 //! Checks a document's values against a JSON Schema and reports all errors of shape at once.
 //!
 //! Editors use the same schema, so they report the same errors. This file understands the parts of JSON Schema that
-//! are generated from `raw`: references, maps with fixed or free keys, lists, scalars, fixed words, alternatives, and
+//! are generated from our types: references, maps with fixed or free keys, lists, scalars, fixed words, alternatives, and
 //! "exactly one of these keys".
 //!
 //! The check changes values in two ways. If a text is expected, a scalar without quotes becomes the characters that
@@ -9,13 +9,16 @@
 //! one, so that later checks can read the rest of the file. The paths of these repairs are kept, because later
 //! problems there would be about something that nobody wrote.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Number, Value};
 
 use super::{
-    locate::{Content, Node},
-    problem::{DocPath, Place, Problem, Problems, Severity, did_you_mean, nearest, one_of},
+    locate::{Content, Entry, Node},
+    problem::{DocPath, Place, Problem, Problems, did_you_mean, nearest, one_of},
 };
 use text::units::yes_no;
+
+/// The depth at which a repair stops in a recursive schema. The deepest required part of a kind has three levels.
+const FILLER_DEPTH: usize = 8;
 
 /// The result of the check.
 #[derive(Debug, Default)]
@@ -32,7 +35,12 @@ pub fn check(file: &str, schema: &Value, value: &mut Value, node: &Node) -> Shap
         root: schema,
         shape: Shape::default(),
     };
-    walker.walk(schema, value, node, &DocPath::root());
+    walker.walk(Spot {
+        schema,
+        value,
+        node,
+        path: DocPath::root(),
+    });
     walker.shape
 }
 
@@ -42,512 +50,384 @@ struct Walker<'a> {
     shape: Shape,
 }
 
+/// One value of the document, with the schema that it must fit.
+struct Spot<'a, 'v> {
+    schema: &'a Value,
+    value: &'v mut Value,
+    node: &'v Node,
+    path: DocPath,
+}
+
 impl<'a> Walker<'a> {
-    fn report(
-        &mut self,
-        place: Place,
-        path: &DocPath,
-        message: String,
-        suggestion: Option<String>,
-    ) {
-        self.shape.problems.0.push(Problem {
-            severity: Severity::Error,
-            file: self.file.to_owned(),
-            place: Some(place),
-            path: path.clone(),
-            message,
-            suggestion,
-        });
-        self.shape.repaired.push(path.clone());
+    fn report(&mut self, place: Place, path: DocPath, message: String, suggestion: Option<String>) {
+        let problem = Problem::new(self.file, Some(place), &path, message);
+        self.shape.problems.0.push(problem.suggest(suggestion));
+        self.shape.repaired.push(path);
+    }
+
+    /// Reports a value, and replaces it by one of the right shape.
+    fn refuse(&mut self, spot: Spot<'a, '_>, message: String, suggestion: Option<String>) {
+        self.report(spot.node.place, spot.path, message, suggestion);
+        *spot.value = self.filler(spot.schema, FILLER_DEPTH);
+    }
+
+    fn expected(&mut self, spot: Spot<'a, '_>, wanted: &str) {
+        let found = match &spot.node.content {
+            Content::Map(_) => "a map".to_owned(),
+            Content::List(_) => "a list".to_owned(),
+            Content::Scalar { text, plain: true } if spot.value.is_null() && text.is_empty() => {
+                "nothing".to_owned()
+            }
+            Content::Scalar { text, .. } => format!("`{}`", clip(text)),
+        };
+        self.refuse(spot, format!("expected {wanted}, found {found}"), None);
     }
 
     fn resolve(&self, schema: &'a Value) -> &'a Value {
-        let Some(reference) = schema.get("$ref").and_then(Value::as_str) else {
-            return schema;
-        };
-        let Some(pointer) = reference.strip_prefix('#') else {
-            return schema;
-        };
-        self.root.pointer(pointer).unwrap_or(schema)
+        let reference = schema.get("$ref").and_then(Value::as_str);
+        reference
+            .and_then(|to| self.root.pointer(to.strip_prefix('#')?))
+            .unwrap_or(schema)
     }
 
+    /// Returns the forms that a value can have, if there are several.
     fn branches(&self, schema: &'a Value) -> Option<Vec<&'a Value>> {
-        let list = schema
-            .get("anyOf")
-            .or_else(|| schema.get("oneOf"))?
-            .as_array()?;
         if schema.get("properties").is_some() {
             return None;
         }
-        let mut all = Vec::new();
-        for branch in list.iter().map(|branch| self.resolve(branch)) {
-            match self.branches(branch) {
-                Some(inner) => all.extend(inner),
-                None => all.push(branch),
-            }
-        }
-        Some(all)
+        let list = schema.get("anyOf").or(schema.get("oneOf"))?.as_array()?;
+        let all = (list.iter().map(|branch| self.resolve(branch)))
+            .flat_map(|branch| self.branches(branch).unwrap_or_else(|| vec![branch]));
+        Some(all.collect())
     }
 
-    fn walk(&mut self, schema: &'a Value, value: &mut Value, node: &Node, path: &DocPath) {
-        let schema = self.resolve(schema);
+    fn walk(&mut self, spot: Spot<'a, '_>) {
+        let schema = self.resolve(spot.schema);
+        let spot = Spot { schema, ..spot };
         if let Some(branches) = self.branches(schema) {
-            self.alternatives(&branches, value, node, path);
-        } else if words_of(schema).is_some() {
-            self.word(&[schema], &[], value, node, path);
+            self.alternatives(&branches, spot);
+        } else if let Some(words) = words_of(schema) {
+            self.word(&words, Vec::new(), spot);
         } else {
             match types_of(schema).as_slice() {
-                ["object"] => self.map(schema, value, node, path),
-                ["array"] => self.list(schema, value, node, path),
-                ["boolean"] => self.boolean(value, node, path),
-                ["integer"] => self.integer(schema, value, node, path),
-                ["string"] => self.text(value, node, path),
-                _ => self.scalar(value, node, path),
+                ["object"] => self.map(spot),
+                ["array"] => self.list(spot),
+                ["boolean"] => self.boolean(spot),
+                ["integer"] => self.integer(spot),
+                ["string"] => self.text(spot),
+                _ => self.scalar(spot),
             }
         }
     }
 
-    fn alternatives(
-        &mut self,
-        branches: &[&'a Value],
-        value: &mut Value,
-        node: &Node,
-        path: &DocPath,
-    ) {
-        let fitting: Vec<&Value> = branches
-            .iter()
-            .copied()
-            .filter(|branch| accepts(branch, node))
-            .collect();
-        match fitting.as_slice() {
-            [] => {
-                let mut wanted: Vec<&str> = branches.iter().map(|branch| noun(branch)).collect();
-                wanted.dedup();
-                self.wrong(
-                    value,
-                    node,
-                    path,
-                    &wanted.join(" or "),
-                    branches.first().copied(),
-                );
-            }
-            [only] if words_of(only).is_none() => self.walk(only, value, node, path),
-            _ if fitting.iter().all(|branch| types_of(branch) == ["object"]) => {
-                self.tagged(&fitting, value, node, path);
-            }
-            _ => {
-                if let Some(free) = fitting
-                    .iter()
-                    .copied()
-                    .find(|branch| words_of(branch).is_none())
-                {
-                    return self.walk(free, value, node, path);
-                }
-                let others = branches.iter().filter(|branch| words_of(branch).is_none());
-                let others: Vec<&str> = others.map(|branch| noun(branch)).collect();
-                self.word(&fitting, &others, value, node, path);
-            }
+    fn alternatives(&mut self, branches: &[&'a Value], mut spot: Spot<'a, '_>) {
+        let mut fitting = branches.to_vec();
+        fitting.retain(|branch| accepts(branch, spot.node));
+        // A wrong value is repaired to this form.
+        spot.schema = fitting.first().or(branches.first()).unwrap_or(&spot.schema);
+        if fitting.is_empty() {
+            let mut wanted: Vec<&str> = branches.iter().copied().map(noun).collect();
+            wanted.dedup();
+            self.expected(spot, &wanted.join(" or "));
+        } else if fitting.len() > 1 && fitting.iter().all(|branch| types_of(branch) == ["object"]) {
+            self.tagged(&fitting, spot);
+        } else if let Some(schema) = fitting.iter().find(|branch| words_of(branch).is_none()) {
+            self.walk(Spot { schema, ..spot });
+        } else {
+            let words: Vec<&str> = fitting.into_iter().filter_map(words_of).flatten().collect();
+            let others = branches
+                .iter()
+                .copied()
+                .filter(|branch| words_of(branch).is_none());
+            self.word(&words, others.map(noun).collect(), spot);
         }
     }
 
     /// Checks a map with one key, which decides the form of its value.
-    fn tagged(&mut self, branches: &[&'a Value], value: &mut Value, node: &Node, path: &DocPath) {
-        let tags: Vec<(&str, &Value)> = branches
-            .iter()
-            .filter_map(|branch| {
-                properties(branch)?
-                    .iter()
-                    .next()
-                    .map(|(tag, _)| (&**tag, *branch))
-            })
-            .collect();
-        let Content::Map(entries) = &node.content else {
+    fn tagged(&mut self, branches: &[&'a Value], spot: Spot<'a, '_>) {
+        let Content::Map(entries) = &spot.node.content else {
             return;
         };
-        let known: Vec<&str> = tags.iter().map(|(tag, _)| *tag).collect();
-        let found: Vec<&(&str, &Value)> = tags
-            .iter()
-            .filter(|(tag, _)| entries.iter().any(|entry| entry.key == *tag))
+        let mut tags: Vec<(&str, &Value)> = (branches.iter())
+            .filter_map(|branch| Some((properties(branch)?.keys().next()?.as_str(), *branch)))
             .collect();
-        match found.as_slice() {
-            [(_, branch)] => self.map(branch, value, node, path),
-            [] => {
-                let first = entries.first();
-                let suggestion =
-                    first.and_then(|entry| did_you_mean(&entry.key, known.iter().copied()));
-                let place = first.map_or(node.place, |entry| entry.key_place);
-                let path = first.map_or_else(|| path.clone(), |entry| path.key(&entry.key));
-                let message = match first {
-                    Some(entry) => {
-                        format!("unknown key `{}`; expected {}", entry.key, one_of(known))
-                    }
-                    None => format!("it is empty; expected {}", one_of(known)),
-                };
-                self.report(place, &path, message, suggestion);
-                self.repair(value, branches.first().copied());
+        let known: Vec<&str> = tags.iter().map(|(tag, _)| *tag).collect();
+        tags.retain(|(tag, _)| has_key(entries, tag));
+        match (tags.as_slice(), entries.first()) {
+            ([(_, schema)], _) => self.map(Spot { schema, ..spot }),
+            ([], None) => self.refuse(
+                spot,
+                format!("it is empty; expected {}", one_of(known)),
+                None,
+            ),
+            ([], Some(Entry { key, key_place, .. })) => {
+                let suggestion = did_you_mean(key, known.clone());
+                let message = format!("unknown key `{key}`; expected {}", one_of(known));
+                self.report(*key_place, spot.path.key(key), message, suggestion);
+                *spot.value = self.filler(spot.schema, FILLER_DEPTH);
             }
-            several => {
-                let names = several.iter().map(|(tag, _)| *tag);
-                let message = format!(
-                    "{} exclude each other; keep one",
-                    one_of(names).replace(" or ", " and ")
-                );
-                self.report(node.place, path, message, None);
-                self.repair(value, branches.first().copied());
-            }
+            _ => self.refuse(
+                spot,
+                exclusive(tags.iter().map(|(tag, _)| *tag).collect()),
+                None,
+            ),
         }
     }
 
-    fn map(&mut self, schema: &'a Value, value: &mut Value, node: &Node, path: &DocPath) {
-        let Content::Map(entries) = &node.content else {
-            return self.wrong(value, node, path, "a map", Some(schema));
+    fn map(&mut self, spot: Spot<'a, '_>) {
+        let Content::Map(entries) = &spot.node.content else {
+            return self.expected(spot, "a map");
         };
+        let Spot {
+            schema,
+            value,
+            node,
+            path,
+        } = spot;
         let Value::Object(map) = value else { return };
-        let properties = properties(schema);
         let free = schema
             .get("additionalProperties")
             .filter(|schema| schema.is_object());
         let mut unknown = Vec::new();
-        for entry in entries {
-            let inner = path.key(&entry.key);
-            let fixed = properties.and_then(|properties| properties.get(&entry.key));
-            match (fixed.or(free), map.get_mut(&entry.key)) {
-                (Some(schema), Some(value)) => self.walk(schema, value, &entry.value, &inner),
+        for Entry {
+            key,
+            key_place,
+            value: node,
+        } in entries
+        {
+            match (property(schema, key).or(free), map.get_mut(key)) {
+                (Some(schema), Some(value)) => self.walk(Spot {
+                    schema,
+                    value,
+                    node,
+                    path: path.key(key),
+                }),
                 (Some(_), None) => {}
                 (None, _) => {
-                    map.remove(&entry.key);
-                    unknown.push(entry.key.as_str());
-                    let known = properties
+                    map.remove(key);
+                    unknown.push(key);
+                    let known = properties(schema)
                         .into_iter()
                         .flat_map(Map::keys)
                         .map(String::as_str);
-                    let missing =
-                        known.filter(|key| !entries.iter().any(|entry| entry.key == *key));
-                    let meant = nearest(&entry.key, missing);
+                    let meant = nearest(key, known.filter(|key| !has_key(entries, key)));
                     // The key was misspelt, so it is not reported as missing, too.
                     self.shape.repaired.extend(meant.map(|key| path.key(key)));
                     let suggestion = meant.map(|key| format!("did you mean `{key}`?"));
                     self.report(
-                        entry.key_place,
-                        &inner,
-                        format!("unknown key `{}`", entry.key),
+                        *key_place,
+                        path.key(key),
+                        format!("unknown key `{key}`"),
                         suggestion,
                     );
                 }
             }
         }
-        self.missing(schema, map, &unknown, node, path);
-        self.exactly_one(schema, map, &unknown, node, path);
-    }
-
-    fn missing(
-        &mut self,
-        schema: &'a Value,
-        map: &mut Map<String, Value>,
-        unknown: &[&str],
-        node: &Node,
-        path: &DocPath,
-    ) {
-        let required = schema.get("required").and_then(Value::as_array);
-        for key in required.into_iter().flatten().filter_map(Value::as_str) {
-            if map.contains_key(key) {
-                continue;
-            }
-            let mut filler = Value::Null;
-            self.repair(
-                &mut filler,
-                properties(schema).and_then(|properties| properties.get(key)),
-            );
-            map.insert(key.to_owned(), filler);
-            if unknown
-                .iter()
-                .any(|word| did_you_mean(word, [key]).is_some())
-            {
-                // The key was misspelt, so it is not reported as missing, too.
+        for key in required(schema).unwrap_or_default() {
+            if !map.contains_key(key) && unknown.iter().any(|word| nearest(word, [key]).is_some()) {
                 self.shape.repaired.push(path.key(key));
-            } else {
-                self.report(
-                    node.place,
-                    &path.key(key),
-                    format!("`{key}` is missing"),
-                    None,
-                );
+                self.fill(schema, map, key, FILLER_DEPTH);
             }
+            self.require(schema, map, key, node.place, &path);
         }
-    }
-
-    /// Checks that a map has exactly one of several sets of keys.
-    fn exactly_one(
-        &mut self,
-        schema: &'a Value,
-        map: &mut Map<String, Value>,
-        unknown: &[&str],
-        node: &Node,
-        path: &DocPath,
-    ) {
         let Some(sets) = key_sets(schema) else { return };
-        let began: Vec<&Vec<&str>> = sets
-            .iter()
-            .filter(|set| set.first().is_some_and(|first| map.contains_key(*first)))
+        let firsts = sets.iter().filter_map(|set| set.first().copied());
+        let present: Vec<&str> = firsts
+            .clone()
+            .filter(|key| map.contains_key(*key))
             .collect();
-        let keys = sets.iter().filter_map(|set| set.first().copied());
-        match began.as_slice() {
-            [set] => {
-                let missing: Vec<&str> = set
+        match present.as_slice() {
+            [only] => {
+                for key in sets
                     .iter()
-                    .copied()
-                    .filter(|key| !map.contains_key(*key))
-                    .collect();
-                for key in missing {
-                    self.report(
-                        node.place,
-                        &path.key(key),
-                        format!("`{key}` is missing"),
-                        None,
-                    );
-                    self.fill(schema, map, key);
+                    .filter(|set| set.first() == Some(only))
+                    .flatten()
+                {
+                    self.require(schema, map, key, node.place, &path);
                 }
             }
             [] => {
                 if unknown.is_empty() {
-                    let message = format!("one of these keys is missing: {}", one_of(keys));
+                    let message = format!("one of these keys is missing: {}", one_of(firsts));
                     self.report(node.place, path, message, None);
                 } else {
-                    self.shape.repaired.push(path.clone());
+                    self.shape.repaired.push(path);
                 }
-                sets.first()
-                    .into_iter()
-                    .flatten()
-                    .for_each(|key| self.fill(schema, map, key));
+                for key in sets.first().into_iter().flatten() {
+                    self.fill(schema, map, key, FILLER_DEPTH);
+                }
             }
-            several => {
-                let names: Vec<&str> = several
-                    .iter()
-                    .filter_map(|set| set.first().copied())
-                    .collect();
-                let message = format!(
-                    "{} exclude each other; keep one",
-                    one_of(names.iter().copied()).replace(" or ", " and ")
-                );
-                self.report(
-                    node.place,
-                    path,
-                    message,
-                    Some("write several actions as several entries of the list".to_owned()),
-                );
-                names.iter().skip(1).for_each(|key| drop(map.remove(*key)));
+            [_, others @ ..] => {
+                others.iter().for_each(|key| drop(map.remove(*key)));
+                let suggestion = "write several actions as several entries of the list".to_owned();
+                self.report(node.place, path, exclusive(present), Some(suggestion));
             }
         }
     }
 
-    fn fill(&self, schema: &'a Value, map: &mut Map<String, Value>, key: &str) {
-        let mut filler = Value::Null;
-        self.repair(
-            &mut filler,
-            properties(schema).and_then(|properties| properties.get(key)),
-        );
-        map.insert(key.to_owned(), filler);
+    /// Reports and adds a key if it is missing.
+    fn require(
+        &mut self,
+        schema: &'a Value,
+        map: &mut Map<String, Value>,
+        key: &str,
+        place: Place,
+        path: &DocPath,
+    ) {
+        if !map.contains_key(key) {
+            self.report(place, path.key(key), format!("`{key}` is missing"), None);
+            self.fill(schema, map, key, FILLER_DEPTH);
+        }
     }
 
-    fn list(&mut self, schema: &'a Value, value: &mut Value, node: &Node, path: &DocPath) {
-        let Content::List(nodes) = &node.content else {
-            let suggestion_fits = schema
-                .get("items")
-                .is_some_and(|items| accepts(self.resolve(items), node));
-            let wanted = if suggestion_fits {
-                "a list; write `- ` before it"
-            } else {
-                "a list"
-            };
-            return self.wrong(value, node, path, wanted, Some(schema));
+    fn list(&mut self, spot: Spot<'a, '_>) {
+        let items = spot.schema.get("items");
+        let Content::List(nodes) = &spot.node.content else {
+            let is_item = items.is_some_and(|items| accepts(self.resolve(items), spot.node));
+            return self.expected(
+                spot,
+                if is_item {
+                    "a list; write `- ` before it"
+                } else {
+                    "a list"
+                },
+            );
         };
-        let (Value::Array(items), Some(inner)) = (value, schema.get("items")) else {
+        let (Value::Array(values), Some(schema)) = (spot.value, items) else {
             return;
         };
-        for (at, (item, node)) in items.iter_mut().zip(nodes).enumerate() {
-            self.walk(inner, item, node, &path.index(at));
+        for (at, (value, node)) in values.iter_mut().zip(nodes).enumerate() {
+            self.walk(Spot {
+                schema,
+                value,
+                node,
+                path: spot.path.index(at),
+            });
         }
     }
 
     /// Checks one of several fixed words. `others` are the other forms that are possible here.
-    fn word(
-        &mut self,
-        branches: &[&'a Value],
-        others: &[&str],
-        value: &mut Value,
-        node: &Node,
-        path: &DocPath,
-    ) {
-        let words: Vec<&str> = branches
-            .iter()
-            .filter_map(|branch| words_of(branch))
-            .flatten()
-            .collect();
-        let Content::Scalar { text, .. } = &node.content else {
-            return self.wrong(value, node, path, &one_of(words), branches.first().copied());
-        };
-        if words.contains(&text.as_str()) {
-            *value = Value::String(text.clone());
-            return;
-        }
-        let suggestion = did_you_mean(text, words.iter().copied());
-        let first = words.first().map(|word| (*word).to_owned());
-        let mut wanted = vec![one_of(words)];
-        wanted.extend(others.iter().map(|other| (*other).to_owned()));
-        wanted.dedup();
-        self.report(
-            node.place,
-            path,
-            format!("`{}` is not {}", clip(text), wanted.join(" or ")),
-            suggestion,
-        );
-        *value = first.map_or(Value::Null, Value::String);
-    }
-
-    fn boolean(&mut self, value: &mut Value, node: &Node, path: &DocPath) {
-        if let Content::Scalar { text, .. } = &node.content {
-            let meant = yes_no::read(text);
-            if meant.is_none() {
-                self.report(
-                    node.place,
-                    path,
-                    format!("`{}` is not `true` or `false`", clip(text)),
-                    None,
+    fn word(&mut self, words: &[&str], mut others: Vec<&str>, spot: Spot<'a, '_>) {
+        let listed = one_of(words.to_vec());
+        match &spot.node.content {
+            Content::Scalar { text, .. } if words.contains(&text.as_str()) => {
+                *spot.value = text.as_str().into();
+            }
+            Content::Scalar { text, .. } => {
+                others.dedup();
+                let wanted = [vec![listed.as_str()], others].concat().join(" or ");
+                self.refuse(
+                    spot,
+                    format!("`{}` is not {wanted}", clip(text)),
+                    did_you_mean(text, words.to_vec()),
                 );
             }
-            *value = Value::Bool(meant.unwrap_or(false));
-            return;
+            _ => self.expected(spot, &listed),
         }
-        self.wrong(value, node, path, "`true` or `false`", None);
-        *value = Value::Bool(false);
     }
 
-    fn integer(&mut self, schema: &'a Value, value: &mut Value, node: &Node, path: &DocPath) {
-        let (least, most) = bounds(schema);
-        let given = match &node.content {
-            Content::Scalar { plain: true, .. } => whole(value),
+    fn boolean(&mut self, spot: Spot<'a, '_>) {
+        let Content::Scalar { text, .. } = &spot.node.content else {
+            return self.expected(spot, "`true` or `false`");
+        };
+        match yes_no::read(text) {
+            Some(meant) => *spot.value = meant.into(),
+            None => self.refuse(
+                spot,
+                format!("`{}` is not `true` or `false`", clip(text)),
+                None,
+            ),
+        }
+    }
+
+    fn integer(&mut self, spot: Spot<'a, '_>) {
+        let (least, most) = bounds(spot.schema);
+        let given = match &spot.node.content {
+            Content::Scalar { plain: true, .. } => spot.value.as_number().and_then(Number::as_i128),
             // A template may have quoted the number.
             Content::Scalar { text, .. } => text.parse::<i64>().ok().map(i128::from),
-            Content::Map(_) | Content::List(_) => None,
+            _ => None,
         };
         match given {
             Some(number) if (least..=most).contains(&number) => {
                 if let Ok(number) = i64::try_from(number) {
-                    *value = Value::from(number);
+                    *spot.value = number.into();
                 }
             }
-            Some(number) => {
-                self.report(
-                    node.place,
-                    path,
-                    format!("{number} is not between {least} and {most}"),
-                    None,
-                );
-                *value = Value::from(0);
-            }
-            None => {
-                self.wrong(value, node, path, "a whole number", None);
-                *value = Value::from(0);
-            }
+            Some(number) => self.refuse(
+                spot,
+                format!("{number} is not between {least} and {most}"),
+                None,
+            ),
+            None => self.expected(spot, "a whole number"),
         }
     }
 
-    fn text(&mut self, value: &mut Value, node: &Node, path: &DocPath) {
-        match &node.content {
-            Content::Scalar { plain: true, .. } if value.is_null() => {
-                let suggestion =
-                    "write \"\" if an empty text is meant, or leave the key out".to_owned();
-                self.report(node.place, path, "no value".to_owned(), Some(suggestion));
-                *value = Value::String(String::new());
+    fn text(&mut self, spot: Spot<'a, '_>) {
+        match &spot.node.content {
+            Content::Scalar { plain: true, .. } if spot.value.is_null() => {
+                let suggestion = "write \"\" if an empty text is meant, or leave the key out";
+                self.refuse(spot, "no value".to_owned(), Some(suggestion.to_owned()));
             }
-            Content::Scalar { text, .. } => *value = Value::String(text.clone()),
-            Content::Map(_) | Content::List(_) => {
-                self.wrong(value, node, path, "a text", None);
-                *value = Value::String(String::new());
-            }
+            Content::Scalar { text, .. } => *spot.value = text.as_str().into(),
+            _ => self.expected(spot, "a text"),
         }
     }
 
     /// Checks a text, number or bool. A number stays a text if JSON would write it differently than the author.
-    fn scalar(&mut self, value: &mut Value, node: &Node, path: &DocPath) {
-        match &node.content {
-            Content::Scalar { text, .. } if matches!(value, Value::Number(number) if number.to_string() != *text) =>
-            {
-                *value = Value::String(text.clone());
-            }
-            Content::Scalar { .. } if !value.is_null() => {}
-            Content::Scalar { .. } | Content::Map(_) | Content::List(_) => {
-                self.text(value, node, path);
-            }
+    fn scalar(&mut self, spot: Spot<'a, '_>) {
+        match (&spot.node.content, &*spot.value) {
+            (Content::Scalar { text, .. }, Value::Number(number))
+                if number.to_string() == *text => {}
+            (_, Value::Bool(_) | Value::String(_)) => {}
+            _ => self.text(spot),
         }
     }
 
-    fn wrong(
-        &mut self,
-        value: &mut Value,
-        node: &Node,
-        path: &DocPath,
-        wanted: &str,
-        schema: Option<&'a Value>,
-    ) {
-        let found = match &node.content {
-            Content::Map(_) => "a map".to_owned(),
-            Content::List(_) => "a list".to_owned(),
-            Content::Scalar { text, plain: true } if value.is_null() && text.is_empty() => {
-                "nothing".to_owned()
-            }
-            Content::Scalar { text, .. } => format!("`{}`", clip(text)),
-        };
-        self.report(
-            node.place,
-            path,
-            format!("expected {wanted}, found {found}"),
-            None,
-        );
-        self.repair(value, schema);
+    /// Sets a key of a map to a value of the right shape.
+    fn fill(&self, schema: &'a Value, map: &mut Map<String, Value>, key: &str, depth: usize) {
+        let value = property(schema, key).map(|schema| self.filler(schema, depth));
+        map.insert(key.to_owned(), value.unwrap_or_default());
     }
 
-    /// Replaces `value` by one of the right shape.
-    fn repair(&self, value: &mut Value, schema: Option<&'a Value>) {
-        // The deepest required part of a kind has three levels. The limit stops a recursive schema.
-        *value = schema.map_or(Value::Null, |schema| self.filler(schema, 8));
-    }
-
+    /// Returns the simplest value of the right shape.
     fn filler(&self, schema: &'a Value, depth: usize) -> Value {
         let schema = self.resolve(schema);
         let Some(depth) = depth.checked_sub(1) else {
             return Value::Null;
         };
-        if let Some(first) = self.branches(schema).as_deref().and_then(<[&Value]>::first) {
+        if let Some(first) = self.branches(schema).unwrap_or_default().first() {
             return self.filler(first, depth);
         }
-        if let Some(word) = words_of(schema).as_deref().and_then(<[&str]>::first) {
+        if let Some(word) = words_of(schema).unwrap_or_default().first() {
             return Value::from(*word);
         }
         match types_of(schema).as_slice() {
             ["object"] => {
-                let required = schema.get("required").and_then(Value::as_array);
-                let first_set = key_sets(schema)
-                    .and_then(|sets| sets.first().cloned())
-                    .unwrap_or_default();
-                let keys = required
-                    .into_iter()
-                    .flatten()
-                    .filter_map(Value::as_str)
-                    .chain(first_set);
-                let entries = keys.map(|key| {
-                    let schema = properties(schema).and_then(|properties| properties.get(key));
-                    let value = schema.map_or(Value::Null, |schema| self.filler(schema, depth));
-                    (key.to_owned(), value)
-                });
-                Value::Object(entries.collect())
+                let first_set = key_sets(schema).and_then(|sets| sets.into_iter().next());
+                let mut map = Map::new();
+                for key in required(schema).into_iter().chain(first_set).flatten() {
+                    self.fill(schema, &mut map, key, depth);
+                }
+                map.into()
             }
             ["array"] => Value::Array(Vec::new()),
-            ["boolean"] => Value::Bool(false),
-            ["integer"] => Value::from(0),
-            _ => Value::String(String::new()),
+            ["boolean"] => false.into(),
+            ["integer"] => 0.into(),
+            _ => "".into(),
         }
     }
+}
+
+fn has_key(entries: &[Entry], key: &str) -> bool {
+    entries.iter().any(|entry| entry.key == key)
+}
+
+fn exclusive(keys: Vec<&str>) -> String {
+    format!(
+        "{} exclude each other; keep one",
+        one_of(keys).replace(" or ", " and ")
+    )
 }
 
 fn clip(text: &str) -> String {
@@ -563,52 +443,40 @@ fn properties(schema: &Value) -> Option<&Map<String, Value>> {
     schema.get("properties").and_then(Value::as_object)
 }
 
-/// Returns the sets of keys of which a map must have exactly one.
+fn property<'a>(schema: &'a Value, key: &str) -> Option<&'a Value> {
+    properties(schema)?.get(key)
+}
+
+/// Returns the sets of keys of which a map must have exactly one. A set is recognised by its first key.
 fn key_sets(schema: &Value) -> Option<Vec<Vec<&str>>> {
     properties(schema)?;
-    let sets = schema.get("oneOf")?.as_array()?;
-    sets.iter().map(required_of).collect()
+    schema
+        .get("oneOf")?
+        .as_array()?
+        .iter()
+        .map(required)
+        .collect()
 }
 
-fn required_of(schema: &Value) -> Option<Vec<&str>> {
-    Some(
-        schema
-            .get("required")?
-            .as_array()?
-            .iter()
-            .filter_map(Value::as_str)
-            .collect(),
-    )
+/// Returns the text, or the list of texts, at a key of a schema.
+fn texts<'a>(schema: &'a Value, key: &str) -> Option<Vec<&'a str>> {
+    match schema.get(key)? {
+        Value::String(text) => Some(vec![text]),
+        list => Some(list.as_array()?.iter().filter_map(Value::as_str).collect()),
+    }
 }
 
-fn whole(value: &Value) -> Option<i128> {
-    value
-        .as_i64()
-        .map(i128::from)
-        .or_else(|| value.as_u64().map(i128::from))
+fn required(schema: &Value) -> Option<Vec<&str>> {
+    texts(schema, "required")
 }
 
 fn types_of(schema: &Value) -> Vec<&str> {
-    match schema.get("type") {
-        Some(Value::String(name)) => vec![name],
-        Some(Value::Array(names)) => names.iter().filter_map(Value::as_str).collect(),
-        _ => Vec::new(),
-    }
+    texts(schema, "type").unwrap_or_default()
 }
 
 /// Returns the words that a schema allows.
 fn words_of(schema: &Value) -> Option<Vec<&str>> {
-    if let Some(word) = schema.get("const").and_then(Value::as_str) {
-        return Some(vec![word]);
-    }
-    Some(
-        schema
-            .get("enum")?
-            .as_array()?
-            .iter()
-            .filter_map(Value::as_str)
-            .collect(),
-    )
+    texts(schema, "const").or_else(|| texts(schema, "enum"))
 }
 
 fn accepts(schema: &Value, node: &Node) -> bool {
@@ -636,14 +504,11 @@ fn noun(schema: &Value) -> &'static str {
 /// Returns the smallest and the largest value of an integer.
 fn bounds(schema: &Value) -> (i128, i128) {
     let (least, most) = match schema.get("format").and_then(Value::as_str) {
-        Some("int32") => (i128::from(i32::MIN), i128::from(i32::MAX)),
-        Some("uint16") => (0, i128::from(u16::MAX)),
-        Some("uint64") => (0, i128::from(u64::MAX)),
-        _ => (i128::from(i64::MIN), i128::from(i64::MAX)),
+        Some("int32") => (i32::MIN.into(), i32::MAX.into()),
+        Some("uint16") => (0, u16::MAX.into()),
+        Some("uint64") => (0, u64::MAX.into()),
+        _ => (i64::MIN, i64::MAX.into()),
     };
-    let least = schema
-        .get("minimum")
-        .and_then(Value::as_i64)
-        .map_or(least, |minimum| least.max(i128::from(minimum)));
-    (least, most)
+    let minimum = schema.get("minimum").and_then(Value::as_i64);
+    (least.max(minimum.unwrap_or(least)).into(), most)
 }

@@ -10,23 +10,6 @@
 
 use super::template::Part;
 
-/// The reason why a placeholder is not allowed at its place.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ShellError {
-    /// A quoted value would not be one word at this place.
-    #[error(
-        "`{{{{ {name} }}}}` is {place}: move it into plain text, because its value is already quoted"
-    )]
-    Place {
-        name: String,
-        /// `within double quotes` and the like.
-        place: &'static str,
-    },
-    /// A quote or a similar construct has no end.
-    #[error("{0} has no end")]
-    Unclosed(&'static str),
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Plain,
@@ -73,7 +56,7 @@ impl State {
 }
 
 /// Checks that every placeholder of a shell line is at a place where a quoted value is one word.
-pub fn check(parts: &[Part]) -> Result<(), ShellError> {
+pub fn check(parts: &[Part]) -> Result<(), String> {
     let mut scan = Scan {
         state: State::Plain,
         before: None,
@@ -84,10 +67,9 @@ pub fn check(parts: &[Part]) -> Result<(), ShellError> {
             Part::Literal(text) => scan.literal(text),
             Part::Placeholder(name) => {
                 if let Some(place) = scan.refuses() {
-                    return Err(ShellError::Place {
-                        name: name.to_string(),
-                        place,
-                    });
+                    return Err(format!(
+                        "`{{{{ {name} }}}}` is {place}: move it into plain text, because its value is already quoted"
+                    ));
                 }
                 scan.before = Some('x');
             }
@@ -95,7 +77,7 @@ pub fn check(parts: &[Part]) -> Result<(), ShellError> {
     }
     scan.state
         .unclosed()
-        .map_or(Ok(()), |what| Err(ShellError::Unclosed(what)))
+        .map_or(Ok(()), |what| Err(format!("{what} has no end")))
 }
 
 /// True if a `$` within double quotes begins a construct that can have its own quotes.
@@ -143,8 +125,7 @@ impl Scan {
                 }
                 continue;
             }
-            let next = rest.as_str();
-            self.step(char, next);
+            self.step(char, rest.as_str());
         }
     }
 

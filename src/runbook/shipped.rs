@@ -1,4 +1,4 @@
-//! The runbooks in the binary, with their scripts. A path given by the user wins over them; reading it is the caller's.
+//! The runbooks in the binary, with their scripts. The caller reads runbooks that the user names by a path.
 
 use crate::scripts;
 
@@ -62,7 +62,7 @@ pub enum Named<'a> {
     Unknown,
 }
 
-/// Tells a name from a path: what has a separator or ends in `.yaml` or `.yml` is a path.
+/// Tells a name from a path. A text that has a separator or ends in `.yaml` or `.yml` is a path.
 pub fn find(name_or_path: &str) -> Named<'_> {
     let yaml = [".yaml", ".yml"]
         .iter()

@@ -14,7 +14,9 @@ use std::fmt::{self, Display, Formatter};
 use serde_json::Value;
 
 use super::{
-    Mode, compare,
+    Mode,
+    checker::is_made_of,
+    compare,
     kind::Kind,
     model::Condition,
     text::{ShellText, Slot, Text},
@@ -22,7 +24,7 @@ use super::{
 use text::units::meaning;
 
 /// The longest text after rendering, in bytes. It is longer than any command line can be.
-pub const RENDERED_BYTES_MAX: usize = 256 * 1024;
+const RENDERED_BYTES_MAX: usize = 256 * 1024;
 
 /// A name such as `outputs.leader.url`, with at least two parts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,9 +69,7 @@ pub fn parse(text: &str) -> Result<Vec<Part>, TemplateError> {
     let mut parts = Vec::new();
     let mut literal = String::new();
     let mut rest = text;
-    while let Some(at) = rest.find("{{") {
-        let (before, after) = rest.split_at(at);
-        let after = after.strip_prefix("{{").unwrap_or(after);
+    while let Some((before, after)) = rest.split_once("{{") {
         if let Some(before) = before.strip_suffix('\\') {
             literal.push_str(before);
             literal.push_str("{{");
@@ -100,14 +100,14 @@ pub fn names(text: &str) -> Result<Vec<Name>, TemplateError> {
     Ok(parts.collect())
 }
 
+/// Returns the text between `{{` at the beginning and `}}` at the end.
+pub(crate) fn between_braces(text: &str) -> Option<&str> {
+    Some(text.strip_prefix("{{")?.strip_suffix("}}")?.trim())
+}
+
 fn name(inside: &str) -> Result<Name, TemplateError> {
     let parts: Vec<String> = inside.trim().split('.').map(str::to_owned).collect();
-    let is_name = parts.iter().all(|part| {
-        let mut chars = part.chars();
-        !part.is_empty()
-            && chars.all(|char| char.is_ascii_alphanumeric() || matches!(char, '_' | '-'))
-    });
-    if parts.len() < 2 || !is_name {
+    if parts.len() < 2 || !parts.iter().all(|part| is_made_of(part, "_-")) {
         return Err(TemplateError::NotAName(
             inside.trim().chars().take(60).collect(),
         ));
@@ -219,24 +219,18 @@ pub fn render_shell(text: &ShellText, lookup: &dyn Lookup) -> Result<String, Ren
 
 /// Inserts the values into every text of a kind. After an error the kind is only partly rendered and must not be used.
 pub fn render_kind(kind: &mut Kind, lookup: &dyn Lookup) -> Result<(), RenderError> {
-    let mut first = Ok(());
+    let mut result = Ok(());
     kind.texts(&mut |slot| {
-        if first.is_err() {
-            return;
-        }
-        let rendered = match slot {
-            Slot::Plain(text) | Slot::Private(text) => {
-                render(text, lookup).map(|rendered| *text = Text(rendered))
-            }
-            Slot::Shell(text) => {
-                render_shell(text, lookup).map(|rendered| *text = ShellText(rendered))
-            }
-        };
-        if let Err(error) = rendered {
-            first = Err(error);
+        if result.is_ok() {
+            result = match slot {
+                Slot::Plain(text) | Slot::Private(text) => {
+                    render(text, lookup).map(|rendered| text.0 = rendered)
+                }
+                Slot::Shell(text) => render_shell(text, lookup).map(|rendered| text.0 = rendered),
+            };
         }
     });
-    first
+    result
 }
 
 /// Renders a text for display. A name without a value stays as `<name>`. Never run the result.
@@ -302,20 +296,18 @@ fn typed(value: &str, open: Option<char>) -> String {
     let quoted = quote(value).unwrap_or_else(|| value.to_owned());
     match open {
         Some('\'') => quoted.replace('\'', r"'\''"),
-        Some(_) => value
-            .chars()
-            .flat_map(|char| {
-                ['\\', char]
-                    .into_iter()
-                    .skip(usize::from(!"\"\\$`".contains(char)))
-            })
-            .collect(),
+        // The backslash comes first, because the others add more of them.
+        Some(_) => ['\\', '"', '$', '`']
+            .iter()
+            .fold(value.to_owned(), |text, char| {
+                text.replace(*char, &format!("\\{char}"))
+            }),
         None => quoted,
     }
 }
 
 /// As [`render_known`], with the values quoted as in the real command.
-pub fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
+fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
     let filled = fill(text.as_str(), |name| match scalar(name, lookup) {
         Ok(value) => Ok(quote(&value).unwrap_or(value)),
         Err(_) => Ok(shown(name, lookup)),
@@ -372,9 +364,7 @@ fn decided(
 
 /// Quotes a value as one word for a POSIX shell. Returns `None` if it contains a NUL byte.
 pub fn quote(value: &str) -> Option<String> {
-    shlex::try_quote(value)
-        .ok()
-        .map(std::borrow::Cow::into_owned)
+    shlex::try_quote(value).ok().map(Into::into)
 }
 
 fn fill(

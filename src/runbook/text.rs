@@ -47,6 +47,10 @@ impl Text {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    pub(crate) fn has_placeholder(&self) -> bool {
+        self.0.contains("{{")
+    }
 }
 
 impl ShellText {

@@ -2,8 +2,6 @@
 
 use std::{fs, path::Path, process::Command};
 
-use firstlight::runbook::reference;
-
 use crate::screen::PROGRAM;
 
 const GUIDE: &str = include_str!("../../assets/manual/runbooks.md");
@@ -165,21 +163,6 @@ fn a_new_runbook_is_good_and_has_a_name() {
     assert!(
         code == Some(3) && said.contains("did you mean drain-node?"),
         "{said}"
-    );
-}
-
-#[test]
-fn the_reference_is_that_of_the_types() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/manual/kinds.md");
-    let page = reference::page();
-    if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
-        fs::write(&path, &page).unwrap();
-    }
-    let committed = fs::read_to_string(&path).unwrap_or_default();
-    assert!(
-        committed == page,
-        "{} is old; FIRSTLIGHT_BLESS=1 writes it",
-        path.display()
     );
 }
 

@@ -64,6 +64,8 @@ mod replog_verdict;
 mod report;
 mod report_since;
 mod runbook;
+mod runbook_reference;
+mod runbook_schema;
 mod runbook_templates;
 mod screen;
 mod secrets;

@@ -10,7 +10,6 @@ use firstlight::{
         load_runbook,
         model::{HostName, InputId, Order, StepId, Undo},
         plan::{self, Known, plan},
-        schema::{inventory_schema, runbook_schema, schema_file},
     },
 };
 use proptest::prelude::*;
@@ -373,26 +372,6 @@ fn a_plan_names_every_command_on_every_host_and_its_digest_can_be_taken_again() 
         (plan::describe(stop).as_str(), line.as_str()),
         ("stop service web", "/srv/web/bin/web stop /srv/web/web3")
     );
-}
-
-#[test]
-fn the_committed_schemas_are_those_of_the_types() {
-    for (file, schema) in [
-        ("runbook", runbook_schema()),
-        ("inventory", inventory_schema()),
-    ] {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("assets/{file}.schema.json"));
-        if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
-            std::fs::write(&path, schema_file(schema)).unwrap();
-        }
-        let committed = std::fs::read_to_string(&path).unwrap_or_default();
-        let same = committed == schema_file(schema);
-        assert!(
-            same,
-            "{} is old; `firstlight schema` says what it should be",
-            path.display()
-        );
-    }
 }
 
 #[test]

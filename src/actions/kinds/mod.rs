@@ -35,7 +35,14 @@ macro_rules! kinds {
     ($($system:expr => { $($name:literal = $Kind:ident in $($module:ident)::+ : $purpose:literal,)* })*) => {
         $($(pub use $($module)::+::$Kind;)*)*
 
-        static KINDS: &[KindType] = &[$($(KindType::of::<$Kind>($name, $purpose, $system),)*)*];
+        static KINDS: &[KindType] = &[$($(KindType::of::<$Kind>($name, $system),)*)*];
+
+        /// Returns the name, purpose and schema of each kind. Only tests call it, so the linker drops this code.
+        pub fn schemas(
+            generator: &mut schemars::SchemaGenerator,
+        ) -> Vec<(&'static str, &'static str, schemars::Schema)> {
+            vec![$($(($name, $purpose, generator.subschema_for::<$Kind>()),)*)*]
+        }
 
         /// A [`Kind`] with its type, for `match`.
         #[derive(Debug, Clone, Copy)]

@@ -39,13 +39,13 @@ impl Inventory {
             host,
         };
         let templates = self.services.get(service)?;
-        let sudo = match self.host(host).map(|(_, _, host)| &host.reach) {
-            Some(Reach::Ssh(reach)) => match reach.sudo.as_deref() {
-                Some("root") => "sudo ".to_owned(),
-                Some(user) => format!("sudo -u {user} "),
-                None => String::new(),
-            },
-            Some(Reach::Local) | None => String::new(),
+        let sudo = match self
+            .reach_of(&host.0)
+            .and_then(|reach| reach.sudo.as_deref())
+        {
+            Some("root") => "sudo ".to_owned(),
+            Some(user) => format!("sudo -u {user} "),
+            None => String::new(),
         };
         let (words, none) = match doing {
             "start" => (&templates.start, ""),
@@ -61,7 +61,7 @@ impl Inventory {
             && let Some(file) = managed.hold_file()
         {
             let file = template::render_known(&file, &names);
-            return Some(held(managed, doing == "hold", &file, &sudo));
+            return Some(hold_lines(managed, doing == "hold", &file, &sudo));
         }
         if words.is_empty() {
             // As a separate line, a shell reads this as a comment.
@@ -71,9 +71,8 @@ impl Inventory {
             .iter()
             .map(|word| template::render_known(word, &names))
             .collect();
-        let line =
-            shlex::try_join(words.iter().map(String::as_str)).unwrap_or_else(|_| words.join(" "));
-        Some(sudo + &line)
+        let line = shlex::try_join(words.iter().map(String::as_str));
+        Some(sudo + &line.unwrap_or_else(|_| words.join(" ")))
     }
 
     /// Replaces the names of hosts after `ssh` and `scp` with their real destinations, and adds the options that this
@@ -137,12 +136,11 @@ impl Inventory {
 }
 
 fn quoted(word: &str) -> String {
-    shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
+    template::quote(word).unwrap_or_else(|| word.to_owned())
 }
 
 /// Returns the lines that block or unblock a start with a file.
-fn held(managed: &Managed, hold: bool, file: &str, sudo: &str) -> String {
-    let quoted = |word: &str| template::quote(word).unwrap_or_else(|| word.to_owned());
+fn hold_lines(managed: &Managed, hold: bool, file: &str, sudo: &str) -> String {
     let reload = managed
         .reload()
         .iter()

@@ -1,9 +1,9 @@
 //! The firewall of a cluster's hosts: its manager, the allowed addresses, and the names of a session's rules.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use crate::text::Text;
+use crate::{checker::is_made_of, text::Text};
 
 /// The beginning of the name of everything that a session creates in a firewall.
 pub const OWN_PREFIX: &str = "firstlight";
@@ -68,14 +68,13 @@ impl Firewall {
 
     /// Returns the value that an author writes.
     pub fn to_value(&self) -> Value {
-        let mut value = json!({ "manager": self.word() });
-        let Some(map) = value.as_object_mut() else {
-            return value;
-        };
+        let mut map = Map::from_iter([("manager".to_owned(), json!(self.word()))]);
         if let FirewallManager::Custom(templates) = &self.manager {
-            map.insert("block".to_owned(), json!(templates.block));
-            map.insert("unblock".to_owned(), json!(templates.unblock));
-            map.insert("status".to_owned(), json!(templates.status));
+            map.extend(
+                templates
+                    .lists()
+                    .map(|(key, list)| (key.to_owned(), json!(list))),
+            );
         }
         if !self.allow.is_empty() {
             map.insert("allow".to_owned(), json!(self.allow));
@@ -83,7 +82,18 @@ impl Firewall {
         if let Some(outside) = &self.outside {
             map.insert("outside".to_owned(), json!(outside));
         }
-        value
+        map.into()
+    }
+}
+
+impl FirewallTemplates {
+    /// Returns each command with its key.
+    pub(super) fn lists(&self) -> [(&'static str, &[Text]); 3] {
+        [
+            ("block", &self.block),
+            ("unblock", &self.unblock),
+            ("status", &self.status),
+        ]
     }
 }
 
@@ -104,10 +114,7 @@ impl BlockName {
         let number = digits.parse::<u16>().ok().filter(|number| *number > 0);
         let number =
             number.ok_or_else(|| format!("{port:?} is neither a port nor address:port"))?;
-        let is_plain = session
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-        if session.is_empty() || session.len() > SESSION_BYTES_MAX || !is_plain {
+        if session.len() > SESSION_BYTES_MAX || !is_made_of(session, "-_.") {
             return Err(format!(
                 "the id {session:?} cannot be used in a firewall rule"
             ));

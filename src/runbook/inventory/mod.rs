@@ -5,18 +5,17 @@
 
 mod by_hand;
 mod check;
-mod check_firewall;
 pub mod firewall;
 pub mod model;
+mod needs;
 pub mod raw;
-mod reach;
 mod service;
 
-pub use by_hand::OnHost;
-pub use by_hand::SERVICE_VERBS;
-pub use check::{check_against, inventory_yaml, load_inventory, load_unfinished};
+pub use by_hand::{OnHost, SERVICE_VERBS};
+pub use check::{inventory_yaml, load_inventory, load_unfinished};
 pub use firewall::{BlockName, Firewall, FirewallManager, FirewallTemplates};
 pub use model::{
     Api, Group, Helper, Host, Inventory, Password, Reach, Ssh, SshReach, UNSEEN, Via, scalar_text,
 };
+pub use needs::check_against;
 pub use service::{FlagCommands, Managed, Manager, STALE, ServiceTemplates};

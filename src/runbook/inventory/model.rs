@@ -1,11 +1,13 @@
-//! A checked inventory.
+//! A checked inventory, as journals store it. Files have the same form for the types with `JsonSchema`: users read
+//! their doc comments.
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Firewall, ServiceTemplates};
+use super::{Firewall, ServiceTemplates, raw};
 use crate::{
     model::{GroupName, HostName, LOCAL, Runbook},
     text::Text,
@@ -18,7 +20,7 @@ pub type Vars = BTreeMap<String, Value>;
 
 /// Variables that every cluster has, even if its inventory does not define them: its name, its firewall's manager, and
 /// a machine outside of the firewall. The last two are `none` if there is none.
-pub const CLUSTER_ALWAYS: [&str; 3] = ["name", "firewall", "outside"];
+pub(crate) const CLUSTER_ALWAYS: [&str; 3] = ["name", "firewall", "outside"];
 
 /// The mark for a value that discovery could not see. An inventory with such a value cannot be used.
 pub const UNSEEN: &str = "UNSEEN";
@@ -32,13 +34,13 @@ pub struct Inventory {
     #[serde(default)]
     pub practice: bool,
     /// How Firstlight calls the schedulers.
-    #[serde(default, skip_serializing_if = "Api::is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub api: Api,
     /// The place of `user:password` for ZooKeeper's digest scheme, if reading needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zookeeper_auth: Option<Password>,
     /// How Firstlight uses ssh.
-    #[serde(default, skip_serializing_if = "Ssh::is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub ssh: Ssh,
     /// Variables of the cluster.
     #[serde(default)]
@@ -53,14 +55,15 @@ pub struct Inventory {
     pub groups: BTreeMap<GroupName, Group>,
 }
 
-/// How Firstlight calls the schedulers. It has the place of a password, never the password.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// How to call the schedulers. Write the place of a password here, never the password.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(deny_unknown_fields)]
 pub struct Api {
-    /// The program that makes the calls.
-    #[serde(skip_serializing_if = "Via::is_http")]
+    /// `http`, or `aurora_admin` if Kerberos is needed.
+    #[serde(skip_serializing_if = "is_default")]
     pub via: Via,
-    /// User of HTTP Basic.
+    /// User of HTTP Basic. Without it, `~/.netrc` is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The place of the user's password.
@@ -69,37 +72,36 @@ pub struct Api {
     /// False if `~/.netrc` must not be used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub netrc: Option<bool>,
-    /// Certificate authorities to trust instead of those of the machine.
+    /// A PEM file with certificate authorities to trust instead of those of your machine.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
-    /// The program to run instead of `aurora_admin`, with its first arguments.
+    /// With `aurora_admin`: the program and its first arguments.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<String>,
-    /// `auth_mechanism` of `aurora_admin`.
+    /// With `aurora_admin`: its `auth_mechanism`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auth_mechanism: Option<String>,
 }
 
-impl Api {
-    fn is_default(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
 /// The number of connections and commands that begin at the same time, if the inventory does not say.
-pub const AT_ONCE: u8 = 16;
+const AT_ONCE: u8 = 16;
 
-/// How ssh is used.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// How to use ssh. Keys, agents, jump hosts and known hosts come from your own ssh configuration.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(deny_unknown_fields)]
 pub struct Ssh {
-    /// The configuration file for ssh, instead of the engineer's own.
+    /// The configuration file for ssh, instead of your own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub config: Option<String>,
-    /// The number of connections and commands that begin at the same time, over all hosts.
+    /// The number of connections and commands that begin at the same time, over all hosts: 1 to 64. Without it, 16.
+    #[serde(deserialize_with = "raw::at_once")]
+    #[schemars(with = "u64")]
     pub at_once: u8,
-    /// The Firstlight binary that is copied to hosts.
-    #[serde(skip_serializing_if = "Helper::is_default")]
+    /// The Firstlight binary on the hosts during a session: `bring` copies the running one if it is static, a path is
+    /// a static one on your machine, and `never` copies none. Without it, `bring`.
+    #[serde(skip_serializing_if = "is_default")]
+    #[schemars(with = "String")]
     pub helper: Helper,
 }
 
@@ -126,20 +128,11 @@ pub enum Helper {
     At(String),
 }
 
-impl Helper {
-    const BRING: &str = "bring";
-    const NEVER: &str = "never";
-
-    fn is_default(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
 impl From<String> for Helper {
     fn from(text: String) -> Self {
         match text.as_str() {
-            Self::BRING => Self::Bring,
-            Self::NEVER => Self::Never,
+            "bring" => Self::Bring,
+            "never" => Self::Never,
             _ => Self::At(text),
         }
     }
@@ -148,72 +141,62 @@ impl From<String> for Helper {
 impl From<Helper> for String {
     fn from(helper: Helper) -> Self {
         match helper {
-            Helper::Bring => Helper::BRING.to_owned(),
-            Helper::Never => Helper::NEVER.to_owned(),
+            Helper::Bring => "bring".to_owned(),
+            Helper::Never => "never".to_owned(),
             Helper::At(path) => path,
         }
     }
 }
 
-impl Ssh {
-    fn is_default(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
 /// The program that makes the calls.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Via {
+    /// HTTP.
     #[default]
     Http,
     /// Aurora's own command for calls that only administrators may make, and HTTP for the others.
     AuroraAdmin,
 }
 
-impl Via {
-    #[expect(
-        clippy::trivially_copy_pass_by_ref,
-        reason = "the shape that serde calls"
-    )]
-    fn is_http(&self) -> bool {
-        *self == Self::Http
-    }
-}
-
 /// The place of a password.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Password {
     /// In this environment variable.
     Env(String),
-    /// In the first line of this file.
+    /// In the first line of this file, which only its owner can read.
     File(String),
 }
 
 /// A group of hosts.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct Group {
     /// Variables of every host in the group.
     #[serde(default)]
+    #[schemars(with = "BTreeMap<String, raw::Scalar>")]
     pub vars: Vars,
     /// The hosts, in the order in which they are shown.
     pub hosts: Vec<Host>,
 }
 
 /// A host.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct Host {
+    /// Its name, unique in the inventory.
     pub name: HostName,
     /// How it is reached.
     pub reach: Reach,
     /// Variables of this host.
     #[serde(default)]
+    #[schemars(with = "BTreeMap<String, raw::Scalar>")]
     pub vars: Vars,
 }
 
 /// How a host is reached.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Reach {
     /// It is this machine.
@@ -223,27 +206,29 @@ pub enum Reach {
 }
 
 /// The ssh destination of a host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct SshReach {
-    /// The destination for ssh.
+    /// The destination for ssh: `host`, `user@host`, or a name in your ssh configuration.
     pub to: String,
     /// The port, if it is neither 22 nor in the ssh configuration.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "raw::port"
+    )]
+    #[schemars(with = "Option<u64>")]
     pub port: Option<u16>,
-    /// The user that runs everything, through sudo.
+    /// Runs everything as this user, with `sudo -n -u USER`. Without it, as the login user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sudo: Option<String>,
-    /// True if another host of the inventory is intentionally the same machine.
-    #[serde(default, skip_serializing_if = "is_false")]
+    /// True if another host of this inventory is intentionally the same machine.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub same_machine: bool,
 }
 
-#[expect(
-    clippy::trivially_copy_pass_by_ref,
-    reason = "the shape that serde calls"
-)]
-fn is_false(value: &bool) -> bool {
-    !value
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// Returns a value as a text.
@@ -273,7 +258,7 @@ impl Inventory {
     /// Returns a host's variable: its own, or else its group's, or else the cluster's. `name` always exists.
     pub fn host_var(&self, host: &HostName, var: &str) -> Option<Value> {
         if var == "name" {
-            return Some(Value::String(host.0.clone()));
+            return Some(host.as_str().into());
         }
         if host.as_str() == LOCAL {
             return self.vars.get(var).cloned();
@@ -294,14 +279,12 @@ impl Inventory {
 
     /// Returns a variable of all hosts of a group, separated by commas, or `None` if one host does not have it.
     pub fn every_host(&self, group: &str, var: &str) -> Option<Value> {
-        let hosts = self.hosts_of(&GroupName::from(group));
-        let values: Option<Vec<String>> = hosts
+        let hosts = self.hosts_of(&group.into());
+        let values: Vec<String> = hosts
             .iter()
-            .map(|host| Some(scalar_text(&self.host_var(host, var)?)))
-            .collect();
-        values
-            .filter(|values| !values.is_empty())
-            .map(|values| Value::String(values.join(",")))
+            .map(|host| self.host_text(host, var))
+            .collect::<Option<_>>()?;
+        (!values.is_empty()).then(|| values.join(",").into())
     }
 
     /// Returns how many times faster than written a runbook's waits are: 1 on a real cluster. A practice cluster
@@ -345,7 +328,7 @@ impl Inventory {
                 .unwrap_or("none"),
             _ => return self.vars.get(var).cloned(),
         };
-        Some(Value::String(always.to_owned()))
+        Some(always.into())
     }
 }
 
@@ -356,7 +339,7 @@ impl Runbook {
             let mut groups = self.needs.groups.values();
             groups
                 .any(|needs| needs.optional.iter().any(|name| name == var))
-                .then(|| Value::String(String::new()))
+                .then(|| "".into())
         })
     }
 }

@@ -1,38 +1,37 @@
-//! Inventories as their authors write them, in format 1. Their JSON Schema is generated from these types, as in
-//! `runbook::raw`. Other files check the meaning of values.
+//! The parts of an inventory file whose form differs from the `model`, which journals store. The JSON Schema is
+//! generated from these types and the model's: users read their doc comments.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
-use schemars::{JsonSchema, Schema};
-use serde::Deserialize;
-use serde_json::Value;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::{Deserialize, Deserializer};
 
-use crate::text::Text;
+use super::{Api, FlagCommands, Group, Manager, Password, Ssh, model::Vars};
+use crate::{model::GroupName, text::Text};
 
 /// An inventory.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RawInventory {
     /// The format of this file: 1.
-    #[schemars(with = "u64")]
     pub format: u64,
     /// The cluster.
     pub cluster: RawCluster,
     /// How Firstlight uses ssh.
     #[serde(default)]
-    pub ssh: RawSsh,
+    pub ssh: Ssh,
     /// The commands that start, stop and check services.
     #[serde(default)]
     pub services: BTreeMap<String, RawService>,
     /// The firewall of the hosts, if Firstlight may change it during a session.
     pub firewall: Option<RawFirewall>,
     /// Groups of hosts.
-    pub groups: BTreeMap<String, RawGroup>,
+    pub groups: BTreeMap<GroupName, Group>,
 }
 
 /// How to close a port to other machines during a session. The host itself, the hosts of its group and you can always
 /// connect.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RawFirewall {
     /// The program that manages it.
@@ -55,7 +54,7 @@ pub struct RawFirewall {
 }
 
 /// The program that manages a firewall.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RawFirewallManager {
     /// nftables, with a table for the session.
@@ -70,7 +69,7 @@ pub enum RawFirewallManager {
 }
 
 /// A cluster.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RawCluster {
     /// Its name. For Aurora, the name that its schedulers report.
@@ -80,78 +79,23 @@ pub struct RawCluster {
     pub practice: bool,
     /// For Aurora: how to call its schedulers.
     #[serde(default)]
-    pub api: RawApi,
+    pub api: Api,
     /// The place of `user:password` for ZooKeeper's digest scheme. Reading needs it only if nodes are not readable for
     /// everyone.
-    pub zookeeper_auth: Option<RawPassword>,
+    pub zookeeper_auth: Option<Password>,
     /// Variables of the cluster.
     #[serde(default)]
-    pub vars: BTreeMap<String, RawScalar>,
-}
-
-/// How to call the schedulers. Write the place of a password here, never the password.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RawApi {
-    /// `http`, or `aurora_admin` if Kerberos is needed.
-    #[serde(default)]
-    pub via: RawVia,
-    /// User of HTTP Basic. Without it, `~/.netrc` is used.
-    pub user: Option<String>,
-    /// The place of the user's password.
-    pub password: Option<RawPassword>,
-    /// False if `~/.netrc` must not be used.
-    pub netrc: Option<bool>,
-    /// A PEM file with certificate authorities to trust instead of those of your machine.
-    pub ca_file: Option<String>,
-    /// With `aurora_admin`: the program and its first arguments.
-    #[serde(default)]
-    pub command: Vec<String>,
-    /// With `aurora_admin`: its `auth_mechanism`.
-    pub auth_mechanism: Option<String>,
-}
-
-/// How to use ssh. Keys, agents, jump hosts and known hosts come from your own ssh configuration.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RawSsh {
-    /// The configuration file for ssh, instead of your own.
-    pub config: Option<String>,
-    /// The number of connections and commands that begin at the same time, over all hosts: 1 to 64. Without it, 16.
-    pub at_once: Option<u64>,
-    /// The Firstlight binary on the hosts during a session: `bring` copies the running one if it is static, a path is
-    /// a static one on your machine, and `never` copies none. Without it, `bring`.
-    pub helper: Option<String>,
-}
-
-/// The program that makes the calls.
-#[derive(Debug, Clone, Copy, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum RawVia {
-    /// HTTP.
-    #[default]
-    Http,
-    /// Aurora's own command for calls that only administrators may make, and HTTP for the others.
-    AuroraAdmin,
-}
-
-/// The place of a password.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum RawPassword {
-    /// In this environment variable.
-    Env(String),
-    /// In the first line of this file, which only its owner can read.
-    File(String),
+    #[schemars(with = "BTreeMap<String, Scalar>")]
+    pub vars: Vars,
 }
 
 /// A service: its manager and unit, or its commands, each a program with its arguments. Texts can use `cluster.*` and
 /// `host.*`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RawService {
     /// The service manager. With it, `unit` is needed, and the commands are known.
-    pub manager: Option<RawManager>,
+    pub manager: Option<Manager>,
     /// The manager's name for the service.
     pub unit: Option<Text>,
     /// The manager's program with its first arguments, if it is not the usual one.
@@ -169,102 +113,35 @@ pub struct RawService {
     /// Unblocks its start.
     pub release: Option<Vec<Text>>,
     /// Commands for flags that are not in a file (`flags_form: command`).
-    pub flags: Option<RawFlagCommands>,
+    pub flags: Option<FlagCommands>,
     /// A file with the process's id.
     pub pid_file: Option<Text>,
     /// A text in the process's command line, if there is no file with its id.
     pub matches: Option<Text>,
 }
 
-/// Commands for flags that are not in a file.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RawFlagCommands {
-    /// Prints the flags, as `-name=value` words.
-    pub read: Vec<Text>,
-    /// Reads all flags from its standard input, one per line.
-    pub write: Vec<Text>,
-}
+/// The schema of a variable's value.
+pub(super) struct Scalar;
 
-/// The service manager.
-#[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum RawManager {
-    /// systemd: `systemctl`.
-    Systemd,
-    /// Upstart: `initctl`.
-    Upstart,
-    /// LSB start scripts: `service`.
-    Sysv,
-    /// runit: `sv`.
-    Runit,
-    /// supervisord: `supervisorctl`.
-    Supervisor,
-}
-
-/// A group of hosts.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RawGroup {
-    /// Variables of every host in the group.
-    #[serde(default)]
-    pub vars: BTreeMap<String, RawScalar>,
-    /// The hosts, in the order in which they are shown.
-    pub hosts: Vec<RawHostEntry>,
-}
-
-/// A host.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RawHostEntry {
-    /// Its name, unique in the inventory.
-    pub name: String,
-    /// How it is reached.
-    pub reach: RawReach,
-    /// Variables of this host.
-    #[serde(default)]
-    pub vars: BTreeMap<String, RawScalar>,
-}
-
-/// How a host is reached.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum RawReach {
-    /// It is this machine.
-    Local,
-    /// Through the system's OpenSSH.
-    Ssh(RawSshReach),
-}
-
-/// The ssh destination of a host.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RawSshReach {
-    /// The destination for ssh: `host`, `user@host`, or a name in your ssh configuration.
-    pub to: String,
-    /// The port, if it is neither 22 nor in the ssh configuration.
-    pub port: Option<u64>,
-    /// Runs everything as this user, with `sudo -n -u USER`. Without it, as the login user.
-    pub sudo: Option<String>,
-    /// True if another host of this inventory is intentionally the same machine.
-    #[serde(default)]
-    pub same_machine: bool,
-}
-
-/// The value of a variable: a text, a number, or `true` or `false`.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(transparent)]
-pub struct RawScalar(pub Value);
-
-impl JsonSchema for RawScalar {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
+impl JsonSchema for Scalar {
+    fn schema_name() -> Cow<'static, str> {
         "Scalar".into()
     }
 
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> Schema {
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
         schemars::json_schema!({
             "description": "A text, a number, or `true` or `false`.",
             "type": ["string", "number", "boolean"],
         })
     }
+}
+
+/// Reads a number that is too large as 0, so that `check` reports it with its place.
+pub(super) fn at_once<'de, D: Deserializer<'de>>(from: D) -> Result<u8, D::Error> {
+    Ok(u64::deserialize(from)?.try_into().unwrap_or(0))
+}
+
+/// As [`at_once`].
+pub(super) fn port<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u16>, D::Error> {
+    Ok(Option::<u64>::deserialize(from)?.map(|port| port.try_into().unwrap_or(0)))
 }

@@ -1,8 +1,10 @@
 //! Services and their managers: the commands for a service, from the name of its manager and its unit.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
-use crate::text::Text;
+use crate::{problem::DocPath, text::Text};
 
 /// The directory of System V start scripts.
 const SYSV_DIR: &str = "/etc/init.d";
@@ -16,7 +18,7 @@ const UPSTART_DIR: &str = "/etc/init";
 const RUNIT_DIR: &str = "/etc/service";
 
 /// The commands for one service. Texts can use `cluster.*` and `host.*`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct ServiceTemplates {
     pub start: Vec<Text>,
     pub stop: Vec<Text>,
@@ -43,8 +45,9 @@ pub struct ServiceTemplates {
     pub matches: Option<Text>,
 }
 
-/// Commands for flags that are not in a file that can be edited.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// Commands for flags that are not in a file.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields)]
 pub struct FlagCommands {
     /// Prints the flags, as `-name=value` words.
     pub read: Vec<Text>,
@@ -52,31 +55,30 @@ pub struct FlagCommands {
     pub write: Vec<Text>,
 }
 
-/// The service manager of a host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// The service manager.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Manager {
+    /// systemd: `systemctl`.
     Systemd,
+    /// Upstart: `initctl`.
     Upstart,
-    /// LSB start scripts.
+    /// LSB start scripts: `service`.
     Sysv,
+    /// runit: `sv`.
     Runit,
-    /// supervisord.
+    /// supervisord: `supervisorctl`.
     Supervisor,
 }
 
 impl Manager {
     /// Returns the manager's name for a service that is given by its file name.
     pub(super) fn own_name(self, unit: &str) -> &str {
-        let below = |dir: &str| {
-            unit.strip_prefix(dir)
-                .and_then(|name| name.strip_prefix('/'))
-                .unwrap_or(unit)
-        };
+        let below = |dir| unit.strip_prefix(dir)?.strip_prefix('/');
         match self {
-            Self::Upstart => below(UPSTART_DIR).trim_end_matches(".conf"),
-            Self::Sysv => below(SYSV_DIR),
-            Self::Systemd | Self::Runit | Self::Supervisor => unit,
+            Self::Upstart => below(UPSTART_DIR).unwrap_or(unit).trim_end_matches(".conf"),
+            Self::Sysv => below(SYSV_DIR).unwrap_or(unit),
+            _ => unit,
         }
     }
 
@@ -120,37 +122,30 @@ pub struct Managed {
 pub const STALE: &str = "NeedDaemonReload=yes";
 
 impl Managed {
-    fn manager_command(&self, words: &[&str]) -> Vec<Text> {
-        let program = match self.program.as_slice() {
-            [] => vec![Text::from(self.manager.program())],
-            named => named.to_vec(),
-        };
-        program
-            .into_iter()
-            .chain(words.iter().map(|word| Text::from(*word)))
-            .collect()
+    fn command(&self, words: &[&str]) -> Vec<Text> {
+        let mut command = self.program.clone();
+        if command.is_empty() {
+            command.push(self.manager.program().into());
+        }
+        command.extend(words.iter().copied().map(Text::from));
+        command
     }
 
     /// Returns the file that blocks the start, if this manager uses a file.
     pub fn hold_file(&self) -> Option<Text> {
         let (unit, dir) = (self.unit.as_str(), self.dir.as_ref().map(Text::as_str));
-        match self.manager {
-            Manager::Upstart => Some(Text(format!(
-                "{}/{unit}.override",
-                dir.unwrap_or(UPSTART_DIR)
-            ))),
-            Manager::Runit => Some(Text(format!("{}/down", self.runit_directory()))),
+        Some(Text(match self.manager {
+            Manager::Upstart => format!("{}/{unit}.override", dir.unwrap_or(UPSTART_DIR)),
+            Manager::Runit => format!("{}/down", self.runit_directory()),
             Manager::Systemd => {
-                let full = if unit.ends_with(".service") {
-                    unit.to_owned()
-                } else {
-                    format!("{unit}.service")
-                };
-                let dir = dir.unwrap_or(SYSTEMD_DIR);
-                Some(Text(format!("{dir}/{full}.d/zz-firstlight-hold.conf")))
+                let name = unit.strip_suffix(".service").unwrap_or(unit);
+                format!(
+                    "{}/{name}.service.d/zz-firstlight-hold.conf",
+                    dir.unwrap_or(SYSTEMD_DIR)
+                )
             }
-            Manager::Sysv | Manager::Supervisor => None,
-        }
+            Manager::Sysv | Manager::Supervisor => return None,
+        }))
     }
 
     fn runit_directory(&self) -> String {
@@ -166,15 +161,15 @@ impl Managed {
     /// Returns the command that makes the manager read its files again. Empty if it notices changes without a command.
     pub fn reload(&self) -> Vec<Text> {
         match self.manager {
-            Manager::Systemd => self.manager_command(&["daemon-reload"]),
-            Manager::Upstart => self.manager_command(&["reload-configuration"]),
+            Manager::Systemd => self.command(&["daemon-reload"]),
+            Manager::Upstart => self.command(&["reload-configuration"]),
             Manager::Sysv | Manager::Runit | Manager::Supervisor => Vec::new(),
         }
     }
 
     /// Returns the command that shows the manager's version, if the way to block a start depends on it.
     pub fn release(&self) -> Option<Vec<Text>> {
-        (self.manager == Manager::Upstart).then(|| self.manager_command(&["version"]))
+        (self.manager == Manager::Upstart).then(|| self.command(&["version"]))
     }
 
     /// Returns the command that shows whether the manager has read its files since they changed, if it can tell. The
@@ -188,25 +183,21 @@ impl Managed {
             "ExecStart",
             self.unit.as_str(),
         ];
-        (self.manager == Manager::Systemd).then(|| self.manager_command(&asked))
+        (self.manager == Manager::Systemd).then(|| self.command(&asked))
     }
 
     /// Returns all commands for the manager.
     pub fn templates(self) -> ServiceTemplates {
-        let unit = match self.manager {
-            // `sv` always reads a name with a slash as a path, and ignores SVDIR for it.
-            Manager::Runit => self.runit_directory(),
-            Manager::Systemd | Manager::Upstart | Manager::Sysv | Manager::Supervisor => {
-                self.unit.0.clone()
-            }
+        let unit = self.unit.as_str();
+        let mut templates = ServiceTemplates {
+            start: self.verb("start"),
+            stop: self.verb("stop"),
+            status: self.verb("status"),
+            ..ServiceTemplates::default()
         };
-        let unit = unit.as_str();
-        let none = Vec::new;
-        let [start, stop, status, hold, release] = match self.manager {
-            Manager::Systemd => [
-                self.manager_command(&["start", unit]),
-                self.manager_command(&["stop", unit]),
-                self.manager_command(&[
+        match self.manager {
+            Manager::Systemd => {
+                templates.status = self.command(&[
                     "show",
                     "-p",
                     "LoadState",
@@ -219,71 +210,76 @@ impl Managed {
                     "-p",
                     "AssertResult",
                     unit,
-                ]),
-                none(),
-                none(),
-            ],
-            Manager::Upstart => [
-                self.manager_command(&["start", unit]),
-                self.manager_command(&["stop", unit]),
-                self.manager_command(&["status", unit]),
-                none(),
-                none(),
-            ],
-            Manager::Sysv => [
-                self.manager_command(&[unit, "start"]),
-                self.manager_command(&[unit, "stop"]),
-                self.manager_command(&[unit, "status"]),
-                none(),
-                none(),
-            ],
-            Manager::Runit => [
-                self.manager_command(&["-w", SV_WAIT_SECS, "start", unit]),
-                self.manager_command(&["-w", SV_WAIT_SECS, "stop", unit]),
-                self.manager_command(&["status", unit]),
-                self.manager_command(&["-w", SV_WAIT_SECS, "stop", unit]),
-                none(),
-            ],
-            Manager::Supervisor => [
-                self.manager_command(&["start", unit]),
-                self.manager_command(&["stop", unit]),
-                self.manager_command(&["status", unit]),
-                none(),
-                none(),
-            ],
-        };
-        let managed = Some(self);
-        ServiceTemplates {
-            start,
-            stop,
-            status,
-            hold,
-            release,
-            managed,
-            flags: None,
-            pid_file: None,
-            matches: None,
+                ]);
+            }
+            Manager::Runit => templates.hold = templates.stop.clone(),
+            _ => {}
+        }
+        templates.managed = Some(self);
+        templates
+    }
+
+    /// Returns the manager's command `start`, `stop` or `status` for the service.
+    fn verb(&self, verb: &str) -> Vec<Text> {
+        match self.manager {
+            Manager::Sysv => self.command(&[&self.unit.0, verb]),
+            // `sv` always reads a name with a slash as a path, and ignores SVDIR for it.
+            Manager::Runit if verb == "status" => self.command(&[verb, &self.runit_directory()]),
+            Manager::Runit => self.command(&["-w", SV_WAIT_SECS, verb, &self.runit_directory()]),
+            _ => self.command(&[verb, &self.unit.0]),
         }
     }
 }
 
 impl ServiceTemplates {
+    /// True if `hold` and `release` come from the manager, and not from the inventory.
+    fn manager_holds(&self) -> bool {
+        let usual = self.managed.clone().map(Managed::templates);
+        usual.is_some_and(|usual| usual.hold == self.hold && usual.release == self.release)
+    }
+
     /// Returns the value that an inventory has for it.
-    pub fn written(&self) -> serde_json::Value {
-        let mut value = serde_json::to_value(self).unwrap_or_default();
-        if let (Some(map), Some(managed)) = (value.as_object_mut(), &self.managed) {
-            let own = managed.clone().templates();
+    pub fn written(&self) -> Value {
+        let mut value = json!(self);
+        if let (Some(map), Value::Object(managed)) = (value.as_object_mut(), json!(self.managed)) {
             for key in ["start", "stop", "status", "managed"] {
                 map.remove(key);
             }
-            if own.hold == self.hold && own.release == self.release {
+            if self.manager_holds() {
                 map.remove("hold");
                 map.remove("release");
             }
-            if let Ok(serde_json::Value::Object(own)) = serde_json::to_value(managed) {
-                map.extend(own);
-            }
+            map.extend(managed);
         }
         value
+    }
+
+    /// Returns every text that an inventory has for the service at `path`, with its own path.
+    pub(super) fn texts(&self, path: &DocPath) -> Vec<(DocPath, &Text)> {
+        let mut texts = Vec::new();
+        texts.extend(
+            self.pid_file
+                .iter()
+                .map(|text| (path.key("pid_file"), text)),
+        );
+        texts.extend(self.matches.iter().map(|text| (path.key("matches"), text)));
+        if let Some(managed) = &self.managed {
+            texts.push((path.key("unit"), &managed.unit));
+            texts.extend(managed.dir.iter().map(|text| (path.key("dir"), text)));
+            texts.extend(path.list("program", &managed.program));
+        } else {
+            texts.extend(path.list("start", &self.start));
+            texts.extend(path.list("stop", &self.stop));
+            texts.extend(path.list("status", &self.status));
+        }
+        if !self.manager_holds() {
+            texts.extend(path.list("hold", &self.hold));
+            texts.extend(path.list("release", &self.release));
+        }
+        if let Some(flags) = &self.flags {
+            texts.extend(path.key("flags").list("read", &flags.read));
+            texts.extend(path.key("flags").list("write", &flags.write));
+        }
+        texts
     }
 }

@@ -8,9 +8,8 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::DeserializeOwned;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
 use super::{Kind, Spec};
 use crate::text::Text;
@@ -30,27 +29,22 @@ inventory_registry::collect!(Catalog);
 pub struct KindType {
     /// The word for it in a runbook.
     pub name: &'static str,
-    purpose: &'static str,
     /// The system that it is made for, or `None` for a general kind.
     pub system: Option<&'static str>,
     id: TypeId,
     pub(super) from_json: fn(Value) -> serde_json::Result<Arc<dyn Spec>>,
-    schema: fn(&mut SchemaGenerator) -> Schema,
 }
 
 impl KindType {
-    pub const fn of<S: Spec + DeserializeOwned + JsonSchema>(
+    pub const fn of<S: Spec + DeserializeOwned>(
         name: &'static str,
-        purpose: &'static str,
         system: Option<&'static str>,
     ) -> Self {
         Self {
             name,
-            purpose,
             system,
             id: TypeId::of::<S>(),
             from_json: |fields| Ok(Arc::new(serde_json::from_value::<S>(fields)?)),
-            schema: SchemaGenerator::subschema_for::<S>,
         }
     }
 }
@@ -75,16 +69,5 @@ impl Catalog {
             let name = std::any::type_name::<S>();
             unreachable!("add {name} to the list in src/actions/kinds/mod.rs")
         })
-    }
-
-    /// Returns the schema of each kind, by its name.
-    pub(crate) fn schemas(&self, generator: &mut SchemaGenerator) -> Map<String, Value> {
-        let mut schemas = Map::new();
-        for kind in self.kinds {
-            let mut schema = Map::from_iter([("description".to_owned(), json!(kind.purpose))]);
-            schema.extend((kind.schema)(generator).ensure_object().clone());
-            schemas.insert(kind.name.to_owned(), Value::Object(schema));
-        }
-        schemas
     }
 }

@@ -5,31 +5,30 @@ use std::fmt::Write as _;
 
 use serde_json::{Map, Value};
 
-use super::{
-    kind::{KindType, catalog},
-    schema::runbook_schema,
-};
+use firstlight::runbook::kind::{KindType, catalog};
+
+use crate::runbook_schema::{committed, runbook};
 
 /// The parts of a runbook, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[
-    ("RawPhase", "A phase (`phases`)"),
-    ("RawStep", "A step (`steps`)"),
-    ("RawInput", "A question (`inputs`)"),
-    ("RawWholeChoice", "An answer of a choice (`choices`)"),
-    ("RawDecision", "A decision (`decision`)"),
-    ("RawCondition", "A condition (`when`)"),
+    ("Phase", "A phase (`phases`)"),
+    ("Step", "A step (`steps`)"),
+    ("Input", "A question (`inputs`)"),
+    ("Choice", "An answer of a choice (`choices`)"),
+    ("Decision", "A decision (`decision`)"),
+    ("Condition", "A condition (`when`)"),
     (
-        "RawGroupNeeds",
+        "GroupNeeds",
         "A group that the inventory must have (`needs.groups`)",
     ),
-    ("RawEnd", "An early end (`ends`)"),
-    ("RawInDoubt", "An unknown result (`in_doubt`)"),
-    ("RawClock", "A clock (`clocks`)"),
+    ("End", "An early end (`ends`)"),
+    ("InDoubt", "An unknown result (`in_doubt`)"),
+    ("Clock", "A clock (`clocks`)"),
 ];
 /// The keys next to the kind in an entry of `do` and of `gates`.
 const ENTRIES: &[(&str, &str)] = &[
-    ("RawAction", "An entry of `do`"),
-    ("RawGate", "An entry of `gates`"),
+    ("Action", "An entry of `do`"),
+    ("Gate", "An entry of `gates`"),
 ];
 
 const HEAD: &str = "# Reference: every key and kind of a runbook
@@ -38,9 +37,12 @@ const HEAD: &str = "# Reference: every key and kind of a runbook
                     optional unless it is marked *needed*.
 ";
 
-/// The page.
-pub fn page() -> String {
-    let schema = runbook_schema();
+#[test]
+fn the_reference_is_that_of_the_types() {
+    committed("assets/manual/kinds.md", &page(&runbook()));
+}
+
+fn page(schema: &Value) -> String {
     let mut page = Page {
         root: schema,
         text: HEAD.to_owned(),
@@ -96,7 +98,7 @@ impl<'a> Page<'a> {
             Some(system) => self.line(&format!("\n## Kinds for {system}")),
             None => self.line("\n## Kinds"),
         }
-        let action = properties(self.definition("RawAction"));
+        let action = properties(self.definition("Action"));
         for KindType { name, .. } in kinds {
             let Some(schema) = action.and_then(|kinds| kinds.get(*name)) else {
                 continue;

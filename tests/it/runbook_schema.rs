@@ -1,0 +1,129 @@
+//! Generates the JSON Schemas of runbooks and inventories from their types. The program only reads the committed files.
+//!
+//! One thing differs from the derived schema: `null` is not allowed. A key without a value is nearly always a mistake.
+
+use std::{fs, path::Path};
+
+use firstlight::{
+    actions::kinds,
+    inventory::raw::RawInventory,
+    runbook::{model::Runbook, schema::schema_file},
+};
+use schemars::{
+    JsonSchema, Schema, SchemaGenerator, generate::SchemaSettings, transform::transform_subschemas,
+};
+use serde_json::{Map, Value, json};
+
+#[test]
+fn the_committed_schemas_are_those_of_the_types() {
+    committed("assets/runbook.schema.json", &schema_file(&runbook()));
+    committed("assets/inventory.schema.json", &schema_file(&inventory()));
+}
+
+/// Compares a file of the repository with a text. With `FIRSTLIGHT_BLESS` set, writes it first.
+pub fn committed(file: &str, text: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
+    if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
+        fs::write(&path, text).unwrap();
+    }
+    let is_same = fs::read_to_string(&path).unwrap_or_default() == text;
+    assert!(is_same, "{file} is old; FIRSTLIGHT_BLESS=1 writes it");
+}
+
+pub fn runbook() -> Value {
+    let mut generator = generator();
+    // The model comes first, so that its types keep their names if a kind has the same.
+    Runbook::json_schema(&mut generator);
+    let kinds = kinds::schemas(&mut generator);
+    let mut schema = generator.into_root_schema_for::<Runbook>().to_value();
+
+    // `runbook` does not know the kinds.
+    for entry in ["Action", "Gate", "Undoing", "Check"] {
+        let entry = &mut schema["$defs"][entry];
+        let mut properties = Map::new();
+        for (name, purpose, fields) in &kinds {
+            let mut kind = Map::from_iter([("description".to_owned(), json!(purpose))]);
+            kind.extend(fields.as_object().unwrap().clone());
+            properties.insert((*name).to_owned(), kind.into());
+        }
+        properties.extend(entry["properties"].as_object().cloned().unwrap_or_default());
+        entry["properties"] = properties.into();
+        entry["oneOf"] = kinds
+            .iter()
+            .map(|(name, ..)| json!({ "required": [name] }))
+            .collect();
+    }
+
+    // These keys are read before the model is parsed, and are not part of it.
+    let format = json!({ "type": "integer", "format": "uint64", "minimum": 0, "description": "The format of this file: 1." });
+    insert_before(&mut schema, "id", "format", format);
+    schema["required"]
+        .as_array_mut()
+        .unwrap()
+        .insert(0, json!("format"));
+    let checks = json!({
+        "type": "object",
+        "additionalProperties": { "type": "array", "items": { "$ref": "#/$defs/Gate" } },
+        "description": "Gates for several steps, by name. `checks: [NAME]` in a step adds them to its own gates.",
+    });
+    insert_before(&mut schema, "scripts", "checks", checks);
+    let checks = json!({
+        "type": "array",
+        "items": { "type": "string" },
+        "description": "Names of the runbook's `checks`. They are added after the step's own gates.",
+    });
+    insert_before(&mut schema["$defs"]["Step"], "undo", "checks", checks);
+
+    // serde needs a form without a tag last. Messages and the manual name the usual forms first.
+    for (name, position) in [("Target", 0), ("Undo", 1)] {
+        schema["$defs"][name]["anyOf"].as_array_mut().unwrap()[position..].rotate_right(1);
+    }
+    finish(schema, "Firstlight runbook, format 1")
+}
+
+fn inventory() -> Value {
+    let schema = generator().into_root_schema_for::<RawInventory>();
+    finish(schema.to_value(), "Firstlight inventory, format 1")
+}
+
+fn generator() -> SchemaGenerator {
+    SchemaSettings::draft2020_12().into_generator()
+}
+
+fn insert_before(schema: &mut Value, next: &str, key: &str, property: Value) {
+    let properties = schema["properties"].as_object_mut().unwrap();
+    let at = properties.keys().position(|key| key == next).unwrap();
+    properties.shift_insert(at, key.to_owned(), property);
+}
+
+fn finish(mut schema: Value, title: &str) -> Value {
+    no_null((&mut schema).try_into().unwrap());
+    schema["title"] = json!(title);
+    schema["properties"]["format"]["const"] = json!(1);
+    schema
+}
+
+fn no_null(schema: &mut Schema) {
+    // The descriptions name the defaults. The generated ones are `null` for most keys.
+    schema.remove("default");
+    if let Some(Value::Array(types)) = schema.get_mut("type") {
+        types.retain(|name| name != "null");
+        if let [only] = types.as_slice() {
+            let only = only.clone();
+            schema.insert("type".to_owned(), only);
+        }
+    }
+    if let Some(Value::Array(branches)) = schema.get_mut("anyOf") {
+        branches.retain(|branch| branch.get("type").is_none_or(|name| name != "null"));
+        if let [Value::Object(only)] = branches.as_slice() {
+            let only = only.clone();
+            schema.remove("anyOf");
+            for (key, value) in only {
+                if schema.get(&key).is_none() {
+                    schema.insert(key, value);
+                }
+            }
+        }
+    }
+    transform_subschemas(&mut no_null, schema);
+}
