@@ -37,15 +37,21 @@ pub(super) fn insert_shared(runbook: &mut Value, checker: &mut Checker<'_>) {
             );
         }
     }
-    if let Some(phases) = runbook.get_mut("phases") {
-        Shared {
-            checks,
-            commands,
-            scripts,
-            checker,
+    let mut shared = Shared { checks, commands, scripts, checker };
+    for (path, phase) in entries(runbook, &root, "phases") {
+        for (path, step) in entries(phase, &path, "steps") {
+            if let Value::Object(step) = step {
+                shared.insert_gates(step, &path);
+            }
+            shared.walk(step, &path);
         }
-        .walk(phases, &root.key("phases"));
     }
+}
+
+/// Returns the entries of the list at `key`, each with its path.
+fn entries<'v>(map: &'v mut Value, path: &DocPath, key: &str) -> Vec<(DocPath, &'v mut Value)> {
+    let list = map.get_mut(key).and_then(Value::as_array_mut);
+    path.list(key, list.into_iter().flatten())
 }
 
 impl Shared<'_, '_> {
@@ -57,7 +63,6 @@ impl Shared<'_, '_> {
                 }
             }
             Value::Object(map) => {
-                self.insert_gates(map, path);
                 for (key, value) in map {
                     let path = path.key(key);
                     match value {

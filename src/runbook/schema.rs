@@ -1,7 +1,7 @@
 //! The JSON Schemas of runbooks and inventories. Editors use them, and every document is checked against them.
 //!
 //! The program only reads the files in `assets`, so that it needs no code that generates schemas.
-//! `tests/it/runbook_schema.rs` generates them from the types: after a change, run it with `FIRSTLIGHT_BLESS=1`.
+//! `tests/it/schemas.rs` generates them from the types: after a change, run it with `FIRSTLIGHT_BLESS=1`.
 
 use std::sync::LazyLock;
 
@@ -24,9 +24,4 @@ pub fn inventory_schema() -> &'static Value {
 fn parse(file: &str) -> Value {
     serde_json::from_str(file)
         .unwrap_or_else(|error| unreachable!("a schema in `assets` is not JSON: {error}"))
-}
-
-/// Returns the text of a schema file: formatted JSON that ends with a line break.
-pub fn schema_file(schema: &Value) -> String {
-    format!("{schema:#}\n")
 }

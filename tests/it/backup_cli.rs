@@ -517,32 +517,6 @@ fn two_backups_are_compared() {
     );
 }
 
-#[test]
-fn the_committed_schemas_of_backups_are_those_of_the_types() {
-    for (name, schema) in [
-        ("backup", report_schema()),
-        ("backup-list", list_schema()),
-        ("backup-diff", diff_schema()),
-    ] {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("assets/{name}.schema.json"));
-        let printed = Command::new(env!("CARGO_BIN_EXE_firstlight"))
-            .args(["schema", name])
-            .output()
-            .unwrap();
-        let text = format!("{:#}\n", schema.to_value());
-        assert_eq!(String::from_utf8(printed.stdout).unwrap(), text);
-        if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {
-            std::fs::write(&path, &text).unwrap();
-        }
-        let same = std::fs::read_to_string(&path).unwrap_or_default() == text;
-        assert!(
-            same,
-            "{} is old; `firstlight schema {name}` says what it should be",
-            path.display()
-        );
-    }
-}
-
 fn compared(before: &Snapshot, after: &Snapshot) -> BackupDiff {
     let before = Before::read(encode_snapshot(before).as_slice()).unwrap();
     diff(&before, encode_snapshot(after).as_slice()).unwrap()

@@ -876,16 +876,8 @@ fn a_log_begins_beyond_what_is_left_of_an_older_one() {
 }
 
 #[test]
-fn the_committed_schema_is_that_of_the_types_and_holds_for_what_is_printed() {
+fn the_schema_holds_for_what_is_printed() {
     let printed = stdout(&run(&["schema", "log"]));
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/log.schema.json");
-    let committed = fs::read_to_string(&path).unwrap_or_default();
-    assert_eq!(
-        committed,
-        printed,
-        "write what `firstlight schema log` prints to {}",
-        path.display()
-    );
     let schema: Value = serde_json::from_str(&printed).unwrap();
     let below = tempfile::tempdir().unwrap();
     let good = lay(below.path(), "aurora-log/aurora-healthy/r1");

@@ -96,10 +96,7 @@ fn exit_codes_and_pages_say_what_the_logs_say() {
         .output()
         .unwrap();
     let printed: Value = serde_json::from_slice(&printed.stdout).unwrap();
-    assert_eq!(
-        printed, committed,
-        "write what `firstlight schema log-scan` prints to assets/log-scan.schema.json"
-    );
+    assert_eq!(printed, committed);
 }
 
 /// Each log of a group is a file of its own; a line comes a second after the one before.

@@ -65,7 +65,7 @@ mod report;
 mod report_since;
 mod runbook;
 mod runbook_reference;
-mod runbook_schema;
+mod schemas;
 mod runbook_templates;
 mod screen;
 mod secrets;

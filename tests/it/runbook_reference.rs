@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use firstlight::runbook::kind::{KindType, catalog};
 
-use crate::runbook_schema::{committed, runbook};
+use crate::schemas::{committed, runbook};
 
 /// The parts of a runbook, in the order in which readers see them, by the names of their types.
 const PARTS: &[(&str, &str)] = &[

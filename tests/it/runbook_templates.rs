@@ -311,3 +311,16 @@ phases:
         (Some(3), "x y|{1}|{2}|\u{fc}|")
     );
 }
+
+/// Only a step's own key `checks` names shared gates.
+#[test]
+fn a_header_may_be_called_checks() {
+    let text = "{ format: 1, id: own, title: t, summary: s, phases: [{ id: p, title: t, steps: [{ id: s, title: t, why: w, \
+                expect: e, by_hand: b, danger: reads, \
+                gates: [{ http: { url: 'http://localhost/', headers: { checks: all } } }] }] }] }";
+    let runbook = load_runbook("own.yaml", text.as_bytes()).unwrap();
+    let Typed::Http(http) = typed(&runbook.phases[0].steps[0].gates[0].kind) else {
+        panic!("not a request");
+    };
+    assert_eq!(http.headers["checks"].as_str(), "all");
+}

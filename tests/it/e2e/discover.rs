@@ -615,10 +615,7 @@ fn the_schema_of_a_check_up_is_the_committed_one() {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/doctor.schema.json");
     let printed = Rig::bare().run(&["schema", "doctor"]).expect(0).out;
     let committed = fs::read_to_string(path).unwrap_or_default();
-    assert!(
-        printed == committed,
-        "write what `firstlight schema doctor` prints to assets/doctor.schema.json"
-    );
+    assert_eq!(printed, committed);
 }
 
 /// A manager that ends with the test, its service first.

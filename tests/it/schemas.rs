@@ -1,23 +1,29 @@
-//! Generates the JSON Schemas of runbooks and inventories from their types. The program only reads the committed files.
+//! Generates the JSON Schemas in `assets` from their types. The program only reads the committed files.
 //!
-//! One thing differs from the derived schema: `null` is not allowed. A key without a value is nearly always a mistake.
+//! For runbooks and inventories, one thing differs from the derived schema: `null` is not allowed. A key without a value is nearly always a mistake.
 
 use std::{fs, path::Path};
 
-use firstlight::{
-    actions::kinds,
-    inventory::raw::RawInventory,
-    runbook::{model::Runbook, schema::schema_file},
-};
-use schemars::{
-    JsonSchema, Schema, SchemaGenerator, generate::SchemaSettings, transform::transform_subschemas,
-};
+use schemars::{JsonSchema, Schema, SchemaGenerator, generate::SchemaSettings, transform::transform_subschemas};
 use serde_json::{Map, Value, json};
+
+use firstlight::{actions::kinds, inventory::raw::RawInventory, runbook::model::Runbook, impact, backups, cli::log, discovery::check_up_schema};
 
 #[test]
 fn the_committed_schemas_are_those_of_the_types() {
-    committed("assets/runbook.schema.json", &schema_file(&runbook()));
-    committed("assets/inventory.schema.json", &schema_file(&inventory()));
+    for (name, schema) in [
+        ("runbook", runbook()),
+        ("inventory", inventory()),
+        ("impact", impact::schema().clone()),
+        ("backup", backups::report_schema().into()),
+        ("backup-list", backups::list_schema().into()),
+        ("backup-diff", backups::diff_schema().into()),
+        ("doctor", check_up_schema().into()),
+        ("log", log::schema().into()),
+        ("log-scan", log::scan_schema().into()),
+    ] {
+        committed(&format!("assets/{name}.schema.json"), &format!("{schema:#}\n"));
+    }
 }
 
 /// Compares a file of the repository with a text. With `FIRSTLIGHT_BLESS` set, writes it first.
