@@ -33,20 +33,14 @@ pub type OnActivity = Arc<dyn Fn(&State, Activity) + Send + Sync>;
 
 /// Returns the help pages that are open. One can cover another.
 pub(super) fn open_pages(ui: &UiState) -> Vec<Activity> {
-    let dialog = ui.dialog.as_ref().and_then(|dialog| match dialog.kind {
-        DialogKind::Help(_) => Some(Activity::Keys),
-        DialogKind::Evidence(_) => Some(Activity::Evidence),
-        DialogKind::Manual(_) => Some(Activity::ByHand),
-        DialogKind::Preview(_) => Some(Activity::Preview),
+    let mut pages = Vec::from_iter(match ui.dialog_kind() {
+        Some(DialogKind::Help(_)) => Some(Activity::Keys),
+        Some(DialogKind::Evidence(_)) => Some(Activity::Evidence),
+        Some(DialogKind::Manual(_)) => Some(Activity::ByHand),
+        Some(DialogKind::Preview(_)) => Some(Activity::Preview),
         _ => None,
     });
-    let table = ui.table.as_ref().filter(|table| table.open);
-    [
-        dialog,
-        table.map(|_| Activity::Table),
-        ui.long.then_some(Activity::Details),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+    pages.extend(ui.open_table().map(|_| Activity::Table));
+    pages.extend(ui.long.then_some(Activity::Details));
+    pages
 }

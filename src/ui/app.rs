@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use super::{
     act::{self, LEAVE_ASK, Pressed, Request, World},
     activity::{self, Activity, OnActivity},
-    decide,
+    background, decide,
     dialog::{NewInventory, Preview},
     input::Input,
     rows::{self, Loaded},
@@ -28,7 +28,7 @@ use super::{
     title, touch,
     ui_state::{Facts, UiState},
     view::{self, Info, Scene},
-    wake::{Remote, Wake, Wakes},
+    wake::{Remote, Wake, Wakes, spawn},
 };
 use ::text::table::Table;
 use ::text::units::Stamp;
@@ -52,6 +52,8 @@ const OUTPUT_LOOK: Duration = Duration::from_millis(100);
 const QUICK: Duration = Duration::from_millis(100);
 /// A key that repeats within this time is being held.
 const HELD: Duration = Duration::from_millis(150);
+
+const BELL: &str = "\u{7}";
 
 /// How the wizard ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -148,10 +150,10 @@ impl TuiOptions {
 /// Runs the wizard on the calling thread, which owns the terminal until this returns. Use a separate thread, not one
 /// of the async runtime: this blocks, possibly for ever if nobody reads the terminal.
 pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
-    let TuiOptions { wakes, .. } = &options;
-    let remote = wakes.remote.clone();
+    let remote = options.wakes.remote.clone();
     let mut app = App::new(handle, options)?;
-    if app.options.ask_colours && app.screen.ask_background().is_err() || app.draw().is_err() {
+    if app.options.ask_colours && app.screen.send(background::QUERY).is_err() || app.draw().is_err()
+    {
         return Ok(TuiEnd::TerminalLost);
     }
     watch_snapshots(app.snapshots.clone(), remote)?;
@@ -160,15 +162,15 @@ pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
     };
     // If the terminal breaks after the first frame, it is gone.
     let end = app.serve().unwrap_or(TuiEnd::TerminalLost);
-    match end {
-        TuiEnd::Left | TuiEnd::Mended | TuiEnd::Over => input.stop(),
-        TuiEnd::TerminalLost => input.abandon(),
-    }
+    input.stop(end == TuiEnd::TerminalLost);
     let writes = matches!(app.snapshot.health, Health::Writing);
     drop(app);
     // The terminal is back, and silent until the hosts have answered.
     if writes && matches!(end, TuiEnd::Left | TuiEnd::Over) {
-        drop(writeln!(io::stderr(), "{}", text::LEFT));
+        drop(writeln!(
+            io::stderr(),
+            "firstlight: leaving, after saving the session record on the hosts. If a host does not answer, this takes up to 30s."
+        ));
     }
     Ok(end)
 }
@@ -257,12 +259,10 @@ impl App {
             }
             let since = self.drawn.elapsed();
             if self.dirty && (self.urgent || since >= FRAME) || since >= self.tick() {
-                if self.draw().is_err() {
-                    return Ok(TuiEnd::TerminalLost);
-                }
-                continue;
+                self.draw()?;
+            } else {
+                self.wait(since)?;
             }
-            self.wait(since)?;
         }
     }
 
@@ -281,7 +281,7 @@ impl App {
             .filter(|one| one.answers_again())
             .count();
         if back > self.back && state.is_over() {
-            drop(self.screen.ring());
+            drop(self.screen.send(BELL));
             // The top of the last page says what to do about this host.
             self.ui.scroll = 0;
         }
@@ -293,7 +293,7 @@ impl App {
                 self.works = None;
                 if since.elapsed() >= LONG {
                     // If the terminal is gone, the next frame notices it.
-                    drop(self.screen.ring());
+                    drop(self.screen.send(BELL));
                 }
             }
             Some(_) | None => {}
@@ -314,97 +314,88 @@ impl App {
             self.take(wake)?;
         }
         // If a key opened a dialog, draw it before the next key is handled.
-        while self.end.is_none() && !self.urgent {
-            let Ok(wake) = self.options.wakes.receiver.try_recv() else {
-                break;
-            };
+        while self.end.is_none()
+            && !self.urgent
+            && let Ok(wake) = self.options.wakes.receiver.try_recv()
+        {
             self.take(wake)?;
         }
         self.take_flags()?;
-        let leader = self.board.get();
-        if leader != self.leader {
-            self.leader = leader;
-            self.dirty = true;
-        }
-        let output = self.output.len();
-        if output != self.output_seen {
-            self.output_seen = output;
-            self.dirty = true;
-        }
+        let (leader, output) = (self.board.get(), self.output.len());
+        self.dirty |= leader != self.leader || output != self.output_seen;
+        (self.leader, self.output_seen) = (leader, output);
         Ok(())
     }
 
     fn take(&mut self, wake: Wake) -> io::Result<()> {
+        let were_open = activity::open_pages(&self.ui);
+        let mut todo = Vec::new();
         match wake {
             Wake::Key(event, read) => {
-                let again = self
-                    .last_key
+                let last = self.last_key.replace((event.code, read));
+                let held = last
                     .is_some_and(|(code, at)| code == event.code && read.saturating_sub(at) < HELD);
-                self.last_key = Some((event.code, read));
-                let pressed = Pressed {
-                    event,
-                    read,
-                    held: again,
-                };
-                self.on_screen(|world, ui| act::key(world, ui, pressed))?;
+                todo = self.with_ui(|world, ui| act::key(world, ui, Pressed { event, read, held }));
             }
             Wake::Mouse(event, read) => {
-                self.on_screen(|world, ui| touch::mouse(world, ui, event, read))?;
+                todo = self.with_ui(|world, ui| touch::mouse(world, ui, event, read));
             }
-            Wake::Paste(text) => self.shown(|world, ui| act::paste(world, ui, &text)),
+            Wake::Paste(text) => self.with_ui(|world, ui| act::paste(world, ui, &text)),
+            Wake::Loaded(number, result) => {
+                self.with_ui(|world, ui| rows::loaded(world, ui, number, result));
+            }
+            Wake::Preview(number, lines) => Preview::arrived(&mut self.ui, number, lines),
+            Wake::NewInventory(number, result) => {
+                NewInventory::arrived(&mut self.ui, number, result);
+            }
+            Wake::Answered(number, answer) if number != LEAVE_ASK => {
+                if matches!(answer, Err(Refusal::WrongPhrase { .. })) {
+                    self.report(Activity::MistypedPhrase);
+                }
+                act::answered(&mut self.ui, number, answer);
+                // The answer may let confirmed steps continue.
+                self.with_ui(decide::run_confirmed);
+                todo = std::mem::take(&mut self.ui.requests);
+            }
+            other => {
+                self.take_from_outside(other);
+                return Ok(());
+            }
+        }
+        for page in activity::open_pages(&self.ui) {
+            if !were_open.contains(&page) {
+                self.report(page);
+            }
+        }
+        (self.dirty, self.urgent) = (true, true);
+        self.perform(todo)
+    }
+
+    /// Handles the events that need no frame at once.
+    fn take_from_outside(&mut self, wake: Wake) {
+        match wake {
             // Draw every cell: the terminal may have cut the text while its size changed, even if the size is the same
             // again.
             Wake::Resize => {
                 self.dirty = true;
                 self.screen.forget();
             }
-            Wake::Loaded(number, result) => {
-                self.shown(|world, ui| rows::loaded(world, ui, number, result));
-            }
-            Wake::Preview(number, lines) => {
-                self.shown(|_, ui| Preview::arrived(ui, number, lines));
-            }
-            Wake::NewInventory(number, result) => {
-                self.shown(|_, ui| NewInventory::arrived(ui, number, result));
-            }
-            Wake::Answered(LEAVE_ASK, _) => self.finish(),
-            Wake::Answered(number, answer) => {
-                if matches!(answer, Err(Refusal::WrongPhrase { .. })) {
-                    self.report(Activity::MistypedPhrase);
-                }
-                self.on_screen(|world, ui| {
-                    act::answered(ui, number, answer);
-                    // The answer may let confirmed steps continue.
-                    decide::run_confirmed(world, ui)
-                })?;
-            }
             Wake::Background(colours) if self.options.ask_colours => {
                 self.options.theme.colours = colours;
                 self.dirty = true;
             }
-            Wake::Background(_) | Wake::Flags => {}
+            Wake::Answered(LEAVE_ASK, _) => self.finish(),
             Wake::Lost => self.end = Some(TuiEnd::TerminalLost),
+            _ => {}
         }
-        Ok(())
     }
 
-    /// Changes the screen, and executes the requests that follow. The next frame comes at once.
-    fn on_screen(
-        &mut self,
-        change: impl FnOnce(World<'_>, &mut UiState) -> Vec<Request>,
-    ) -> io::Result<()> {
+    /// Changes the state of the screen.
+    fn with_ui<T>(&mut self, change: impl FnOnce(World<'_>, &mut UiState) -> T) -> T {
         let mut ui = std::mem::take(&mut self.ui);
-        let were_open = activity::open_pages(&ui);
-        let todo = change(self.world(), &mut ui);
-        for page in activity::open_pages(&ui) {
-            if !were_open.contains(&page) {
-                self.report(page);
-            }
-        }
+        let result = change(self.world(), &mut ui);
         self.ui = ui;
-        self.dirty = true;
-        self.urgent = true;
-        self.perform(todo)
+        result
     }
 
     fn report(&self, activity: Activity) {
@@ -413,24 +404,14 @@ impl App {
         }
     }
 
-    /// Changes the screen if no requests can follow.
-    fn shown(&mut self, change: impl FnOnce(World<'_>, &mut UiState)) {
-        let mut ui = std::mem::take(&mut self.ui);
-        change(self.world(), &mut ui);
-        self.ui = ui;
-        self.dirty = true;
-        self.urgent = true;
-    }
-
     fn take_flags(&mut self) -> io::Result<()> {
         let flagged = self.remote().take_flags();
-        if flagged.quit.is_some() {
+        if flagged.quit {
             self.finish();
         }
         if flagged.continued {
             self.screen.retake()?;
-            self.dirty = true;
-            self.urgent = true;
+            (self.dirty, self.urgent) = (true, true);
         }
         if flagged.changed {
             self.take_changes();
@@ -440,122 +421,83 @@ impl App {
 
     fn take_changes(&mut self) {
         self.snapshot = self.snapshots.borrow_and_update().clone();
-        let mut ui = std::mem::take(&mut self.ui);
-        let todo = act::changed(self.world(), &mut ui);
-        self.ui = ui;
+        let todo = self.with_ui(act::changed);
         self.notice();
         self.dirty = true;
         drop(self.perform(todo));
     }
 
     fn perform(&mut self, todo: Vec<Request>) -> io::Result<()> {
-        for one in todo {
-            match one {
-                Request::Ask(number, Command::SeenTo { host, how }) => {
-                    self.look_and_ask(number, host, how)?;
-                }
-                Request::Ask(number, command) => {
-                    if self.asks.send((number, command)).is_err() {
-                        self.finish();
+        todo.into_iter()
+            .try_for_each(|request| self.perform_one(request))
+    }
+
+    /// Slow requests run on their own threads, so that the screen does not freeze. The wizard may have ended when they
+    /// send their results.
+    fn perform_one(&mut self, request: Request) -> io::Result<()> {
+        let (sender, state) = (self.remote().sender(), Arc::clone(&self.snapshot.state));
+        match request {
+            // Check the host first: it counts as repaired only if nothing is left to do there.
+            Request::Ask(number, Command::SeenTo { host, how }) => {
+                let (look, asks) = (self.options.still_to_do.clone(), self.asks.clone());
+                spawn("tui-returned", move || {
+                    match look.and_then(|look| look(&state, &host)) {
+                        Some(why) => {
+                            drop(sender.send(Wake::Answered(number, Err(Refusal::NotYet(why)))));
+                        }
+                        None => drop(asks.send((number, Command::SeenTo { host, how }))),
                     }
-                }
-                Request::Secret(input, secret) => {
-                    if let Some(keep) = &self.options.keep_secret {
-                        keep(&input, secret);
-                    }
-                }
-                Request::Load(number, kept) => self.load(number, kept.evidence)?,
-                Request::Preview(number, step) => self.foresee(number, step)?,
-                Request::Reread(number) => self.reread(number)?,
-                Request::Copy(text) => self.screen.copy(&text)?,
-                Request::Redraw => self.screen.forget(),
-                Request::Mouse(listen) => self.screen.listen_to_mouse(listen)?,
-                Request::Suspend => {
-                    if !self.screen.suspend()? {
-                        self.ui.message = Some(text::NO_SHELL.to_owned());
-                    }
-                }
-                Request::End => self.finish(),
+                })?;
             }
-        }
-        Ok(())
-    }
-
-    /// Reads a table on its own thread, so that the screen does not freeze.
-    fn load(&mut self, number: u64, evidence: serde_json::Value) -> io::Result<()> {
-        let Some(open) = self.options.open_table.clone() else {
-            let mut ui = std::mem::take(&mut self.ui);
-            rows::loaded(
-                self.world(),
-                &mut ui,
-                number,
-                Err(text::NO_TABLES.to_owned()),
-            );
-            self.ui = ui;
-            return Ok(());
-        };
-        let sender = self.remote().sender();
-        std::thread::Builder::new()
-            .name("tui-table".to_owned())
-            .spawn(move || {
-                let loaded = open(&evidence).map(|table| Arc::new(Loaded::new(table)));
-                // The wizard may have ended meanwhile.
-                drop(sender.send(Wake::Loaded(number, loaded)));
-            })?;
-        Ok(())
-    }
-
-    /// Makes a preview on its own thread, so that the screen does not freeze.
-    fn foresee(&mut self, number: u64, step: StepId) -> io::Result<()> {
-        let Some(foresee) = self.options.foresee.clone() else {
-            Preview::arrived(&mut self.ui, number, vec![text::NO_PREVIEW.to_owned()]);
-            return Ok(());
-        };
-        let (sender, state) = (self.remote().sender(), Arc::clone(&self.snapshot.state));
-        std::thread::Builder::new()
-            .name("tui-foresee".to_owned())
-            .spawn(move || {
-                // The wizard may have ended meanwhile.
-                drop(sender.send(Wake::Preview(number, foresee(&state, &step))));
-            })?;
-        Ok(())
-    }
-
-    /// Reads the inventory on its own thread, so that the screen does not freeze.
-    fn reread(&mut self, number: u64) -> io::Result<()> {
-        let Some(reread) = self.options.reread.clone() else {
-            NewInventory::arrived(&mut self.ui, number, Err(text::NO_REREAD.to_owned()));
-            return Ok(());
-        };
-        let (sender, state) = (self.remote().sender(), Arc::clone(&self.snapshot.state));
-        std::thread::Builder::new()
-            .name("tui-inventory".to_owned())
-            .spawn(move || {
-                // The wizard may have ended meanwhile.
-                drop(sender.send(Wake::NewInventory(number, reread(&state))));
-            })?;
-        Ok(())
-    }
-
-    /// Checks the host first: it counts as repaired only if nothing is left to do there.
-    fn look_and_ask(&mut self, number: u64, host: HostName, how: String) -> io::Result<()> {
-        let (sender, asks, state) = (
-            self.remote().sender(),
-            self.asks.clone(),
-            Arc::clone(&self.snapshot.state),
-        );
-        let look = self.options.still_to_do.clone();
-        std::thread::Builder::new()
-            .name("tui-returned".to_owned())
-            .spawn(move || {
-                // The wizard may have ended meanwhile.
-                match look.and_then(|look| look(&state, &host)) {
-                    Some(why) => {
-                        drop(sender.send(Wake::Answered(number, Err(Refusal::NotYet(why)))));
-                    }
-                    None => drop(asks.send((number, Command::SeenTo { host, how }))),
+            Request::Ask(number, command) => {
+                if self.asks.send((number, command)).is_err() {
+                    self.finish();
                 }
-            })?;
+            }
+            Request::Secret(input, secret) => {
+                if let Some(keep) = &self.options.keep_secret {
+                    keep(&input, secret);
+                }
+            }
+            Request::Load(number, file) if let Some(open) = self.options.open_table.clone() => {
+                spawn("tui-table", move || {
+                    let loaded = open(&file.evidence).map(|table| Arc::new(Loaded::new(table)));
+                    drop(sender.send(Wake::Loaded(number, loaded)));
+                })?;
+            }
+            Request::Load(number, _) => {
+                let why = "tables cannot be opened here".to_owned();
+                self.with_ui(|world, ui| rows::loaded(world, ui, number, Err(why)));
+            }
+            Request::Preview(number, step) if let Some(foresee) = self.options.foresee.clone() => {
+                spawn("tui-foresee", move || {
+                    drop(sender.send(Wake::Preview(number, foresee(&state, &step))));
+                })?;
+            }
+            Request::Preview(number, _) => {
+                let why = "you are only watching this session: there is no preview";
+                Preview::arrived(&mut self.ui, number, vec![why.to_owned()]);
+            }
+            Request::Reread(number) if let Some(reread) = self.options.reread.clone() => {
+                spawn("tui-inventory", move || {
+                    drop(sender.send(Wake::NewInventory(number, reread(&state))));
+                })?;
+            }
+            Request::Reread(number) => {
+                let why = "You are only watching this session. Only the person who drives it can change its inventory.";
+                NewInventory::arrived(&mut self.ui, number, Err(why.to_owned()));
+            }
+            Request::Copy(text) => self.screen.copy(&text)?,
+            Request::Redraw => self.screen.forget(),
+            Request::Mouse(listen) => self.screen.listen_to_mouse(listen)?,
+            Request::Suspend => {
+                if !self.screen.suspend()? {
+                    self.ui
+                        .say("not suspended: there is no shell that could continue Firstlight");
+                }
+            }
+            Request::End => self.finish(),
+        }
         Ok(())
     }
 
@@ -610,24 +552,13 @@ impl App {
             began = started.elapsed();
         })?;
         let ended = self.started.elapsed();
-        self.ui.drawn(
-            facts,
-            if ended.saturating_sub(began) <= QUICK {
-                began
-            } else {
-                ended
-            },
-        );
+        let is_quick = ended.saturating_sub(began) <= QUICK;
+        self.ui.drawn(facts, if is_quick { began } else { ended });
         self.screen
             .entitle(&theme.clean(&title::title(self.world(), &self.ui)))?;
         self.drawn = Instant::now();
-        (self.dirty, self.urgent) = (false, false);
-        if self.ui.decided.is_some() {
-            let mut ui = std::mem::take(&mut self.ui);
-            let asks = decide::ask_for_phrase(self.world(), &mut ui);
-            self.ui = ui;
-            (self.dirty, self.urgent) = (asks, asks);
-        }
+        let asks = self.ui.decided.is_some() && self.with_ui(decide::ask_for_phrase);
+        (self.dirty, self.urgent) = (asks, asks);
         Ok(())
     }
 }
@@ -636,30 +567,26 @@ impl App {
 fn carry_asks(handle: Handle, remote: &Remote) -> io::Result<Sender<(u64, Command)>> {
     let (asks, waiting) = channel::<(u64, Command)>();
     let sender = remote.sender();
-    std::thread::Builder::new()
-        .name("tui-ask".to_owned())
-        .spawn(move || {
-            while let Ok((number, command)) = waiting.recv() {
-                let answer = handle.ask_blocking(command);
-                if sender.send(Wake::Answered(number, answer)).is_err() {
-                    return;
-                }
+    spawn("tui-ask", move || {
+        while let Ok((number, command)) = waiting.recv() {
+            let answer = handle.ask_blocking(command);
+            if sender.send(Wake::Answered(number, answer)).is_err() {
+                return;
             }
-        })?;
+        }
+    })?;
     Ok(asks)
 }
 
 /// Starts a thread that reports new states of the session. It ends with the engine.
 fn watch_snapshots(mut snapshots: watch::Receiver<Snapshot>, remote: Remote) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-    std::thread::Builder::new()
-        .name("tui-snapshots".to_owned())
-        .spawn(move || {
-            runtime.block_on(async {
-                while snapshots.changed().await.is_ok() {
-                    remote.changed();
-                }
-            });
-        })?;
+    spawn("tui-snapshots", move || {
+        runtime.block_on(async {
+            while snapshots.changed().await.is_ok() {
+                remote.changed();
+            }
+        });
+    })?;
     Ok(())
 }

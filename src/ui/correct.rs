@@ -2,50 +2,48 @@
 //! back to that step and then returns to the decision automatically.
 
 use super::{
-    act::{Request, World, ask},
-    decide::answer_now,
-    dialog::{Choice, Choices, Choose},
-    ui_state::UiState,
+    compose::Joined, decide::answer_now, dialog::Choices, model::is_done, ui_state::UiState,
 };
 use runbook::model::{Decision, HostName, Input, InputId, LOCAL, Step, StepId};
-use session::{Answer, Closing, Command, Given, State, StepStatus, no_way_back};
+use session::{Answer, Command, Given, State, no_way_back};
+
+/// True if a step was completed, and the session can go back to it.
+fn can_run_again(state: &State, step: &Step) -> bool {
+    is_done(state, &step.id) && no_way_back(state, &step.id).is_none()
+}
 
 /// The step whose findings a decision uses, if they can still be corrected.
 pub fn rests_on<'a>(state: &'a State, decision: &Decision) -> Option<&'a Step> {
     let from = &decision.table.as_ref()?.from;
-    let mut steps = state.runbook().steps().map(|(_, step)| step);
-    steps.find(|step| {
+    state.runbook().all_steps().find(|step| {
         step.registers().any(|register| register == from)
-            && state
-                .asked_by(step)
-                .any(|input| !input.kind.offers().is_empty())
-            && state
-                .step(&step.id)
-                .is_some_and(|step| step.status == StepStatus::Closed(Closing::Done))
-            && no_way_back(state, &step.id).is_none()
+            && state.asked_by(step).any(has_offers)
+            && can_run_again(state, step)
     })
+}
+
+fn has_offers(input: &Input) -> bool {
+    !input.kind.offers().is_empty()
 }
 
 /// The completed step that a question belongs to, if it can run again with another answer.
 pub fn answered_before<'a>(state: &'a State, id: &InputId) -> Option<&'a Step> {
     let (step, _) = state.runbook().input(id)?;
-    step.filter(|step| {
-        state
-            .step(&step.id)
-            .is_some_and(|step| step.status == StepStatus::Closed(Closing::Done))
-            && no_way_back(state, &step.id).is_none()
-    })
+    step.filter(|step| can_run_again(state, step))
 }
 
 /// The answer of the evidence to a question: the output of the same name.
-fn found(state: &State, step: &Step, input: &Input) -> Option<String> {
+fn found<'a>(state: &'a State, step: &Step, input: &Input) -> Option<&'a str> {
     let local = HostName::from(LOCAL);
-    let outputs = step
-        .registers()
-        .filter_map(|register| state.outputs.get(register)?.get(&local));
-    outputs
-        .filter_map(|outputs| outputs.get(input.id.as_str())?.as_str().map(str::to_owned))
-        .last()
+    let answers = step.registers().filter_map(|register| {
+        state
+            .outputs
+            .get(register)?
+            .get(&local)?
+            .get(input.id.as_str())?
+            .as_str()
+    });
+    answers.last()
 }
 
 /// The answer that a person gave.
@@ -55,8 +53,8 @@ fn said(state: &State, input: &Input) -> Option<String> {
 }
 
 /// True if the evidence has answered the questions of this step, and no decision shows them.
-pub(super) fn has_findings(state: &State, id: &StepId) -> bool {
-    state.step_model(id).is_some_and(|(_, model)| {
+pub fn has_findings(state: &State, id: &StepId) -> bool {
+    state.model(id).is_some_and(|model| {
         model.decision.is_none()
             && model
                 .inputs
@@ -67,16 +65,15 @@ pub(super) fn has_findings(state: &State, id: &StepId) -> bool {
 
 /// The questions of a step, each with its present answer.
 pub fn questions<'a>(state: &'a State, step: &'a Step) -> Vec<(&'a Input, String)> {
-    let mut asked = Vec::new();
-    for input in state.asked_by(step) {
-        if !input.kind.offers().is_empty() {
-            let mut answers = Vec::new();
-            answers.extend(found(state, step, input).map(|seen| format!("found: {seen}")));
-            answers.extend(said(state, input).map(|said| format!("your answer: {said}")));
-            asked.push((input, answers.join(", ")));
-        }
-    }
-    asked
+    let asked = state
+        .asked_by(step)
+        .filter(|input| has_offers(input))
+        .map(|input| {
+            let found = found(state, step, input).map(|seen| format!("found: {seen}"));
+            let said = said(state, input).map(|said| format!("your answer: {said}"));
+            (input, found.iter().chain(&said).joined(", "))
+        });
+    asked.collect()
 }
 
 /// The commands that change an answer: go back to its step, then answer. Empty if that is not possible.
@@ -85,74 +82,47 @@ pub fn commands(state: &State, step: &Step, id: &InputId, value: &str) -> Vec<Co
         return Vec::new();
     };
     let reason = format!("new answer to \u{201c}{}\u{201d}: {value}", input.title);
-    let kept = step
-        .inputs
-        .iter()
-        .filter(|other| &other.id != id)
-        .filter_map(|other| {
-            let given = match state.answers.get(&other.id)? {
-                Answer::Text(text) => Given::Text(text.clone()),
-                Answer::Picked { value, .. } => Given::Pick(value.clone()),
-                Answer::Secret => return None,
-            };
-            Some(Command::Answer {
-                input: other.id.clone(),
-                given,
-            })
-        });
-    let anew = Command::Answer {
-        input: id.clone(),
-        given: Given::Text(value.to_owned()),
-    };
-    [Command::GoBack {
+    let mut commands = vec![Command::GoBack {
         step: step.id.clone(),
         reason,
-    }]
-    .into_iter()
-    .chain(kept)
-    .chain([anew])
-    .collect()
-}
-
-/// The list of questions that can be corrected.
-pub(super) fn listed(world: World<'_>, step: &StepId) -> Vec<Choice> {
-    let Some((_, model)) = world.state.step_model(step) else {
-        return Vec::new();
-    };
-    questions(world.state, model)
-        .into_iter()
-        .map(|(input, now)| Choice::new(&input.id, format!("{}  {now}", input.title)))
-        .collect()
+    }];
+    for other in step.inputs.iter().filter(|other| &other.id != id) {
+        let given = match state.answers.get(&other.id) {
+            Some(Answer::Text(text)) => Given::Text(text.clone()),
+            Some(Answer::Picked { value, .. }) => Given::Pick(value.clone()),
+            Some(Answer::Secret) | None => continue,
+        };
+        commands.push(Command::Answer {
+            input: other.id.clone(),
+            given,
+        });
+    }
+    commands.push(Command::Answer {
+        input: id.clone(),
+        given: Given::Text(value.to_owned()),
+    });
+    commands
 }
 
 /// Handles the chosen answer.
-pub(super) fn take(
-    world: World<'_>,
-    ui: &mut UiState,
-    step: &StepId,
-    input: &InputId,
-    value: &str,
-) -> Vec<Request> {
+pub fn take(state: &State, ui: &mut UiState, step: &StepId, input: &InputId, value: &str) {
     ui.dialog = None;
-    let Some((_, model)) = world.state.step_model(step) else {
-        return Vec::new();
+    let Some(model) = state.model(step) else {
+        return;
     };
-    let asked = commands(world.state, model, input, value)
-        .into_iter()
-        .map(|command| ask(ui, command))
-        .collect();
+    for command in commands(state, model, input, value) {
+        ui.ask(command);
+    }
     ui.agreed.corrects(model, input, value);
-    asked
 }
 
 /// Opens the list of questions, at the first answer that differs from the evidence.
-pub(super) fn open(world: World<'_>, ui: &mut UiState, step: StepId) {
-    let model = world.state.step_model(&step).map(|(_, model)| model);
-    let differs = model.and_then(|model| {
-        questions(world.state, model).iter().position(|(input, _)| {
-            said(world.state, input)
-                .is_some_and(|said| Some(said) != found(world.state, model, input))
+pub fn open(state: &State, ui: &mut UiState, step: StepId) {
+    let differs = state.model(&step).and_then(|model| {
+        let questions = questions(state, model);
+        questions.iter().position(|(input, _)| {
+            said(state, input).is_some_and(|said| found(state, model, input) != Some(&said))
         })
     });
-    ui.open(Choose::new(Choices::Correct(step), differs.unwrap_or(0)));
+    Choices::Correct(step).open(ui, differs);
 }

@@ -10,27 +10,30 @@ use ratatui::{
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{
+    compose::{Joined, only_if},
     model::Item,
     theme::{Role, Theme},
 };
 use ::text::wrap;
+use session::Finding;
 
 /// Longer pages are cut, with a note at the end.
 const LINES_MAX: usize = 5_000;
 
-#[derive(Debug)]
+#[derive(Default)]
 pub struct Doc {
-    theme: Theme,
-    width: usize,
-    marks: bool,
-    selected: Option<Item>,
+    pub theme: Theme,
+    pub width: u16,
+    /// Columns for the mark of the selection.
+    margin: usize,
+    pub selected: Option<Item>,
     lines: Vec<Line<'static>>,
     /// First and last line of the selected item.
-    span: Option<(usize, usize)>,
+    pub selected_lines: Option<(usize, usize)>,
     /// First and last line of each item.
-    items: Vec<(usize, usize, Item)>,
+    pub items: Vec<(usize, usize, Item)>,
     /// The number of lines that must have been visible before anything on the page can be confirmed.
-    decisive: usize,
+    pub decisive: usize,
 }
 
 impl Doc {
@@ -38,23 +41,28 @@ impl Doc {
     pub fn new(theme: Theme, width: u16) -> Self {
         Self {
             theme,
-            width: usize::from(width),
-            marks: false,
-            selected: None,
-            lines: Vec::new(),
-            span: None,
-            items: Vec::new(),
-            decisive: 0,
+            width,
+            ..Self::default()
         }
     }
 
-    /// A page with items to select. Two columns are for the mark of the selection.
+    /// A page with items to select.
     pub fn selecting(theme: Theme, width: u16, selected: Option<Item>) -> Self {
         Self {
-            marks: true,
+            margin: 2,
             selected,
             ..Self::new(theme, width)
         }
+    }
+
+    /// Returns what a function writes as plain text, for the record or for the line mode.
+    pub fn record(width: u16, write: impl FnOnce(&mut Self)) -> String {
+        let mut doc = Self::new(Theme::RECORDED, width);
+        write(&mut doc);
+        doc.lines
+            .iter()
+            .map(|line| line.to_string().trim_end().to_owned())
+            .joined("\n")
     }
 
     /// Number of lines.
@@ -62,49 +70,27 @@ impl Doc {
         self.lines.len()
     }
 
-    /// Everything so far must have been visible before anything on the page can be confirmed.
-    pub fn decisive(&mut self) {
-        self.decisive = self.lines.len();
-    }
-
-    /// True if these lines show all of it.
-    pub fn is_read(&self, from: usize, height: usize) -> bool {
-        from.saturating_add(height) >= self.decisive
-    }
-
-    pub fn theme(&self) -> Theme {
-        self.theme
-    }
-
-    pub fn width(&self) -> u16 {
-        self.width as u16
-    }
-
-    /// Appends the first lines of another page, with a note if it has more.
-    pub fn take(&mut self, other: Self, most: usize) {
-        let more = other.lines.len() > most;
-        self.lines.extend(
-            other
-                .lines
-                .into_iter()
-                .take(most.saturating_sub(usize::from(more))),
-        );
-        if more {
-            self.text(Role::Dim, "and more, in the evidence of the step");
-        }
-    }
-
     pub fn is_empty(&self) -> bool {
         self.lines.is_empty()
     }
 
-    pub fn is_selected(&self, item: &Item) -> bool {
-        self.selected.as_ref() == Some(item)
+    /// The columns that are left after so many.
+    pub fn room(&self, taken: usize) -> usize {
+        usize::from(self.width).saturating_sub(taken)
     }
 
-    /// First and last line of the selected item.
-    pub fn selected_lines(&self) -> Option<(usize, usize)> {
-        self.span
+    /// Appends the first lines of another page, with a note if it has more.
+    pub fn take(&mut self, other: Self, most: usize) {
+        let more = other.len() > most;
+        self.lines.extend(
+            other
+                .lines
+                .into_iter()
+                .take(most.saturating_sub(more.into())),
+        );
+        if more {
+            self.text(Role::Dim, "and more, in the evidence of the step");
+        }
     }
 
     /// Adds an empty line, unless there already is one or the page is empty.
@@ -116,134 +102,142 @@ impl Doc {
 
     /// Adds a paragraph.
     pub fn text(&mut self, role: Role, text: &str) {
-        self.put(None, ("", Role::Plain), (text, role));
+        self.marked(Role::Plain, "", role, text);
     }
 
     /// Adds the first lines of a paragraph, with a note how to see the rest.
-    pub fn begin_of(&mut self, role: Role, text: &str, most: usize) {
-        let before = self.lines.len();
-        self.text(role, text);
-        if self.lines.len() - before > most {
+    pub fn begin_of(&mut self, text: &str, most: usize) {
+        let before = self.len();
+        self.text(Role::Plain, text);
+        if self.len() - before > most {
             self.lines.truncate(before + most);
             self.text(Role::Dim, "\u{2026} m shows the rest");
         }
     }
 
-    /// Adds a paragraph with a label before it.
-    pub fn labelled(&mut self, label: &str, role: Role, text: &str) {
-        self.put(None, (label, Role::Dim), (text, role));
+    /// Adds a plain paragraph after a dim label.
+    pub fn fact(&mut self, label: &str, text: &str) {
+        self.labelled(label, Role::Plain, text);
     }
 
-    /// Adds a paragraph with a mark, such as a symbol, that belongs to this item.
-    pub fn put(&mut self, item: Option<&Item>, mark: (&str, Role), text: (&str, Role)) {
-        if self.lines.len() >= LINES_MAX {
+    /// Adds a paragraph after a dim label.
+    pub fn labelled(&mut self, label: &str, role: Role, text: &str) {
+        self.marked(Role::Dim, label, role, text);
+    }
+
+    /// Adds a paragraph after a label, both as a warning.
+    pub fn warning(&mut self, label: &str, text: &str) {
+        self.marked(Role::Warn, label, Role::Warn, text);
+    }
+
+    /// Adds a message that needs attention.
+    pub fn message(&mut self, text: &str) {
+        self.marked(Role::Warn, "! ", Role::Strong, text);
+    }
+
+    /// Adds a paragraph after the symbol of a finding.
+    pub fn finding(&mut self, indent: &str, finding: Finding, text: &str) {
+        let (symbol, role) = self.theme.finding(finding);
+        self.marked(role, &format!("{indent}{symbol} "), Role::Plain, text);
+    }
+
+    /// Adds a paragraph after a mark, such as a symbol, with its own role.
+    pub fn marked(&mut self, mark_role: Role, mark: &str, role: Role, text: &str) {
+        self.put(None, mark_role, mark, role, text);
+    }
+
+    /// The same for an item that can be selected.
+    pub fn item(&mut self, item: Item, mark_role: Role, mark: &str, role: Role, text: &str) {
+        self.put(Some(item), mark_role, mark, role, text);
+    }
+
+    /// Adds an item with a box to tick.
+    pub fn checkbox(&mut self, item: Item, is_ticked: bool, text: &str) {
+        let (role, mark) = if is_ticked {
+            (Role::Good, "[x] ")
+        } else {
+            (Role::Strong, "[ ] ")
+        };
+        self.item(item, role, mark, Role::Plain, text.trim_end());
+    }
+
+    fn put(&mut self, item: Option<Item>, mark_role: Role, mark: &str, role: Role, text: &str) {
+        let (theme, first) = (self.theme, self.len());
+        if first >= LINES_MAX {
             return;
         }
-        let begins = self.lines.len();
-        let selected = item.is_some() && item == self.selected.as_ref();
-        let label = self.theme.clean_line(mark.0);
-        let hang = label.width().min(self.width / 2);
-        let room = self.width.saturating_sub(hang + self.margin()).max(1);
-        let text_style = self.theme.style(text.1);
-        for (at, piece) in wrap(&self.theme.clean(text.0), room)
-            .into_iter()
-            .enumerate()
-        {
-            let mut spans = self.margin_spans(selected && at == 0);
-            if at == 0 {
-                spans.push(Span::styled(label.clone(), self.theme.style(mark.1)));
+        let selected = item.is_some() && item == self.selected;
+        let label = theme.clean_line(mark);
+        let hang = self.margin + label.width().min(usize::from(self.width / 2));
+        for piece in wrap(&theme.clean(text), self.room(hang).max(1)) {
+            let mut line = Line::default();
+            if self.len() > first {
+                line.push_span(" ".repeat(hang));
             } else {
-                spans.push(Span::raw(" ".repeat(hang)));
+                line.push_span(if selected {
+                    Span::styled(format!("{} ", theme.cursor()), theme.style(Role::Strong))
+                } else {
+                    Span::raw(only_if(self.margin > 0, "  "))
+                });
+                line.push_span(Span::styled(label.clone(), theme.style(mark_role)));
             }
-            spans.push(Span::styled(piece, text_style));
-            let mut line = Line::from(spans);
+            line.push_span(Span::styled(piece, theme.style(role)));
             if selected {
                 // The selection is a bar over the whole width, in one colour.
-                let blanks = self.width.saturating_sub(line.width());
-                line.push_span(Span::raw(" ".repeat(blanks)));
+                line.push_span(" ".repeat(self.room(line.width())));
                 for span in &mut line.spans {
                     let strong = span.style.add_modifier & Modifier::BOLD;
-                    span.style = self.theme.style(Role::Selected).add_modifier(strong);
+                    span.style = theme.style(Role::Selected).add_modifier(strong);
                 }
             }
             self.lines.push(line);
         }
-        let last = self.lines.len().saturating_sub(1);
+        let last = self.len().saturating_sub(1);
         if selected {
-            self.span = Some((begins, last));
+            self.selected_lines = Some((first, last));
         }
-        self.items
-            .extend(item.map(|item| (begins, last, item.clone())));
-    }
-
-    /// Every item with its first and last line.
-    pub fn items(&self) -> &[(usize, usize, Item)] {
-        &self.items
+        self.items.extend(item.map(|item| (first, last, item)));
     }
 
     /// The visible items with their areas.
-    pub fn items_in(&self, area: Rect, from: usize) -> impl Iterator<Item = (Rect, &Item)> {
+    pub fn items_in(&self, area: Rect, from: usize) -> Vec<(Rect, Item)> {
         let until = from + usize::from(area.height);
-        self.items
+        let mut visible = Vec::new();
+        for (first, last, item) in self
+            .items
             .iter()
-            .filter(move |(first, last, _)| *last >= from && *first < until)
-            .map(move |(first, last, item)| {
-                let (top, end) = ((*first).max(from) - from, (last + 1).min(until) - from);
-                (
-                    Rect {
-                        y: area.y + top as u16,
-                        height: (end - top) as u16,
-                        ..area
-                    },
-                    item,
-                )
-            })
+            .filter(|(first, last, _)| *last >= from && *first < until)
+        {
+            let (top, end) = (first.saturating_sub(from), until.min(last + 1) - from);
+            visible.push((
+                Rect {
+                    y: area.y + top as u16,
+                    height: (end - top) as u16,
+                    ..area
+                },
+                item.clone(),
+            ));
+        }
+        visible
     }
 
     /// Draws the page from this line on, or from an earlier one if the page is shorter. Returns the first line.
     pub fn draw(&self, area: Rect, buf: &mut Buffer, from: usize) -> usize {
-        let from = from.min(self.lines.len().saturating_sub(usize::from(area.height)));
+        let from = from.min(self.len().saturating_sub(area.height.into()));
         for (line, y) in self.lines.iter().skip(from).zip(area.y..area.bottom()) {
             buf.set_line(area.x, y, line, area.width);
         }
         from
     }
-
-    /// The page as plain text.
-    pub fn plain(&self) -> String {
-        let lines: Vec<String> = self
-            .lines
-            .iter()
-            .map(|line| line.to_string().trim_end().to_owned())
-            .collect();
-        lines.join("\n")
-    }
-
-    fn margin(&self) -> usize {
-        if self.marks { 2 } else { 0 }
-    }
-
-    fn margin_spans(&self, selected: bool) -> Vec<Span<'static>> {
-        match (self.marks, selected) {
-            (false, _) => Vec::new(),
-            (true, false) => vec![Span::raw("  ")],
-            (true, true) => {
-                vec![Span::styled(
-                    format!("{} ", self.theme.cursor()),
-                    self.theme.style(Role::Strong),
-                )]
-            }
-        }
-    }
 }
 
 /// The first visible line, so that a range of lines is visible.
-pub fn scroll_to(from: usize, height: usize, range: (usize, usize)) -> usize {
-    let (first, last) = range;
-    let low = (last + 1).saturating_sub(height);
-    if from > first {
-        first
-    } else {
-        from.max(low.min(first))
-    }
+pub fn scroll_to(from: usize, height: usize, (first, last): (usize, usize)) -> usize {
+    from.max((last + 1).saturating_sub(height)).min(first)
+}
+
+/// The first visible entry of a list, so that the one at `at` is in the middle.
+pub fn centred(at: usize, height: usize, count: usize) -> usize {
+    at.saturating_sub(height / 2)
+        .min(count.saturating_sub(height))
 }

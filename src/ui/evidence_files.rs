@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::model;
-use runbook::model::{Input, InputId, InputKind, Register, StepId};
+use runbook::model::{InputId, InputKind, StepId};
 use session::State;
 
 /// How deep in an output files are searched.
@@ -36,88 +36,72 @@ impl SavedFile {
     }
 }
 
-pub fn of_step(state: &State, step: &StepId) -> Vec<SavedFile> {
+/// Adds the files of a step that the list does not have yet.
+fn add_files(state: &State, step: &StepId, all: &mut Vec<SavedFile>) {
+    let Some(model) = state.model(step) else {
+        return;
+    };
+    // A decision also shows the table of an earlier step.
+    let shown = model
+        .decision
+        .as_ref()
+        .and_then(|decision| decision.table.as_ref());
     let mut found = Vec::new();
-    for register in registers(state, step) {
-        of_register(state, register, &mut found);
-    }
-    let mut kept: Vec<SavedFile> = Vec::new();
-    for file in found {
-        if !kept.iter().any(|known| known.same_as(&file)) {
-            kept.push(file);
+    for register in model.registers().chain(shown.map(|table| &table.from)) {
+        let Some(outputs) = state.outputs.get(register) else {
+            continue;
+        };
+        // Show the step's title: the register is a name for the author of the runbook.
+        let title = model::source_of(state, register).map_or(&register.0, |step| &step.title);
+        for (host, value) in outputs.iter() {
+            let name = if outputs.len() > 1 {
+                &format!("{title}, {host}")
+            } else {
+                title
+            };
+            walk(name, value, DEPTH_MAX, &mut found);
         }
     }
-    kept
+    for file in found {
+        if !all.iter().any(|known| known.same_as(&file)) {
+            all.push(file);
+        }
+    }
 }
 
-/// All files of the session: first those of the step on the screen, then those of the others, the last step first.
-pub fn all(state: &State, shown: Option<&StepId>) -> Vec<SavedFile> {
-    let shown = model::shown_step(state, shown).map(|(step, _, _)| step.id.clone());
-    let mut steps: Vec<&StepId> = state.steps.iter().map(|step| &step.id).rev().collect();
-    steps.sort_by_key(|step| Some(*step) != shown.as_ref());
-    let mut all: Vec<SavedFile> = Vec::new();
-    for step in steps {
-        for kept in of_step(state, step) {
-            if !all.iter().any(|known| known.same_as(&kept)) {
-                all.push(kept);
-            }
-        }
-        if all.len() >= FILES_MAX {
-            break;
+pub fn of_step(state: &State, step: &StepId) -> Vec<SavedFile> {
+    let mut files = Vec::new();
+    add_files(state, step, &mut files);
+    files
+}
+
+/// All files of the session: first those of the current step, then those of the others, the last step first.
+pub fn all(state: &State) -> Vec<SavedFile> {
+    let mut files = Vec::new();
+    for step in state
+        .current()
+        .into_iter()
+        .chain(state.steps.iter().rev().map(AsRef::as_ref))
+    {
+        if files.len() < FILES_MAX {
+            add_files(state, &step.id, &mut files);
         }
     }
     // Tables first, because the wizard can open them.
-    all.sort_by_key(|kept| !kept.is_table());
-    all
+    files.sort_by_key(|file| !file.is_table());
+    files
 }
 
 pub fn any_table(state: &State) -> bool {
-    let found = state.outputs.values().flat_map(|hosts| hosts.values());
     let mut files = Vec::new();
-    for value in found {
-        walk("", value, DEPTH_MAX, &mut files);
-        if files.iter().any(SavedFile::is_table) {
-            return true;
-        }
-    }
-    false
-}
-
-fn registers<'a>(state: &'a State, step: &StepId) -> Vec<&'a Register> {
-    let Some((_, model)) = state.step_model(step) else {
-        return Vec::new();
-    };
-    let of_actions = model
-        .actions
-        .iter()
-        .filter_map(|action| action.register.as_ref());
-    // A decision also shows the table of an earlier step.
-    let of_decision = model
-        .decision
-        .iter()
-        .filter_map(|decision| Some(&decision.table.as_ref()?.from));
-    let of_gates = model.gates.iter().filter_map(|gate| gate.register.as_ref());
-    of_actions.chain(of_gates).chain(of_decision).collect()
-}
-
-fn of_register(state: &State, register: &Register, kept: &mut Vec<SavedFile>) {
-    let Some(found) = state.outputs.get(register) else {
-        return;
-    };
-    // Show the step's title: the register is a name for the author of the runbook.
-    let mut steps = state.runbook().steps().map(|(_, step)| step);
-    let title = steps
-        .find(|step| step.registers().any(|own| own == register))
-        .map(|step| step.title.as_str());
-    let title = title.unwrap_or(register.as_str());
-    for (host, value) in &**found {
-        let name = if found.len() > 1 {
-            format!("{title}, {host}")
-        } else {
-            title.to_owned()
-        };
-        walk(&name, value, DEPTH_MAX, kept);
-    }
+    state
+        .outputs
+        .values()
+        .flat_map(|hosts| hosts.values())
+        .any(|value| {
+            walk("", value, DEPTH_MAX, &mut files);
+            files.iter().any(SavedFile::is_table)
+        })
 }
 
 fn walk(name: &str, value: &Value, depth: usize, kept: &mut Vec<SavedFile>) {
@@ -152,28 +136,17 @@ fn walk(name: &str, value: &Value, depth: usize, kept: &mut Vec<SavedFile>) {
 
 /// The table whose rows can answer a question, if there is one.
 pub fn of_input(state: &State, id: &InputId) -> Option<SavedFile> {
-    let (_, input) = state.runbook().input(id)?;
-    let (register, member) = rows_of(input)?;
-    let mut kept = Vec::new();
-    for value in state.outputs.get(register)?.values() {
-        if let Some(value) = value.get(member) {
-            walk(register.as_str(), value, 0, &mut kept);
-        }
+    let InputKind::Rows { from, table } = &model::input(state, id)?.kind else {
+        return None;
+    };
+    let mut files = Vec::new();
+    for value in state
+        .outputs
+        .get(from)?
+        .values()
+        .filter_map(|value| value.get(table))
+    {
+        walk(from.as_str(), value, 0, &mut files);
     }
-    kept.into_iter().next()
-}
-
-/// The register and the member of its outputs that hold this table.
-fn rows_of(input: &Input) -> Option<(&Register, &str)> {
-    match &input.kind {
-        InputKind::Rows { from, table } => Some((from, table)),
-        InputKind::Text(_)
-        | InputKind::Choice(_)
-        | InputKind::Pick { .. }
-        | InputKind::Duration
-        | InputKind::Path
-        | InputKind::Host(_)
-        | InputKind::Secret
-        | InputKind::YesNoUnsure => None,
-    }
+    files.into_iter().next()
 }

@@ -1,12 +1,6 @@
 //! Excludes dead hosts, includes them again, and marks them as repaired. The session decides whether that is possible.
 
-use super::{
-    act::World,
-    dialog::{Reason, ask_reason},
-    model::{self, Item},
-    text,
-    ui_state::UiState,
-};
+use super::{act::World, dialog::Reason, ui_state::UiState};
 use runbook::model::LOCAL;
 use session::{Finding, NOT_REACHED, Row, RowStatus};
 
@@ -24,22 +18,14 @@ pub fn seems_dead(row: &Row) -> bool {
             let mut seen = row.gates.iter().filter_map(|gate| gate.seen.as_ref());
             seen.any(|seen| seen.finding == Finding::Unknown)
         }
-        RowStatus::Waiting
-        | RowStatus::Running { .. }
-        | RowStatus::LeftOut { .. }
-        | RowStatus::Done { .. } => false,
+        _ => false,
     }
 }
 
 /// Returns the effect of `x`: exclude, include or repair, and which host.
 pub fn meant(world: World<'_>, ui: &UiState) -> Option<Reason> {
     let state = world.state;
-    // Only a host that the engineer selected counts, not one that is selected by default.
-    let chosen = ui
-        .selected
-        .as_ref()
-        .and_then(Item::host)
-        .filter(|host| host.as_str() != LOCAL);
+    let chosen = ui.chosen_host().filter(|host| host.as_str() != LOCAL);
     if state.is_over() {
         let ends = state.open_ends();
         let end = ends
@@ -48,7 +34,7 @@ pub fn meant(world: World<'_>, ui: &UiState) -> Option<Reason> {
             .or(ends.first());
         return end.map(|end| Reason::SeenTo(end.host.clone()));
     }
-    let (step, _, _) = model::shown_step(state, ui.viewing.as_ref())?;
+    let (step, _) = ui.shown_step(state)?;
     let dead = step.rows.iter().find(|row| seems_dead(row));
     let back = state.runs_again().map(|one| &one.host);
     // A host that is back comes first, unless the engineer has selected another one with a problem.
@@ -86,12 +72,4 @@ pub fn label(world: World<'_>, ui: &UiState) -> Option<String> {
         Reason::SeenTo(host) => format!("{host} is repaired"),
         _ => return None,
     })
-}
-
-/// Opens the dialog for the reason.
-pub fn out_or_in(world: World<'_>, ui: &mut UiState) {
-    match meant(world, ui) {
-        Some(about) => ask_reason(world, ui, about),
-        None => ui.message = Some(text::NO_HOST.to_owned()),
-    }
 }

@@ -18,7 +18,7 @@ use rustix::{
 use super::{
     background::{AnswerFilter, Heard},
     terminal::Tty,
-    wake::Wake,
+    wake::{Wake, spawn},
 };
 
 /// How often the size is checked. A signal to another thread does not end a wait.
@@ -29,7 +29,7 @@ const WAIT: Timespec = Timespec {
 
 pub(super) struct Input {
     stop: UnixStream,
-    reader: Option<JoinHandle<()>>,
+    reader: JoinHandle<()>,
 }
 
 impl Input {
@@ -40,37 +40,26 @@ impl Input {
         let watch_sender = sender.clone();
         let tty = Tty::find()?;
         let watched_tty = Tty::find()?;
-        std::thread::Builder::new()
-            .name("tty-watch".to_owned())
-            .spawn(move || {
-                if watch(&watched_tty, &watched) {
-                    drop(watch_sender.send(Wake::Lost));
-                }
-            })?;
-        let reader = std::thread::Builder::new()
-            .name("tty-read".to_owned())
-            .spawn(move || {
-                if read(&tty, &stopped, &sender, started).is_err() {
-                    drop(sender.send(Wake::Lost));
-                }
-            })?;
-        Ok(Self {
-            stop,
-            reader: Some(reader),
-        })
+        spawn("tty-watch", move || {
+            if watch(&watched_tty, &watched) {
+                drop(watch_sender.send(Wake::Lost));
+            }
+        })?;
+        let reader = spawn("tty-read", move || {
+            if read(&tty, &stopped, &sender, started).is_err() {
+                drop(sender.send(Wake::Lost));
+            }
+        })?;
+        Ok(Self { stop, reader })
     }
 
-    /// Stops reading, so that the next program gets all further keys.
-    pub(super) fn stop(mut self) {
+    /// Stops reading, so that the next program gets all further keys. This does not wait if the terminal is gone,
+    /// because the reader may never return from it.
+    pub(super) fn stop(mut self, is_gone: bool) {
         drop(self.stop.write_all(&[0]));
-        if let Some(reader) = self.reader.take() {
-            drop(reader.join());
+        if !is_gone {
+            drop(self.reader.join());
         }
-    }
-
-    /// Stops without waiting, because the reader may never return from a terminal that is gone.
-    pub(super) fn abandon(mut self) {
-        drop(self.stop.write_all(&[0]));
     }
 }
 

@@ -37,6 +37,22 @@ macro_rules! commands {
     };
 }
 
+impl Intent {
+    /// The position after this command, from a position in a list or a text; `None` if the command does not move. A
+    /// page has at least one line.
+    pub fn moved(self, from: usize, page: usize) -> Option<usize> {
+        Some(match self {
+            Self::NextItem => from.saturating_add(1),
+            Self::PreviousItem => from.saturating_sub(1),
+            Self::PageDown => from.saturating_add(page.max(1)),
+            Self::PageUp => from.saturating_sub(page.max(1)),
+            Self::Top => 0,
+            Self::Bottom => usize::MAX / 2,
+            _ => return None,
+        })
+    }
+}
+
 commands! {
     GoOn "Continue":
         Run Act Acknowledge Number Submit NextField Take;

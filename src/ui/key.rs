@@ -24,10 +24,7 @@ impl Key {
 }
 
 pub(super) const fn key(char: char) -> Key {
-    Key {
-        code: KeyCode::Char(char),
-        ctrl: false,
-    }
+    named(KeyCode::Char(char))
 }
 
 pub(super) const fn ctrl(char: char) -> Key {
@@ -58,14 +55,7 @@ pub fn key_name(key: Key) -> String {
     let name = match key.code {
         KeyCode::Char(' ') => "space".to_owned(),
         KeyCode::Char(char) => char.to_string(),
-        KeyCode::Enter => "Enter".to_owned(),
-        KeyCode::Esc => "Esc".to_owned(),
-        KeyCode::Tab => "Tab".to_owned(),
         KeyCode::BackTab => "Shift-Tab".to_owned(),
-        KeyCode::Up => "Up".to_owned(),
-        KeyCode::Down => "Down".to_owned(),
-        KeyCode::Left => "Left".to_owned(),
-        KeyCode::Right => "Right".to_owned(),
         KeyCode::PageUp => "PgUp".to_owned(),
         KeyCode::PageDown => "PgDn".to_owned(),
         other => format!("{other:?}"),

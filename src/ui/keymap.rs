@@ -3,7 +3,10 @@
 
 use crossterm::event::{KeyCode, KeyEvent};
 
-use super::key::{ctrl, key, named};
+use super::{
+    compose::unique,
+    key::{ctrl, key, named},
+};
 pub use super::{
     intent::Intent,
     key::{Key, key_name, pressed},
@@ -35,6 +38,13 @@ pub enum Context {
     Confirm,
 }
 
+impl Context {
+    /// True for a page that nothing covers.
+    pub fn is_page(self) -> bool {
+        MAIN.contains(&self)
+    }
+}
+
 /// One entry of the table.
 #[derive(Debug, Clone, Copy)]
 pub struct Binding {
@@ -46,6 +56,13 @@ pub struct Binding {
     pub label: &'static str,
     /// A sentence for the help page.
     pub help: &'static str,
+}
+
+impl Binding {
+    /// The name of its first key.
+    pub fn key_name(&self) -> String {
+        self.keys.first().copied().map(key_name).unwrap_or_default()
+    }
 }
 
 /// A list of contexts, or the name of one.
@@ -257,6 +274,14 @@ pub fn intent(context: Context, event: KeyEvent) -> Option<Intent> {
 /// Returns the meaning that a key would have on the page of a step.
 pub fn elsewhere(event: KeyEvent) -> Option<&'static Binding> {
     binding(Context::Walk, intent(Context::Walk, event)?)
+}
+
+/// The first entry for each intent of a context.
+pub fn bindings(context: Context) -> impl Iterator<Item = &'static Binding> {
+    let here = TABLE
+        .iter()
+        .filter(move |one| one.contexts.contains(&context));
+    unique(here.map(|one| one.intent)).filter_map(move |intent| binding(context, intent))
 }
 
 /// The first entry for an intent in a context.

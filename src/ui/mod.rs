@@ -13,6 +13,8 @@ mod app;
 mod available_keys;
 mod back;
 mod background;
+mod canvas;
+mod compose;
 mod correct;
 mod decide;
 mod dialog;
@@ -20,7 +22,7 @@ mod doc;
 mod editor;
 mod evidence_files;
 mod fates;
-mod groups;
+
 mod hosts;
 mod input;
 mod intent;
@@ -58,6 +60,7 @@ pub use terminal::put_back;
 pub use text::mode_sentence;
 pub use theme::{Colours, Signs, Theme};
 pub use ui_state::UiState;
+
 pub use view::{
     RECORD_WIDTH, cluster_text, evidence_text, lists_text, offers_text, page_text, question_text,
     waited_for,

@@ -3,16 +3,113 @@
 
 use std::{borrow::Borrow, collections::BTreeMap};
 
-use super::groups::add_to_group;
-use ::text::units::Stamp;
-use ::text::words::duration;
+use super::compose::{Joined, grouped, only_if};
+use ::text::{units::Stamp, words::duration};
 use runbook::{
     kind::Kind,
-    model::{Confirm, Danger, HostName, InputId, ItemId, LOCAL, Phase, Step, StepId, Target},
+    model::{
+        Confirm, Danger, HostName, Input, InputId, ItemId, LOCAL, Register, Step, StepId, Target,
+    },
     plan, template,
     text::Slot,
 };
-use session::{Context, Life, Row, RowStatus, State, StepState, StepStatus, row_gates};
+use session::{Closing, Context, Life, Row, RowStatus, State, StepState, StepStatus, row_gates};
+
+/// The status of a completed step.
+pub const DONE: StepStatus = StepStatus::Closed(Closing::Done);
+
+/// The state of a step, with its description in the runbook.
+pub fn step<'a>(state: &'a State, id: &StepId) -> Option<(&'a StepState, &'a Step)> {
+    state.step(id).zip(state.model(id))
+}
+
+/// The same for the current step.
+pub fn current(state: &State) -> Option<(&StepState, &Step)> {
+    step(state, &state.current()?.id)
+}
+
+/// The same for all steps.
+pub fn steps(state: &State) -> impl Iterator<Item = (&StepState, &Step)> {
+    state.steps.iter().filter_map(|one| step(state, &one.id))
+}
+
+/// The title of a step; empty if the runbook does not have it.
+pub fn title<'a>(state: &'a State, id: &StepId) -> &'a str {
+    state.model(id).map_or("", |model| &model.title)
+}
+
+pub fn input<'a>(state: &'a State, id: &InputId) -> Option<&'a Input> {
+    Some(state.runbook().input(id)?.1)
+}
+
+/// The first step that stores outputs under this name.
+pub fn source_of<'a>(state: &'a State, register: &Register) -> Option<&'a Step> {
+    state
+        .runbook()
+        .all_steps()
+        .find(|step| step.registers().any(|own| own == register))
+}
+
+pub fn is_done(state: &State, id: &StepId) -> bool {
+    state.step(id).is_some_and(|step| step.status == DONE)
+}
+
+pub fn is_not_needed(step: &StepState) -> bool {
+    matches!(step.status, StepStatus::Closed(Closing::NotNeeded { .. }))
+}
+
+/// True if no action of the step changes anything.
+pub fn only_looks(model: &Step) -> bool {
+    model.actions.iter().all(|action| action.kind.looks())
+}
+
+/// True if the action has failed on this host, or has an unknown result.
+pub fn is_stopped(row: &Row) -> bool {
+    matches!(
+        row.status,
+        RowStatus::Stopped { .. } | RowStatus::InDoubt { .. }
+    )
+}
+
+/// Since when the checks of a host run; `None` if they do not.
+pub fn checks_since(row: &Row) -> Option<Stamp> {
+    match row.status {
+        RowStatus::Verifying { since } => Some(since),
+        _ => None,
+    }
+}
+
+/// When the session ended.
+pub fn ended(state: &State) -> Option<Stamp> {
+    match state.life {
+        Life::Ended { at, .. } => Some(at),
+        _ => None,
+    }
+}
+
+/// The reports of a step, each with the hosts that share it.
+pub fn reports(step: &StepState) -> Vec<(&String, Vec<&HostName>)> {
+    grouped(
+        step.rows
+            .iter()
+            .filter_map(|row| Some((row.report.as_ref()?, &row.host))),
+    )
+}
+
+/// ` on HOST`; empty for the operator's own machine.
+pub fn on_host(host: &HostName) -> String {
+    only_if(host.as_str() != LOCAL, format!(" on {host}"))
+}
+
+/// The time between two moments in milliseconds since 1970; 0 if the second is earlier.
+pub fn ms_between(from_ms: i64, to_ms: i64) -> u64 {
+    to_ms.saturating_sub(from_ms).max(0) as u64
+}
+
+/// A duration without its milliseconds.
+pub fn whole_seconds(ms: u64) -> String {
+    duration(ms / 1_000 * 1_000)
+}
 
 /// True if results of earlier steps have changed, or if steps have to run again because of that.
 pub fn has_drifted(state: &State) -> bool {
@@ -44,61 +141,17 @@ pub enum Item {
     Row(HostName),
     /// A check on a host.
     Gate(HostName, usize),
+    /// An entry in the list of a dialog.
+    Entry(usize),
 }
 
 impl Item {
     pub fn host(&self) -> Option<&HostName> {
         match self {
             Self::Row(host) | Self::Gate(host, _) => Some(host),
-            Self::Consequence(_)
-            | Self::Check(_)
-            | Self::Ask(_)
-            | Self::Offer(..)
-            | Self::Correct(_) => None,
+            _ => None,
         }
     }
-}
-
-/// The selectable items of the first page, in the order of the page.
-pub fn plan_items(state: &State) -> Vec<Item> {
-    let runbook = state.runbook();
-    let consequences = runbook
-        .consequences
-        .iter()
-        .map(|item| Item::Consequence(item.id.clone()));
-    let asks = runbook
-        .inputs
-        .iter()
-        .filter(|input| state.is_asked(input))
-        .map(|input| Item::Ask(input.id.clone()));
-    consequences.chain(asks).collect()
-}
-
-/// The selectable items of a step, in the order of the page.
-pub fn step_items(state: &State, step: &StepState, model: &Step, now: Stamp) -> Vec<Item> {
-    let mut items = Vec::new();
-    let mut asks = Vec::new();
-    asks.extend(
-        state
-            .checklist(model)
-            .map(|item| Item::Check(item.id.clone())),
-    );
-    let inputs = state.asked_by(model);
-    asks.extend(inputs.map(|input| Item::Ask(input.id.clone())));
-    let mut rows = Vec::new();
-    for host in listed(state, step, model, now) {
-        rows.push(Item::Row(host.clone()));
-        let gates = step.row(&host).map_or(0, |row| row.gates.len());
-        rows.extend((0..gates).map(|gate| Item::Gate(host.clone(), gate)));
-    }
-    if rows_first(step) {
-        items.extend(rows);
-        items.extend(asks);
-    } else {
-        items.extend(asks);
-        items.extend(rows);
-    }
-    items
 }
 
 /// The progress of a step on one host. The order puts hosts first that need attention.
@@ -139,7 +192,7 @@ impl HostProgress {
         }
     }
 
-    pub fn word(self) -> &'static str {
+    fn word(self) -> &'static str {
         match self {
             Self::Failed => "FAILED",
             Self::InDoubt => "RESULT UNKNOWN",
@@ -176,7 +229,7 @@ pub fn tally(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
     let said = counts
         .into_iter()
         .map(|(standing, count)| format!("{count} {}", standing.word()));
-    Some(said.collect::<Vec<_>>().join(", "))
+    Some(said.joined(", "))
 }
 
 /// Joins host names. Consecutive numbers become a range, such as `s1 to s9`.
@@ -191,16 +244,12 @@ pub fn names(hosts: &[impl Borrow<HostName>]) -> String {
             Some(begin) => 1 + parts.take_while(|part| *part == Some(begin)).count(),
             None => 0,
         };
-        match rest.get(more).filter(|_| more >= COUNTED_FROM) {
-            Some(last) => {
-                said.push(format!("{first} to {last}"));
-                rest = rest.get(more + 1..).unwrap_or_default();
-            }
-            None => {
-                said.push(first.to_string());
-                rest = rest.get(1..).unwrap_or_default();
-            }
-        }
+        let (words, count) = match rest.get(more) {
+            Some(last) if more >= COUNTED_FROM => (format!("{first} to {last}"), more + 1),
+            _ => (first.to_string(), 1),
+        };
+        said.push(words);
+        rest = rest.split_at(count).1;
     }
     said.join(", ")
 }
@@ -227,31 +276,22 @@ fn counts_on<'a>(one: &'a str, next: &str) -> Option<(&'a str, &'a str)> {
 
 /// True once the results of the hosts say more than the explanation of the step.
 pub fn rows_first(step: &StepState) -> bool {
-    match step.status {
-        StepStatus::Locked | StepStatus::Ready => false,
-        StepStatus::Active | StepStatus::Closed(_) => !step.rows.is_empty(),
-    }
+    !matches!(step.status, StepStatus::Locked | StepStatus::Ready) && !step.rows.is_empty()
 }
 
 /// The hosts on which a step runs or will run.
 pub fn hosts(state: &State, step: &StepState, model: &Step) -> Vec<HostName> {
-    if !step.rows.is_empty() {
-        return step.rows.iter().map(|row| row.host.clone()).collect();
-    }
-    let local = HostName::from(LOCAL);
     match &model.on {
-        Target::Local => vec![local],
+        _ if !step.rows.is_empty() => step.rows.iter().map(|row| row.host.clone()).collect(),
+        Target::Local => vec![LOCAL.into()],
         Target::Group(group) => state.hosts_of(group),
-        Target::Host(text) => {
-            let name = HostName(Context::here(state).show(text));
-            vec![name]
-        }
+        Target::Host(text) => vec![HostName(Context::here(state).show(text))],
     }
 }
 
-fn is_done(step: &StepState, host: &HostName) -> bool {
-    let row = step.row(host);
-    row.is_some_and(|row| matches!(row.status, RowStatus::Done { .. }))
+pub fn is_done_on(step: &StepState, host: &HostName) -> bool {
+    step.row(host)
+        .is_some_and(|row| matches!(row.status, RowStatus::Done { .. }))
 }
 
 /// The commands of a step, with one entry for all hosts that run the same ones.
@@ -260,17 +300,15 @@ pub fn commands(
     step: &StepState,
     model: &Step,
 ) -> Vec<(Vec<String>, Vec<HostName>)> {
-    let mut groups = Vec::new();
     // A reopened step runs only where it is needed again.
     let is_again = step.status == StepStatus::Ready;
-    for host in hosts(state, step, model) {
-        if state.is_left_out(&host).is_some() || is_again && is_done(step, &host) {
-            continue;
-        }
-        let lines = host_commands(state, model, &host);
-        add_to_group(&mut groups, lines, host);
-    }
-    groups
+    let mut hosts = hosts(state, step, model);
+    hosts.retain(|host| state.is_left_out(host).is_none() && !(is_again && is_done_on(step, host)));
+    grouped(
+        hosts
+            .into_iter()
+            .map(|host| (host_commands(state, model, &host), host)),
+    )
 }
 
 /// The commands to do a step by hand, each with its hosts. `only` limits them to one host; otherwise completed hosts
@@ -280,14 +318,13 @@ pub fn typed_by_hand(
     id: &StepId,
     only: Option<&HostName>,
 ) -> Vec<(String, Vec<HostName>)> {
-    let (Some(step), Some((_, model))) = (state.step(id), state.step_model(id)) else {
+    let Some((step, model)) = step(state, id) else {
         return Vec::new();
     };
-    let mut groups = Vec::new();
-    for host in hosts(state, step, model) {
+    grouped(hosts(state, step, model).into_iter().filter_map(|host| {
         let is_wanted = match only {
             Some(only) => *only == host,
-            None => !is_done(step, &host) && state.is_left_out(&host).is_none(),
+            None => !is_done_on(step, &host) && state.is_left_out(&host).is_none(),
         };
         // Some hosts have nothing to do, such as the host whose log is copied to the others.
         let context = Context::new(state, &host);
@@ -295,13 +332,11 @@ pub fn typed_by_hand(
         let is_idle = context.comes(model.by_hand_when.as_ref()) == Some(false)
             || !model.actions.is_empty() && whens.all(|when| context.comes(when) == Some(false));
         if !is_wanted || is_idle {
-            continue;
+            return None;
         }
         let typed = context.typed(&model.by_hand);
-        let lines = state.inventory().with_destinations(typed.trim_end());
-        add_to_group(&mut groups, lines, host);
-    }
-    groups
+        Some((state.inventory().with_destinations(typed.trim_end()), host))
+    }))
 }
 
 /// The commands of a step on one host.
@@ -332,19 +367,6 @@ pub fn shown_kind(context: &Context<'_>, kind: &Kind) -> Kind {
     part
 }
 
-/// The step to show: the chosen one, else the current one, else the last one.
-pub fn shown_step<'a>(
-    state: &'a State,
-    chosen: Option<&StepId>,
-) -> Option<(&'a StepState, &'a Phase, &'a Step)> {
-    let step = chosen
-        .and_then(|id| state.step(id))
-        .or_else(|| state.current())
-        .or_else(|| state.steps.last().map(AsRef::as_ref))?;
-    let (phase, model) = state.step_model(&step.id)?;
-    Some((step, phase, model))
-}
-
 /// The number of a step, such as `2.1`: phase and step, both counted from 1.
 pub fn number(state: &State, id: &StepId) -> String {
     for (phase_at, phase) in state.runbook().phases.iter().enumerate() {
@@ -359,35 +381,18 @@ pub fn number(state: &State, id: &StepId) -> String {
 pub fn waits_since(state: &State, step: &StepState) -> Option<Stamp> {
     let since = step.started.or(step.ready)?;
     let resumed = state.resumed.filter(|_| !step.is_closed());
-    Some(
-        resumed
-            .filter(|at| at.utc_ms > since.utc_ms)
-            .unwrap_or(since),
-    )
+    resumed
+        .filter(|at| at.utc_ms > since.utc_ms)
+        .or(Some(since))
 }
 
 pub fn ago(now: Stamp, then: Stamp) -> String {
     format!("{} ago", duration(now.since(then)))
 }
 
-/// The action with an unknown result to ask about first: on the preferred host if there is one.
-pub fn first_doubt(step: &StepState, preferred: Option<&HostName>) -> Option<session::AttemptId> {
-    let wanted = preferred.and_then(|host| step.row(host));
-    wanted.into_iter().chain(&step.rows).find_map(|row| {
-        if let RowStatus::InDoubt { attempt, .. } = row.status {
-            Some(attempt)
-        } else {
-            None
-        }
-    })
-}
-
 /// True between the start and the end of the session.
 pub fn is_walking(state: &State) -> bool {
-    match state.life {
-        Life::Walking | Life::Ending { .. } => true,
-        Life::Opening | Life::Ended { .. } => false,
-    }
+    matches!(state.life, Life::Walking | Life::Ending { .. })
 }
 
 /// True if a step shows what it will do before it runs. A read-only step does not, unless it would use an answer that

@@ -1,98 +1,96 @@
 //! Handles keys on the first page and on the current step: start, run, answer, tick, run again.
 
 use super::{
-    act::{Request, World, ask, current, evidence},
+    act::{World, evidence},
     decide,
-    dialog::{self, Choices, Choose},
+    dialog::{self, Choices},
+    doc::Doc,
     editor::Editor,
     evidence_files,
-    keymap::Context,
     model::{self, Item},
     rows, secret,
     select::selected,
     text,
-    ui_state::{UiState, page_context},
+    ui_state::UiState,
+    view::{self, RECORD_WIDTH},
 };
-use runbook::model::{Confirm, Danger, HostName, InputId, InputKind, ItemId, StepId};
-use session::{Command, Context as Names, Given, RowStatus, StepStatus, row_gates};
+use runbook::model::{Confirm, Danger, HostName, InputId, InputKind, ItemId, Step, StepId};
+use session::{Command, Context, Given, Life, RowStatus, State, StepState, StepStatus, row_gates};
 
-/// Accepts the consequences and starts the session.
-pub(super) fn begin(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    session::begin(world.state)
-        .into_iter()
-        .map(|command| ask(ui, command))
-        .collect()
+/// The current step, if it is on the screen; otherwise a message says that it is not.
+pub fn current<'a>(state: &'a State, ui: &mut UiState) -> Option<(&'a StepState, &'a Step)> {
+    let found = ui
+        .shown_step(state)
+        .filter(|(step, _)| state.has_its_turn(&step.id));
+    match found {
+        // Follow the current step again.
+        Some(_) => ui.viewing = None,
+        None => ui.say("this is not the current step; c shows the current one"),
+    }
+    found
 }
 
 /// Runs the current step, or opens the dialog that shows what will run.
-pub(super) fn run(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    if page_context(world.state) == Context::Plan {
+pub fn run(world: World<'_>, ui: &mut UiState) {
+    let state = world.state;
+    if state.life == Life::Opening {
         if dialog::is_accepted(world, ui, &Command::Begin) {
             ui.open(dialog::Begin);
         }
-        return Vec::new();
+        return;
     }
-    let Some(id) = current(world, ui) else {
-        return Vec::new();
+    let Some((step, model)) = current(state, ui) else {
+        return;
     };
-    let Some((_, model)) = world.state.step_model(&id) else {
-        return Vec::new();
-    };
-    let step = world.state.step(&id);
-    let waits = step.is_some_and(|step| step.status == StepStatus::Ready);
-    let proposed = if waits {
-        decide::to_be_given(world.state, model)
-    } else {
-        Vec::new()
-    };
-    if proposed.iter().any(|(_, answer)| answer.is_none()) {
-        ui.message = Some(text::CHOOSE.to_owned());
-        return Vec::new();
+    let id = step.id.clone();
+    let waits = step.status == StepStatus::Ready;
+    if waits
+        && decide::to_be_given(state, model)
+            .iter()
+            .any(|(_, answer)| answer.is_none())
+    {
+        return ui.say(text::CHOOSE);
     }
-    let ready = waits && session::blocks(world.state, &id, world.now).is_empty();
-    let claimed = step.is_some_and(|step| step.is_only_claimed(model) || step.asks_again());
-    let seen_seq = world.state.seq;
-    let decided = decide::pending_decision(world, ui).filter(|pending| pending.step.id == id);
-    let shown = match decided {
-        Some(_) => super::view::question_text(world.state, &id, super::view::RECORD_WIDTH),
-        None => super::view::run_page(world.state, &id).plain(),
-    };
+    let is_decision = decide::pending_decision(world, ui).is_some();
     // A decision has already shown what will run.
-    let asks_first = model::asks_first(world.state, model)
-        && (decided.is_none() || model.confirm != Confirm::Key);
-    let phrase = matches!(model.confirm, Confirm::Phrase(_));
-    if !proposed.is_empty() && (phrase || !asks_first) {
-        return answer_proposed(world, ui, &id);
+    let asks_first =
+        model::asks_first(state, model) && !(is_decision && model.confirm == Confirm::Key);
+    let has_phrase = matches!(model.confirm, Confirm::Phrase(_));
+    if waits && (has_phrase || !asks_first) && answer_proposed(state, ui, model) {
+        return;
     }
-    if !(ready && asks_first || claimed) {
-        return vec![ask(
-            ui,
-            Command::Run {
-                step: id,
-                typed: None,
-                shown,
-                seen_seq,
-            },
-        )];
+    let shown = if is_decision {
+        view::question_text(state, &id, RECORD_WIDTH)
+    } else {
+        Doc::record(RECORD_WIDTH, |doc| view::confirm_body(state, &id, doc))
+    };
+    let seen_seq = state.seq;
+    let ready = waits && session::blocks(state, &id, world.now).is_empty();
+    if !(ready && asks_first || step.is_only_claimed(model) || step.asks_again()) {
+        return ui.ask(Command::Run {
+            step: id,
+            typed: None,
+            shown,
+            seen_seq,
+        });
     }
     // The pause must end first: in the dialog, "p" would be a letter.
-    if world.state.held {
-        ui.message = Some(text::HELD.to_owned());
-        return Vec::new();
+    if state.held {
+        return ui.say("paused: press p to continue, then confirm");
     }
     // The checks of earlier results may still choose another step.
-    if ready && session::awaits_look_back(world.state, model) {
-        ui.message = Some(text::LOOKING_BACK.to_owned());
-        return Vec::new();
+    if ready && session::awaits_look_back(state, model) {
+        return ui.say(
+            "Firstlight is still checking the results of earlier steps: try again in a moment",
+        );
     }
     let phrase = match &model.confirm {
-        Confirm::Phrase(phrase) => match Names::here(world.state).text(phrase) {
+        Confirm::Phrase(phrase) => match Context::here(state).text(phrase) {
             Ok(phrase) => Some((phrase, Editor::default())),
             Err(error) => {
-                ui.message = Some(format!(
+                return ui.say(&format!(
                     "the confirmation phrase of this step is not known yet: {error}"
                 ));
-                return Vec::new();
             }
         },
         Confirm::None | Confirm::Key => None,
@@ -103,58 +101,53 @@ pub(super) fn run(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
         seen_seq,
         phrase,
     });
-    Vec::new()
 }
 
-/// Records the proposed answers of a step, as far as nobody has given them yet. The step runs afterwards.
-pub(super) fn answer_proposed(world: World<'_>, ui: &mut UiState, id: &StepId) -> Vec<Request> {
-    let Some((_, model)) = world.state.step_model(id) else {
-        return Vec::new();
-    };
-    let proposed = decide::to_be_given(world.state, model).into_iter();
+/// Records the proposed answers of a step, as far as nobody has given them yet. The step runs afterwards. Returns false
+/// if there are none.
+pub fn answer_proposed(state: &State, ui: &mut UiState, model: &Step) -> bool {
+    let proposed = decide::to_be_given(state, model).into_iter();
     let given: Vec<_> = proposed
         .filter_map(|(input, answer)| Some((input, Given::Text(answer?))))
         .collect();
     if given.is_empty() {
-        Vec::new()
-    } else {
-        decide::answer_first(ui, id.clone(), given)
+        return false;
     }
+    decide::answer_first(ui, &model.id, given);
+    true
 }
 
-pub(super) fn act(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    if act_runs(world, ui) {
-        return run(world, ui);
-    }
+/// Handles Enter on the page of a step.
+pub fn act(world: World<'_>, ui: &mut UiState) {
     match selected(world, ui) {
+        _ if act_runs(world, ui) => run(world, ui),
         Some(Item::Ask(id)) => match evidence_files::of_input(world.state, &id) {
-            Some(found) => return rows::open(ui, found, Some(id)),
-            None => open_answer(world, ui, id),
+            Some(file) => rows::open(ui, file, Some(id)),
+            None => open_answer(world, ui, &id),
         },
         Some(Item::Row(_) | Item::Gate(..)) => evidence(world, ui),
-        Some(Item::Consequence(_) | Item::Check(_) | Item::Offer(..) | Item::Correct(_)) | None => {
-        }
+        _ => {}
     }
-    Vec::new()
 }
 
 /// Opens the dialog of a question. Without its table, rows can still be typed.
-pub(super) fn open_answer(world: World<'_>, ui: &mut UiState, id: InputId) {
-    let Some((_, input)) = world.state.runbook().input(&id) else {
+pub fn open_answer(world: World<'_>, ui: &mut UiState, id: &InputId) {
+    let Some(question) = model::input(world.state, id) else {
         return;
     };
-    let now = super::view::answer_text(Names::here(world.state).proposed(input).as_ref());
-    match &input.kind {
+    let (input, now) = (id.clone(), view::answer_text(world.state, question));
+    match &question.kind {
         InputKind::Text(_) | InputKind::Rows { .. } | InputKind::Duration | InputKind::Path => {
+            let editor = Editor::with(&now.unwrap_or_default());
             ui.open(dialog::Answer {
-                input: id,
-                editor: Editor::with(&now.unwrap_or_default()),
+                input,
+                editor,
                 is_secret: false,
             });
         }
-        InputKind::Secret if !world.takes_secrets => ui.message = Some(text::NO_SECRETS.to_owned()),
+        InputKind::Secret if !world.takes_secrets => ui.say("this session cannot take a secret"),
         InputKind::Secret => ui.open(dialog::Answer {
-            input: id,
+            input,
             editor: Editor::default(),
             is_secret: true,
         }),
@@ -162,231 +155,190 @@ pub(super) fn open_answer(world: World<'_>, ui: &mut UiState, id: InputId) {
         | InputKind::Host(_)
         | InputKind::YesNoUnsure
         | InputKind::Pick { .. } => {
-            let choices = Choices::Answer(id);
-            let selected = choices
-                .list(world)
-                .iter()
-                .position(|choice| Some(&choice.value) == now.as_ref());
-            ui.open(Choose::new(choices, selected.unwrap_or(0)));
+            let offers = decide::offers(world.state, question);
+            Choices::Answer(input).open(
+                ui,
+                offers
+                    .into_iter()
+                    .position(|offer| Some(offer.value) == now),
+            );
         }
     }
 }
 
 /// True if Enter runs the step, because there is nothing to open.
 pub fn act_runs(world: World<'_>, ui: &UiState) -> bool {
-    let waits = model::shown_step(world.state, ui.viewing.as_ref()).is_some_and(|(step, _, _)| {
-        step.status == StepStatus::Ready && world.state.current().is_some_and(|it| it.id == step.id)
+    let waits = ui.shown_step(world.state).is_some_and(|(step, _)| {
+        step.status == StepStatus::Ready && world.state.has_its_turn(&step.id)
     });
-    waits
-        && matches!(
-            selected(world, ui),
-            Some(Item::Row(_) | Item::Gate(..)) | None
-        )
+    waits && selected(world, ui).is_none_or(|item| item.host().is_some())
 }
 
-pub(super) fn acknowledge(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    let now = selected(world, ui);
-    ui.selected.clone_from(&now);
-    ui.follow_selected = true;
-    if now.is_some() && !ui.facts.selected_seen {
-        ui.message = Some(text::NOW_SEEN.to_owned());
-        return Vec::new();
-    }
-    match now {
+/// Accepts the selected consequence or ticks the selected item, and selects the next one that is open.
+pub fn acknowledge(world: World<'_>, ui: &mut UiState) {
+    let state = world.state;
+    ui.select(selected(world, ui));
+    match ui.selected.clone() {
+        Some(_) if !ui.facts.selected_seen => {
+            ui.say("this item was out of sight: read it, then press space again");
+        }
         Some(Item::Consequence(id)) => {
-            let found = world
-                .state
-                .runbook()
-                .consequences
-                .iter()
-                .find(|item| item.id == id);
-            let shown = found
-                .map(|item| Names::here(world.state).show(&item.text))
+            let mut items = state.runbook().consequences.iter();
+            let shown = items
+                .find(|item| item.id == id)
+                .map(|item| Context::here(state).show(&item.text))
                 .unwrap_or_default();
-            ui.selected = next_consequence(world, &id)
-                .map(Item::Consequence)
-                .or(ui.selected.take());
-            vec![ask(ui, Command::Acknowledge { item: id, shown })]
-        }
-        Some(Item::Check(id)) => {
-            let Some(step) = current(world, ui) else {
-                return Vec::new();
-            };
-            let on = world
-                .state
-                .step(&step)
-                .is_some_and(|step| !step.ticked.contains(&id));
-            if on {
-                ui.selected = next_check(world, &step, &id)
-                    .map(Item::Check)
-                    .or(ui.selected.take());
+            if let Some(next) = items.find(|item| !state.acknowledged.contains(&item.id)) {
+                ui.selected = Some(Item::Consequence(next.id.clone()));
             }
-            vec![ask(ui, Command::Tick { step, item: id, on })]
+            ui.ask(Command::Acknowledge { item: id, shown });
         }
-        Some(Item::Ask(_) | Item::Offer(..) | Item::Correct(_) | Item::Row(_) | Item::Gate(..))
-        | None => Vec::new(),
+        Some(Item::Check(id)) => tick(state, ui, id),
+        _ => {}
     }
 }
 
-/// The next consequence to accept.
-pub(super) fn next_consequence(world: World<'_>, id: &ItemId) -> Option<ItemId> {
-    let consequences = &world.state.runbook().consequences;
-    let mut items = consequences.iter().map(|item| &item.id);
-    items.find(|item| *item == id)?;
-    let acknowledged = &world.state.acknowledged;
-    items.find(|item| !acknowledged.contains(*item)).cloned()
-}
-
-/// The next checklist item to tick.
-pub(super) fn next_check(world: World<'_>, step: &StepId, id: &ItemId) -> Option<ItemId> {
-    let (step, (_, model)) = (world.state.step(step)?, world.state.step_model(step)?);
-    let mut items = world.state.checklist(model).map(|item| &item.id);
-    items.find(|item| *item == id)?;
-    items.find(|item| !step.ticked.contains(*item)).cloned()
-}
-
-pub(super) fn choose_failed_check(world: World<'_>, ui: &mut UiState) {
-    let Some(step) = current(world, ui) else {
+fn tick(state: &State, ui: &mut UiState, item: ItemId) {
+    let Some((step, model)) = current(state, ui) else {
         return;
     };
-    let shut = failed_checks(world, &step);
-    if shut.is_empty() {
-        ui.message = Some(text::NO_FAILED_CHECK.to_owned());
-        return;
+    let on = !step.ticked.contains(&item);
+    let mut later = state.checklist(model);
+    later.find(|one| one.id == item);
+    if on && let Some(next) = later.find(|one| !step.ticked.contains(&one.id)) {
+        ui.selected = Some(Item::Check(next.id.clone()));
     }
-    let selected = match &ui.selected {
-        Some(Item::Gate(host, gate)) => shut
-            .iter()
-            .position(|(on, at, _, _)| on == host && at == gate),
-        Some(Item::Row(host)) => shut.iter().position(|(on, _, _, _)| on == host),
-        Some(
-            Item::Consequence(_)
-            | Item::Check(_)
-            | Item::Ask(_)
-            | Item::Offer(..)
-            | Item::Correct(_),
-        )
-        | None => None,
-    };
-    ui.open(Choose::new(
-        Choices::FailedChecks(step),
-        selected.unwrap_or(0),
-    ));
-}
 
-pub(super) fn by_hand(world: World<'_>, ui: &mut UiState) {
-    let Some((step, _, model)) = model::shown_step(world.state, ui.viewing.as_ref()) else {
-        return;
-    };
-    let chosen = ui.selected.as_ref().and_then(Item::host).cloned();
-    // Before the start of a step, it can only be done by hand on all hosts: nobody has confirmed the others.
-    let all = chosen.is_none() || step.status == StepStatus::Ready;
-    let host = chosen.or_else(|| stopped(world, &step.id).into_iter().next());
-    let Some(host) = host.or_else(|| model::hosts(world.state, step, model).into_iter().next())
-    else {
-        return;
-    };
-    ui.open(dialog::Manual {
+    ui.ask(Command::Tick {
         step: step.id.clone(),
-        host: (!all).then_some(host),
+        item,
+        on,
     });
 }
 
-pub(super) fn retry(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    let Some(id) = current(world, ui) else {
-        return Vec::new();
+pub fn choose_failed_check(world: World<'_>, ui: &mut UiState) {
+    let Some((step, _)) = current(world.state, ui) else {
+        return;
     };
-    let (Some(step), Some((_, model))) = (world.state.step(&id), world.state.step_model(&id))
-    else {
-        return Vec::new();
-    };
-    let stopped = stopped(world, &id);
-    // If the step has failed on another host, the engineer means that one.
-    let chosen = ui.selected.as_ref().and_then(Item::host).filter(|host| {
-        let row = step.row(host);
-        stopped.is_empty() || !row.is_some_and(|row| matches!(row.status, RowStatus::Done { .. }))
+    let failed = failed_checks(world, &step.id);
+    if failed.is_empty() {
+        return ui.say("this step has no failed check");
+    }
+    let selected = failed.iter().position(|check| match &ui.selected {
+        Some(Item::Gate(host, gate)) => check.host == *host && check.gate == *gate,
+        Some(Item::Row(host)) => check.host == *host,
+        _ => false,
     });
+    Choices::FailedChecks(step.id.clone()).open(ui, selected);
+}
+
+pub fn by_hand(state: &State, ui: &mut UiState) {
+    let Some((step, model)) = ui.shown_step(state) else {
+        return;
+    };
+    let chosen = ui.chosen_host().cloned();
+    if chosen.is_some() || !model::hosts(state, step, model).is_empty() {
+        // Before the start of a step, it can only be done by hand on all hosts: nobody has confirmed the others.
+        let host = chosen.filter(|_| step.status != StepStatus::Ready);
+        ui.open(dialog::Manual {
+            step: step.id.clone(),
+            host,
+        });
+    }
+}
+
+pub fn retry(world: World<'_>, ui: &mut UiState) {
+    let state = world.state;
+    let Some((step, model)) = current(state, ui) else {
+        return;
+    };
+    let stopped = stopped(state, &step.id);
+    // If the step has failed on another host, the engineer means that one.
+    let chosen = ui
+        .chosen_host()
+        .filter(|host| stopped.is_empty() || !model::is_done_on(step, host));
     // There is a choice: run the step again on one host or on all, or end the service with SIGKILL.
     if chosen.is_none() && stopped.len() > 1
         || stopped
             .iter()
-            .any(|host| world.state.ignores_stop(&id, host).is_some())
+            .any(|host| state.ignores_stop(&step.id, host).is_some())
     {
-        ui.open(Choose::new(Choices::Retry(id), 0));
-        return Vec::new();
+        return Choices::Retry(step.id.clone()).open(ui, None);
     }
-    let host = chosen.or(stopped.first()).cloned();
-    let mut hosts = Vec::from_iter(host.or_else(|| selected_host(world, ui)));
-    // Without a host that stands out, checks are repeated on every host that has not passed them.
-    if hosts.is_empty() && model.danger == Danger::Reads {
-        for row in &step.rows {
-            if let RowStatus::Verifying { .. } = row.status {
-                hosts.push(row.host.clone());
-            }
+    let meant = chosen.or(stopped.first());
+    let rows = step.rows.iter().filter(|row| match meant {
+        Some(host) => row.host == *host,
+        // Without a host that stands out, checks are repeated on every host that has not passed them.
+        None => {
+            step.rows.len() == 1
+                || model.danger == Danger::Reads && model::checks_since(row).is_some()
         }
-    }
-    hosts.retain(|host| step.row(host).is_some());
+    });
+    let hosts: Vec<_> = rows.map(|row| row.host.clone()).collect();
     if hosts.is_empty() {
-        ui.message = Some(text::NO_RETRY.to_owned());
-        return Vec::new();
+        return ui.say("nothing in this step has failed");
     }
-    secret::retry(world, ui, &id, hosts)
+    secret::retry(world, ui, &step.id, hosts);
 }
 
 /// Hosts on which the action has failed or has an unknown result.
-pub(super) fn stopped(world: World<'_>, id: &StepId) -> Vec<HostName> {
-    let mut hosts = Vec::new();
-    for row in world.state.step(id).iter().flat_map(|step| &step.rows) {
-        if let RowStatus::Stopped { .. } | RowStatus::InDoubt { .. } = row.status {
-            hosts.push(row.host.clone());
-        }
-    }
-    hosts
+pub fn stopped(state: &State, id: &StepId) -> Vec<HostName> {
+    let rows = state.step(id).into_iter().flat_map(|step| &step.rows);
+    rows.filter(|row| model::is_stopped(row))
+        .map(|row| row.host.clone())
+        .collect()
 }
 
-pub(super) fn settle(world: World<'_>, ui: &mut UiState) {
-    let preferred = ui.selected.as_ref().and_then(Item::host).cloned();
-    let step = world.state.current();
-    let doubt = step.and_then(|step| model::first_doubt(step, preferred.as_ref()));
+/// Asks about an action with an unknown result: on the selected host if there is one.
+pub fn settle(state: &State, ui: &mut UiState) {
+    let doubt = state.current().and_then(|step| {
+        let preferred = ui.chosen_host().and_then(|host| step.row(host));
+        preferred
+            .into_iter()
+            .chain(&step.rows)
+            .find_map(|row| match row.status {
+                RowStatus::InDoubt { attempt, .. } => Some(attempt),
+                _ => None,
+            })
+    });
     match doubt {
-        Some(attempt) => ui.open(Choose::new(Choices::UnknownResult(attempt), 0)),
-        None => ui.message = Some(text::NO_DOUBT.to_owned()),
+        Some(attempt) => Choices::UnknownResult(attempt).open(ui, None),
+        None => ui.say("no action of this step has an unknown result"),
     }
 }
 
-/// The failed checks of a step: host, number, text and reason.
-pub(super) fn failed_checks(
-    world: World<'_>,
-    id: &StepId,
-) -> Vec<(HostName, usize, String, String)> {
-    let (Some(step), Some((_, model))) = (world.state.step(id), world.state.step_model(id)) else {
-        return Vec::new();
+pub struct FailedCheck {
+    pub host: HostName,
+    /// Its position in the step.
+    pub gate: usize,
+    /// The host, the meaning of the check, and why it has failed.
+    pub line: String,
+}
+
+pub fn failed_checks(world: World<'_>, id: &StepId) -> Vec<FailedCheck> {
+    let mut failed = Vec::new();
+    let Some((step, model)) = model::step(world.state, id) else {
+        return failed;
     };
-    let mut shut = Vec::new();
     for row in step
         .rows
         .iter()
-        .filter(|row| matches!(row.status, RowStatus::Verifying { .. }))
+        .filter(|row| model::checks_since(row).is_some())
     {
-        for (at, (view, gate)) in row_gates(model, row, world.now)
-            .into_iter()
+        for (gate, (view, result)) in row_gates(model, row, world.now)
+            .iter()
             .zip(&row.gates)
             .enumerate()
         {
             if !view.open {
-                shut.push((row.host.clone(), at, gate.order.say.clone(), view.reason));
+                let line = format!("{}: {}: {}", row.host, result.order.say, view.reason);
+                failed.push(FailedCheck {
+                    host: row.host.clone(),
+                    gate,
+                    line,
+                });
             }
         }
     }
-    shut
-}
-
-/// The selected host, or the only one.
-pub(super) fn selected_host(world: World<'_>, ui: &UiState) -> Option<HostName> {
-    let chosen = ui.selected.as_ref().and_then(Item::host).cloned();
-    chosen.or_else(|| {
-        let (step, _, model) = model::shown_step(world.state, ui.viewing.as_ref())?;
-        let mut hosts = model::hosts(world.state, step, model);
-        if hosts.len() == 1 { hosts.pop() } else { None }
-    })
+    failed
 }

@@ -3,15 +3,17 @@
 use serde_json::Value;
 use unicode_width::UnicodeWidthStr;
 
-use super::theme::{Role, Theme};
+use super::{
+    canvas::width_with_gaps,
+    compose::{Joined, only_if},
+    theme::{Role, Theme},
+};
+use ::text::cut_front;
 use ::text::table::{ColumnKind, shown_as};
-use ::text::{cut, cut_front};
 use session::is_fit;
 
 /// Columns with long texts are not made narrower than this.
 const NARROWEST: usize = 12;
-/// Spaces between two columns.
-const GAP: usize = 2;
 /// Members that help no reader.
 const SILENT: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_id"];
 /// The member that lists why an entry is unusable or suspicious.
@@ -32,7 +34,7 @@ const LABELS: [(&str, &str); 10] = [
 /// Most characters of one detail.
 const DETAIL_CHARS_MAX: usize = 400;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct ListLayout {
     pub heading: String,
     /// Each entry's line, and whether the entry is usable.
@@ -46,78 +48,54 @@ pub struct ListLayout {
 /// Lays out entries in at most `width` columns. Long texts are shortened first. If that is not enough, the last columns
 /// are left out; the details of the selected entry still have them.
 pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -> ListLayout {
-    let mut columns: Vec<Column> = show
+    let mut columns = show
         .iter()
-        .map(|name| {
-            let cells: Vec<String> = entries
-                .iter()
-                .map(|entry| theme.clean_line(&cell(entry, name)))
-                .collect();
-            let head = theme.clean_line(&label(name));
-            let natural = cells
-                .iter()
-                .map(|cell| cell.width())
-                .max()
-                .unwrap_or(0)
-                .max(head.width());
-            let right = entries
-                .iter()
-                .any(|entry| entry.get(name).is_some_and(Value::is_number));
-            // If all names begin alike, their ends are shown.
-            let (alike, common) = (begins_alike(&cells), common_directory(&cells));
-            Column {
-                name: name.clone(),
-                alike,
-                common,
-                head,
-                cells,
-                width: natural,
-                natural,
-                right,
-            }
-        })
+        .map(|name| Column::of(theme, entries, name))
         .collect();
     // Two columns are for the mark of unusable entries.
-    fit_to(&mut columns, width.saturating_sub(2));
-    let mark = theme.sign("✗ ", "x ");
-    let lines = entries.iter().enumerate().map(|(at, entry)| {
+    let room = width.saturating_sub(2);
+    fit_to(&mut columns, room);
+    let heads = columns
+        .iter()
+        .map(|column| column.filled(theme, &column.head));
+    let mut laid = ListLayout {
+        heading: format!("  {}", theme.cut(heads.joined("  ").trim_end(), room)),
+        lines: Vec::new(),
+        short: Vec::new(),
+        cut: vec![Vec::new(); entries.len()],
+    };
+    for (at, entry) in entries.iter().enumerate() {
         let cells = columns
             .iter()
-            .map(|column| (column, column.cells.get(at).map_or("", String::as_str)));
-        let fit = is_fit(entry);
-        (
-            format!(
-                "{}{}",
-                if fit { "  " } else { mark },
-                line(theme, cells, width)
-            ),
-            fit,
-        )
-    });
-    let heading = columns.iter().map(|column| (column, column.head.as_str()));
-    let heading = format!("  {}", line(theme, heading, width));
-    let mut short = show.to_vec();
-    short.retain(|name| {
+            .filter_map(|column| Some(column.filled(theme, column.cells.get(at)?)));
+        let mark = if is_fit(entry) {
+            "  "
+        } else {
+            theme.sign("✗ ", "x ")
+        };
+        laid.lines.push((
+            format!("{mark}{}", theme.cut(cells.joined("  ").trim_end(), room)),
+            is_fit(entry),
+        ));
+    }
+    for name in show {
         let column = columns.iter().find(|column| column.name == *name);
-        column.is_none_or(|column| column.width < column.natural)
-    });
-    let cut = entries.iter().map(|entry| {
-        let mut cut = Vec::new();
-        for name in show {
-            let column = columns.iter().find(|column| column.name == *name);
+        if column.is_none_or(|column| column.width < column.natural) {
+            laid.short.push(name.clone());
+        }
+        for (entry, cut) in entries.iter().zip(&mut laid.cut) {
             let text = theme.clean_line(&whole_cell(entry, name));
             if text.width() > column.map_or(0, |column| column.width) {
                 cut.push((label(name), text));
             }
         }
-        cut
-    });
-    ListLayout {
-        heading,
-        lines: lines.collect(),
-        short,
-        cut: cut.collect(),
     }
+    laid
+}
+
+/// The role of an entry's line.
+pub fn role(is_usable: bool) -> Role {
+    if is_usable { Role::Plain } else { Role::Bad }
 }
 
 struct Column {
@@ -133,10 +111,50 @@ struct Column {
     common: usize,
 }
 
+impl Column {
+    fn of(theme: Theme, entries: &[Value], name: &str) -> Self {
+        let cells: Vec<_> = entries
+            .iter()
+            .map(|entry| theme.clean_line(&cell(entry, name)))
+            .collect();
+        let head = theme.clean_line(&label(name));
+        let natural = cells
+            .iter()
+            .map(|cell| cell.width())
+            .fold(head.width(), usize::max);
+        Self {
+            name: name.to_owned(),
+            alike: begins_alike(&cells),
+            common: common_directory(&cells),
+            head,
+            cells,
+            width: natural,
+            natural,
+            right: entries
+                .iter()
+                .any(|entry| entry.get(name).is_some_and(Value::is_number)),
+        }
+    }
+
+    /// Cuts or fills a text to the width of the column.
+    fn filled(&self, theme: Theme, text: &str) -> String {
+        let text = if self.alike {
+            cut_front(text, self.width, theme.ellipsis())
+        } else {
+            theme.cut(text, self.width)
+        };
+        let blanks = " ".repeat(self.width.saturating_sub(text.width()));
+        if self.right {
+            blanks + &text
+        } else {
+            text + &blanks
+        }
+    }
+}
+
 /// The width of a line with all columns.
 fn width_of(columns: &[Column]) -> usize {
-    let widths = columns.iter().map(|column| column.width + GAP);
-    widths.sum::<usize>().saturating_sub(GAP)
+    width_with_gaps(columns.iter().map(|column| column.width))
 }
 
 fn fit_to(columns: &mut Vec<Column>, room: usize) {
@@ -173,36 +191,13 @@ fn fit_to(columns: &mut Vec<Column>, room: usize) {
     }
 }
 
-fn line<'a>(
-    theme: Theme,
-    cells: impl Iterator<Item = (&'a Column, &'a str)>,
-    width: usize,
-) -> String {
-    let mut out = String::new();
-    for (column, cell) in cells {
-        let cell = if column.alike {
-            cut_front(cell, column.width, theme.cut())
-        } else {
-            cut(cell, column.width, theme.cut())
-        };
-        let blanks = " ".repeat(column.width.saturating_sub(cell.width()));
-        out.extend(if column.right {
-            [blanks, cell]
-        } else {
-            [cell, blanks]
-        });
-        out.push_str("  ");
-    }
-    cut(out.trim_end(), width.saturating_sub(2), theme.cut())
-}
-
 /// The details of an entry that its line does not show, problems first.
 pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String, Role)> {
     let mut lines = Vec::new();
     let problems = entry.get(PROBLEMS).and_then(Value::as_array);
     let role = if is_fit(entry) { Role::Warn } else { Role::Bad };
     for problem in problems.into_iter().flatten() {
-        let word = if is_fit(entry) { "" } else { "not usable: " };
+        let word = only_if(!is_fit(entry), "not usable: ");
         lines.push((format!("{word}{}", text_of(problem)), role));
     }
     let Some(members) = entry.as_object() else {
@@ -248,8 +243,7 @@ fn label(name: &str) -> String {
 
 /// Replaces the signs in a list such as `+4 -1 tasks, ~1 hosts` by words.
 fn changes_in_words(text: &str) -> String {
-    let parts: Vec<String> = text.split(", ").map(change_in_words).collect();
-    parts.join(", ")
+    text.split(", ").map(change_in_words).joined(", ")
 }
 
 fn change_in_words(part: &str) -> String {
@@ -307,7 +301,7 @@ fn text_of(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Null => String::new(),
-        Value::Array(items) => items.iter().map(text_of).collect::<Vec<_>>().join("; "),
+        Value::Array(items) => items.iter().map(text_of).joined("; "),
         other => other.to_string(),
     }
 }
@@ -328,9 +322,7 @@ fn common_directory(texts: &[String]) -> usize {
     let Some((first, others)) = texts.split_first().filter(|(_, others)| !others.is_empty()) else {
         return 0;
     };
-    let ends = first
-        .match_indices('/')
-        .map(|(at, _)| first.get(..=at).unwrap_or_default());
+    let ends = first.match_indices('/').map(|(at, _)| &first[..=at]);
     let shared = ends.take_while(|begin| others.iter().all(|text| text.starts_with(begin)));
     shared.last().map_or(0, UnicodeWidthStr::width)
 }

@@ -4,17 +4,18 @@ use std::sync::Arc;
 
 use super::{
     act::{Pressed, Request, World},
+    compose::only_if,
     dialog,
     editor::Editor,
     evidence_files::{self, SavedFile},
     fates,
     keymap::{self, Context, Intent},
-    text,
+    model, text,
     ui_state::UiState,
 };
 use ::text::table::{Browse, Index, Place, Table};
 use runbook::model::InputId;
-use session::{Answer, Context as Names, Given};
+use session::{Answer, State};
 
 /// Columns that a query can use, by their names in a query.
 const QUERY_COLUMNS: [&str; 5] = ["role", "env", "job", "status", "host"];
@@ -54,7 +55,6 @@ impl Loaded {
     }
 }
 
-#[derive(Debug, Clone)]
 pub enum Load {
     /// It is being read. The result has this number.
     Waiting(u64),
@@ -63,7 +63,6 @@ pub enum Load {
 }
 
 /// A filter while it is typed.
-#[derive(Debug, Clone)]
 pub struct Typing {
     pub editor: Editor,
     /// The old filter; Esc restores it.
@@ -71,7 +70,6 @@ pub struct Typing {
 }
 
 /// A table that is open, or was open last.
-#[derive(Debug, Clone)]
 pub struct TableUi {
     pub kept: SavedFile,
     /// The question that its rows can answer.
@@ -95,22 +93,6 @@ pub struct TableUi {
 }
 
 impl TableUi {
-    pub fn new(kept: SavedFile, answers: Option<InputId>, ask: u64) -> Self {
-        Self {
-            kept,
-            answers,
-            open: true,
-            load: Load::Waiting(ask),
-            browse: Browse::default(),
-            top: 0,
-            typing: None,
-            row: None,
-            row_scroll: 0,
-            left: 0,
-            outer: Vec::new(),
-        }
-    }
-
     /// Returns the keys to which it reacts.
     pub fn context(&self) -> Context {
         match (&self.typing, self.row) {
@@ -123,34 +105,142 @@ impl TableUi {
     pub fn loaded(&self) -> Option<Arc<Loaded>> {
         match &self.load {
             Load::Ready(loaded) => Some(loaded.clone()),
-            Load::Waiting(_) | Load::Failed(_) => None,
+            _ => None,
         }
+    }
+
+    /// Handles text that is pasted into the filter.
+    pub fn paste(&mut self, pasted: &str) {
+        if let Some(typing) = &mut self.typing {
+            typing.editor.paste(pasted);
+            let typed = typing.editor.text();
+            self.filter(&typed);
+        }
+    }
+
+    fn filter(&mut self, typed: &str) {
+        if let Load::Ready(found) = &self.load {
+            self.browse.type_filter(&found.table, &found.index, typed);
+        }
+    }
+
+    /// Shows the row at the cursor in full.
+    fn show_row(&mut self) {
+        if let Some(row) = self.row_at_cursor() {
+            self.row = Some(row);
+            self.row_scroll = 0;
+        }
+    }
+
+    fn row_at_cursor(&self) -> Option<usize> {
+        match self.browse.place(self.browse.cursor())? {
+            Place::Row(row) => Some(row),
+            Place::Group(_) => None,
+        }
+    }
+
+    /// Handles a key while the filter is typed.
+    fn filter_key(&mut self, pressed: Pressed, meant: Option<Intent>) {
+        let Some(mut typing) = self.typing.take() else {
+            return;
+        };
+        match meant {
+            Some(Intent::Submit) => {}
+            Some(Intent::StepOut) => self.filter(&typing.before),
+            _ => {
+                if keymap::pressed(pressed.event).is_some_and(|key| typing.editor.key(key)) {
+                    self.filter(&typing.editor.text());
+                }
+                self.typing = Some(typing);
+            }
+        }
+    }
+
+    /// Filters, marks, sorts or groups the rows.
+    fn arrange(&mut self, meant: Intent) {
+        let Some(found) = self.loaded() else { return };
+        let Loaded { table, index, .. } = &*found;
+        let browse = &mut self.browse;
+        match meant {
+            Intent::Filter => {
+                let before = browse.typed().to_owned();
+                let blank = only_if(!before.is_empty() && !before.ends_with(' '), " ");
+                self.typing = Some(Typing {
+                    editor: Editor::with(&format!("{before}{blank}")),
+                    before,
+                });
+            }
+            Intent::Mark => {
+                browse.mark(index);
+                browse.move_to(browse.cursor() + 1);
+            }
+            Intent::MarkRange => browse.mark_range(),
+            Intent::MarkShown => browse.mark_shown(index),
+            Intent::Invert => browse.invert_shown(index),
+            Intent::Unmark => browse.clear_marks(index),
+            Intent::SortNext => {
+                let next = browse.sort().map_or(0, |(column, _)| column + 1);
+                browse.sort_by(
+                    table,
+                    index,
+                    (next < table.columns().len()).then_some((next, false)),
+                );
+            }
+            Intent::SortBack => {
+                let (column, descending) = browse.sort().unwrap_or_default();
+                browse.sort_by(table, index, Some((column, !descending)));
+            }
+            Intent::Group => {
+                let mut columns = table.columns().iter().enumerate();
+                let next = columns.find(|(at, column)| column.group && Some(*at) > browse.group());
+                browse.group_by(index, next.map(|(at, _)| at));
+            }
+            Intent::Details => match (browse.place(browse.cursor()), browse.group()) {
+                (Some(Place::Group(group)), Some(column)) => {
+                    self.outer.push((browse.typed().to_owned(), column));
+                    browse.enter_group(table, index, group);
+                }
+                _ => self.show_row(),
+            },
+            _ => {}
+        }
+    }
+
+    /// Goes back one level: to the groups, or to all rows. Returns false at the outermost level.
+    fn step_out(&mut self) -> bool {
+        let Some(found) = self.loaded() else {
+            return false;
+        };
+        if let Some((typed, column)) = self.outer.pop() {
+            self.filter(&typed);
+            self.browse.group_by(&found.index, Some(column));
+        } else if self.browse.group().is_some() {
+            self.browse.group_by(&found.index, None);
+        } else if self.browse.typed().is_empty() {
+            return false;
+        } else {
+            self.filter("");
+        }
+        true
     }
 }
 
 /// Opens the only table, or the list of saved files.
-pub fn open_any(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    let step = super::model::shown_step(world.state, ui.viewing.as_ref())
-        .map(|(step, _, _)| step.id.clone());
-    let own = step
-        .map(|step| evidence_files::of_step(world.state, &step))
-        .unwrap_or_default();
-    let mut tables = own.into_iter().filter(SavedFile::is_table);
+pub fn open_any(state: &State, ui: &mut UiState) {
+    let own = ui
+        .shown_step(state)
+        .into_iter()
+        .flat_map(|(step, _)| evidence_files::of_step(state, &step.id));
+    let mut tables = own.filter(SavedFile::is_table);
     match (tables.next(), tables.next()) {
         (Some(only), None) => open(ui, only, None),
-        _ if evidence_files::any_table(world.state) => {
-            ui.open(dialog::Choose::new(dialog::Choices::SavedFiles, 0));
-            Vec::new()
-        }
-        _ => {
-            ui.message = Some(text::NO_TABLE.to_owned());
-            Vec::new()
-        }
+        _ if evidence_files::any_table(state) => dialog::Choices::SavedFiles.open(ui, None),
+        _ => ui.say("no step has saved a table yet; the evidence (e) names other files"),
     }
 }
 
 /// Opens a table. The last one opens at once and still has its marks.
-pub fn open(ui: &mut UiState, kept: SavedFile, answers: Option<InputId>) -> Vec<Request> {
+pub fn open(ui: &mut UiState, kept: SavedFile, answers: Option<InputId>) {
     ui.dialog = None;
     if let Some(table) = &mut ui.table
         && table.kept.same_as(&kept)
@@ -158,12 +248,23 @@ pub fn open(ui: &mut UiState, kept: SavedFile, answers: Option<InputId>) -> Vec<
     {
         table.open = true;
         table.answers = answers.or(table.answers.take());
-        return Vec::new();
+        return;
     }
-    let number = ui.next_ask;
-    ui.next_ask += 1;
-    ui.table = Some(TableUi::new(kept.clone(), answers, number));
-    vec![Request::Load(number, kept)]
+    let number = ui.number();
+    ui.requests.push(Request::Load(number, kept.clone()));
+    ui.table = Some(TableUi {
+        kept,
+        answers,
+        open: true,
+        load: Load::Waiting(number),
+        browse: Browse::default(),
+        top: 0,
+        typing: None,
+        row: None,
+        row_scroll: 0,
+        left: 0,
+        outer: Vec::new(),
+    });
 }
 
 /// Shows a loaded table, unless it is no longer wanted.
@@ -172,30 +273,27 @@ pub fn loaded(world: World<'_>, ui: &mut UiState, ask: u64, result: Result<Arc<L
     if !matches!(table.load, Load::Waiting(number) if number == ask) {
         return;
     }
-    match result {
-        Err(why) => table.load = Load::Failed(why),
-        Ok(found) => {
-            table.browse = Browse::of(&found.table);
-            let answer = table.answers.as_ref().and_then(|id| answer_text(world, id));
-            let understood = answer
-                .as_ref()
-                .is_none_or(|answer| mark_answer(&mut table.browse, &found, answer));
-            table.load = Load::Ready(found);
-            if !understood {
-                let answer = answer.unwrap_or_default();
-                ui.message = Some(format!(
-                    "these rows do not show all of the earlier answer: {answer}"
-                ));
-            }
-        }
+    table.load = result.map_or_else(Load::Failed, Load::Ready);
+    let Load::Ready(found) = &table.load else {
+        return;
+    };
+    table.browse = Browse::of(&found.table);
+    if let Some(answer) = table
+        .answers
+        .as_ref()
+        .and_then(|id| answer_text(world.state, id))
+        && !mark_answer(&mut table.browse, found, &answer)
+    {
+        ui.say(&format!(
+            "these rows do not show all of the earlier answer: {answer}"
+        ));
     }
 }
 
-fn answer_text(world: World<'_>, id: &InputId) -> Option<String> {
-    let (_, input) = world.state.runbook().input(id)?;
-    match Names::here(world.state).answer(input)? {
+fn answer_text(state: &State, id: &InputId) -> Option<String> {
+    match session::Context::here(state).answer(model::input(state, id)?)? {
         Answer::Text(text) => Some(text),
-        Answer::Picked { .. } | Answer::Secret => None,
+        _ => None,
     }
 }
 
@@ -238,301 +336,90 @@ fn mark_answer(browse: &mut Browse, found: &Loaded, answer: &str) -> bool {
 }
 
 /// Handles a key while a table is open.
-pub fn key(
-    world: World<'_>,
-    ui: &mut UiState,
-    pressed: Pressed,
-    meant: Option<Intent>,
-) -> Vec<Request> {
-    let height = ui.facts.table_height;
-    let Some(table) = &mut ui.table else {
-        return Vec::new();
+pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
+    let Some(table) = &mut ui.table else { return };
+    let from = if table.row.is_some() {
+        ui.facts.row_scroll
+    } else {
+        table.browse.cursor()
     };
-    match table.context() {
-        Context::Filter => type_filter(table, pressed, meant, height),
-        Context::Row => return row_key(world, ui, meant),
-        _ => match meant {
-            Some(meant) => return list_key(world, ui, meant),
-            None => return Vec::new(),
-        },
+    if let Some(to) =
+        meant.and_then(|meant| meant.moved(from, ui.facts.table_height.saturating_sub(1)))
+    {
+        match table.row {
+            Some(_) => table.row_scroll = to,
+            None => table.browse.move_to(to),
+        }
+        return;
     }
-    Vec::new()
-}
-
-/// Handles text that is pasted into the filter.
-pub fn paste(table: &mut TableUi, pasted: &str) {
-    if let Some(typing) = &mut table.typing {
-        typing.editor.paste(pasted);
-        apply_filter(table);
+    if table.typing.is_some() {
+        return table.filter_key(pressed, meant);
     }
-}
-
-fn type_filter(table: &mut TableUi, pressed: Pressed, meant: Option<Intent>, height: usize) {
+    let Some(meant) = meant else { return };
     match meant {
-        Some(Intent::Submit) => table.typing = None,
-        Some(Intent::StepOut) => {
-            if let Some(typing) = table.typing.take()
-                && let Some(found) = table.loaded()
-            {
-                table
-                    .browse
-                    .type_filter(&found.table, &found.index, &typing.before);
-            }
-        }
-        Some(
-            moved @ (Intent::NextItem | Intent::PreviousItem | Intent::PageDown | Intent::PageUp),
-        ) => {
-            move_cursor(table, moved, height);
-        }
-        Some(_) | None => {
-            let Some(key) = keymap::pressed(pressed.event) else {
-                return;
-            };
-            if table
-                .typing
-                .as_mut()
-                .is_some_and(|typing| typing.editor.key(key))
-            {
-                apply_filter(table);
-            }
-        }
-    }
-}
-
-fn apply_filter(table: &mut TableUi) {
-    if let (Some(typed), Some(found)) = (
-        table.typing.as_ref().map(|typing| typing.editor.text()),
-        table.loaded(),
-    ) {
-        table.browse.type_filter(&found.table, &found.index, &typed);
-    }
-}
-
-fn row_key(world: World<'_>, ui: &mut UiState, meant: Option<Intent>) -> Vec<Request> {
-    let (height, from) = (ui.facts.table_height, ui.facts.row_scroll);
-    let Some(table) = &mut ui.table else {
-        return Vec::new();
-    };
-    let page = height.saturating_sub(1).max(1);
-    match meant {
-        Some(Intent::Close) => table.row = None,
-        Some(Intent::NextItem) => table.row_scroll = from.saturating_add(1),
-        Some(Intent::PreviousItem) => table.row_scroll = from.saturating_sub(1),
-        Some(Intent::PageDown) => table.row_scroll = from.saturating_add(page),
-        Some(Intent::PageUp) => table.row_scroll = from.saturating_sub(page),
-        Some(Intent::Top) => table.row_scroll = 0,
-        Some(Intent::Bottom) => table.row_scroll = usize::MAX / 2,
-        Some(moved @ (Intent::NextStep | Intent::PreviousStep)) => {
-            let by = if moved == Intent::NextStep { 1 } else { -1 };
+        Intent::NextStep | Intent::PreviousStep => {
+            let by = if meant == Intent::NextStep { 1 } else { -1 };
             table
                 .browse
                 .move_to(table.browse.cursor().saturating_add_signed(by));
-            if let Some(Place::Row(row)) = table.browse.place(table.browse.cursor()) {
-                table.row = Some(row);
-                table.row_scroll = 0;
+            table.show_row();
+        }
+        Intent::Close if table.row.is_some() => table.row = None,
+        Intent::StepOut if table.step_out() => {}
+        // A closed table keeps its marks until another table is opened.
+        Intent::Close | Intent::StepOut => match table.browse.marked() {
+            marked @ 1.. if table.answers.is_some() => {
+                table.open = false;
+                ui.say(&format!("the question is not answered yet; {marked} rows stay marked until you open another table"));
             }
-        }
-        Some(Intent::Copy) => return copy(world, ui),
-        Some(_) | None => {}
-    }
-    Vec::new()
-}
-
-fn list_key(world: World<'_>, ui: &mut UiState, meant: Intent) -> Vec<Request> {
-    let height = ui.facts.table_height;
-    let more_right = ui.facts.table_right > 0;
-    let Some(table) = &mut ui.table else {
-        return Vec::new();
-    };
-    match meant {
-        Intent::Close => close(ui),
-        Intent::StepOut => step_out(ui),
-        Intent::Help => ui.open(dialog::Help),
-        Intent::Take => take(world, ui),
-        Intent::Copy => return copy(world, ui),
-        Intent::ColumnsRight if more_right => table.left += 1,
-        Intent::ColumnsLeft => table.left = table.left.saturating_sub(1),
-        _ => {
-            if let Some(found) = table.loaded() {
-                list_move(table, &found, meant, height);
-            }
-        }
-    }
-    Vec::new()
-}
-
-fn list_move(table: &mut TableUi, found: &Loaded, meant: Intent, height: usize) {
-    let browse = &mut table.browse;
-    match meant {
-        Intent::Filter => {
-            let before = browse.typed().to_owned();
-            let blank = if before.is_empty() || before.ends_with(' ') {
-                ""
-            } else {
-                " "
-            };
-            table.typing = Some(Typing {
-                editor: Editor::with(&format!("{before}{blank}")),
-                before,
-            });
-        }
-        Intent::Mark => {
-            browse.mark(&found.index);
-            browse.move_to(browse.cursor() + 1);
-        }
-        Intent::MarkRange => browse.mark_range(),
-        Intent::MarkShown => browse.mark_shown(&found.index),
-        Intent::Invert => browse.invert_shown(&found.index),
-        Intent::Unmark => browse.clear_marks(&found.index),
-        Intent::SortNext => {
-            let next = browse.sort().map_or(0, |(column, _)| column + 1);
-            let by = (next < found.table.columns().len()).then_some((next, false));
-            browse.sort_by(&found.table, &found.index, by);
-        }
-        Intent::SortBack => {
-            let (column, descending) = browse.sort().unwrap_or((0, false));
-            browse.sort_by(&found.table, &found.index, Some((column, !descending)));
-        }
-        Intent::Group => {
-            let mut groups = found
-                .table
-                .columns()
-                .iter()
-                .enumerate()
-                .filter(|(_, column)| column.group);
-            let next = match browse.group() {
-                None => groups.next(),
-                Some(now) => groups.find(|(at, _)| *at > now),
-            };
-            browse.group_by(&found.index, next.map(|(at, _)| at));
-        }
-        Intent::Details => match browse.place(browse.cursor()) {
-            Some(Place::Row(row)) => {
-                table.row = Some(row);
-                table.row_scroll = 0;
-            }
-            Some(Place::Group(group)) => {
-                if let Some(column) = browse.group() {
-                    table.outer.push((browse.typed().to_owned(), column));
-                    browse.enter_group(&found.table, &found.index, group);
-                }
-            }
-            None => {}
+            _ => ui.table = None,
         },
-        moved => move_cursor(table, moved, height),
+        Intent::Help => ui.open(dialog::Help),
+        Intent::Take => match take(world.state, table) {
+            Ok(question) => ui.open(question),
+            Err(why) => ui.say(&why),
+        },
+        Intent::Copy if !world.may_copy => ui.say(text::NO_COPY),
+        Intent::Copy => copy(ui),
+        Intent::ColumnsRight if ui.facts.table_right > 0 => table.left += 1,
+        Intent::ColumnsLeft => table.left = table.left.saturating_sub(1),
+        _ => table.arrange(meant),
     }
 }
 
-fn move_cursor(table: &mut TableUi, moved: Intent, height: usize) {
-    let page = height.saturating_sub(1).max(1);
-    let now = table.browse.cursor();
-    table.browse.move_to(match moved {
-        Intent::NextItem => now.saturating_add(1),
-        Intent::PreviousItem => now.saturating_sub(1),
-        Intent::PageDown => now.saturating_add(page),
-        Intent::PageUp => now.saturating_sub(page),
-        Intent::Top => 0,
-        Intent::Bottom => usize::MAX,
-        _ => now,
-    });
-}
-
-/// Goes back one level: to the groups, to all rows, or out of the table.
-fn step_out(ui: &mut UiState) {
-    let Some(table) = &mut ui.table else { return };
-    let found = table.loaded();
-    match (found, table.outer.pop()) {
-        (Some(found), Some((typed, column))) => {
-            table.browse.type_filter(&found.table, &found.index, &typed);
-            table.browse.group_by(&found.index, Some(column));
-        }
-        (Some(found), None) if table.browse.group().is_some() => {
-            table.browse.group_by(&found.index, None);
-        }
-        (Some(found), None) if !table.browse.typed().is_empty() => {
-            table.browse.type_filter(&found.table, &found.index, "");
-        }
-        _ => close(ui),
-    }
-}
-
-/// Closes the table. It keeps its marks until another table is opened.
-fn close(ui: &mut UiState) {
-    let Some(table) = &mut ui.table else { return };
-    let marked = table.browse.marked();
-    if table.answers.is_none() || marked == 0 {
-        ui.table = None;
+fn copy(ui: &mut UiState) {
+    let Some(table) = &ui.table else { return };
+    let Load::Ready(found) = &table.load else {
         return;
-    }
-    table.open = false;
-    ui.message = Some(format!(
-        "the question is not answered yet; {marked} rows stay marked until you open another table"
-    ));
-}
-
-fn copy(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    if !world.may_copy {
-        ui.message = Some(text::NO_COPY.to_owned());
-        return Vec::new();
-    }
-    let Some(table) = &ui.table else {
-        return Vec::new();
     };
-    let Some(found) = table.loaded() else {
-        return Vec::new();
-    };
-    let under = match table.browse.place(table.browse.cursor()) {
-        Some(Place::Row(row)) => Some(row),
-        Some(Place::Group(_)) | None => None,
-    };
-    let marked = table.browse.marked();
-    let rows: Vec<usize> = if marked == 0 || table.row.is_some() {
-        table.row.or(under).into_iter().collect()
-    } else {
-        table.browse.marked_rows().take(COPIED_MAX).collect()
+    let marked = only_if(table.row.is_none(), table.browse.marked());
+    let rows = match marked {
+        0 => Vec::from_iter(table.row.or(table.row_at_cursor())),
+        _ => table.browse.marked_rows().take(COPIED_MAX).collect(),
     };
     if rows.is_empty() {
-        ui.message = Some(text::NOTHING_MARKED.to_owned());
-        return Vec::new();
+        return ui.say(text::NOTHING_MARKED);
     }
-    let keys: Vec<&str> = rows.iter().map(|row| found.table.key(*row)).collect();
-    let of = if rows.len() < marked && table.row.is_none() {
-        format!(" of {marked}")
-    } else {
-        String::new()
-    };
-    let copied = keys.join("\n");
-    ui.message = Some(format!("{}{of} ids copied to the clipboard", rows.len()));
-    vec![Request::Copy(copied)]
+    let keys: Vec<_> = rows.iter().map(|row| found.table.key(*row)).collect();
+    ui.requests.push(Request::Copy(keys.join("\n")));
+    let of = only_if(rows.len() < marked, format!(" of {marked}"));
+    ui.say(&format!("{}{of} ids copied to the clipboard", rows.len()));
 }
 
-fn take(world: World<'_>, ui: &mut UiState) {
-    let Some(table) = &ui.table else { return };
-    let (Some(input), Some(found)) = (table.answers.clone(), table.loaded()) else {
-        ui.message = Some(text::ANSWERS_NOTHING.to_owned());
-        return;
+/// The question whether to answer with the marked rows, or why they are no answer.
+fn take(state: &State, table: &TableUi) -> Result<dialog::TakeRows, String> {
+    let (Some(input), Load::Ready(found)) = (table.answers.clone(), &table.load) else {
+        return Err("this table is for reading only: it answers no question".to_owned());
     };
     let rows = table.browse.marked();
-    if rows == 0 && answer_text(world, &input).is_none_or(|answer| answer.is_empty()) {
-        ui.message = Some(text::NOTHING_MARKED.to_owned());
-        return;
+    if rows == 0 && answer_text(state, &input).is_none_or(|answer| answer.is_empty()) {
+        return Err(text::NOTHING_MARKED.to_owned());
     }
-    match answer_of(&table.browse, &found) {
-        Ok(answer) => ui.open(dialog::TakeRows {
-            input,
-            answer,
-            rows,
-        }),
-        Err(why) => ui.message = Some(why),
-    }
-}
-
-pub fn given(answer: &str) -> Given {
-    if answer.is_empty() {
-        Given::Nothing
-    } else {
-        Given::Text(answer.to_owned())
-    }
+    Ok(dialog::TakeRows {
+        input,
+        answer: answer_of(&table.browse, found)?,
+        rows,
+    })
 }
 
 /// Turns the marked rows into an answer: a query if one selects exactly these rows, otherwise the list of their ids.
@@ -572,12 +459,13 @@ fn query(browse: &Browse, table: &Table, row: usize, terms: &[usize]) -> Option<
     let mut query = Vec::new();
     for column in terms {
         let (id, value) = (&table.columns().get(*column)?.id, table.cell(row, *column));
-        let plain =
-            |char: char| !char.is_whitespace() && !char.is_control() && !"\"'=,*".contains(char);
+        let is_special = value.contains(|char: char| {
+            char.is_whitespace() || char.is_control() || "\"'=,*".contains(char)
+        });
         let same = browse
             .marked_rows()
             .all(|row| table.cell(row, *column) == value);
-        if value.is_empty() || !value.chars().all(plain) || !same {
+        if value.is_empty() || is_special || !same {
             return None;
         }
         query.push(format!("{id}={value}"));

@@ -4,119 +4,112 @@
 use crossterm::event::KeyCode;
 
 use super::{
-    act::{self, Pressed, Request, World, ask},
-    dialog::{Reason, ask_reason},
-    keymap::{self, Context, Key},
+    act::{Pressed, Request, World},
+    keymap,
     model::{self, Item},
     on_step,
     select::selected,
-    text,
-    ui_state::{UiState, page_context},
+    ui_state::UiState,
 };
 use runbook::model::{HostName, InputId, InputKind, StepId};
-use session::{Command, Given};
+use session::{Command, Given, Life, State};
 
 /// Secrets that are entered again one after the other, and the commands that follow.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Default)]
 pub struct Entering {
     inputs: Vec<InputId>,
     then: Vec<Command>,
 }
 
-pub(super) fn is_secret(world: World<'_>, id: &InputId) -> bool {
-    world
-        .state
-        .runbook()
-        .input(id)
-        .is_some_and(|(_, input)| input.kind == InputKind::Secret)
+pub fn is_secret(state: &State, id: &InputId) -> bool {
+    model::input(state, id).is_some_and(|input| input.kind == InputKind::Secret)
 }
 
 /// True on a first page that asks for a secret. Notes are refused there: the text could be a secret in the wrong place.
-pub(super) fn may_be_typed(world: World<'_>) -> bool {
-    let mut asked = world.state.runbook().inputs.iter();
-    page_context(world.state) == Context::Plan && asked.any(|input| input.kind == InputKind::Secret)
+pub fn may_be_typed(state: &State) -> bool {
+    state.life == Life::Opening
+        && state
+            .runbook()
+            .inputs
+            .iter()
+            .any(|input| input.kind == InputKind::Secret)
 }
 
-/// Opens the dialog for a note, unless a secret could end up in it.
-pub(super) fn note(world: World<'_>, ui: &mut UiState) {
-    if may_be_typed(world) {
-        ui.message = Some(text::NO_NOTES_YET.to_owned());
-    } else {
-        ask_reason(world, ui, Reason::Note);
+/// Opens the question for a secret again, once, if the current step needs it: secrets are lost when the process ends.
+pub fn ask_for_lost(world: World<'_>, ui: &mut UiState) {
+    let state = world.state;
+    if ui.dialog.is_some() || !model::is_walking(state) || !world.is_writing() {
+        return;
+    }
+    let lost = model::current(state).and_then(|(_, model)| {
+        state
+            .lost_secrets(model)
+            .find(|input| !ui.secrets_asked.contains(&input.id))
+    });
+    if let Some(input) = lost {
+        ui.secrets_asked.push(input.id.clone());
+        on_step::open_answer(world, ui, &input.id);
     }
 }
 
 /// The selected question, if it takes a secret now.
 fn selected_secret(world: World<'_>, ui: &UiState) -> Option<InputId> {
+    let state = world.state;
     let Some(Item::Ask(id)) = selected(world, ui) else {
         return None;
     };
-    let shown = model::shown_step(world.state, ui.viewing.as_ref()).map(|(step, _, _)| &step.id);
-    let is_asked = page_context(world.state) == Context::Plan
-        || shown.is_some() && shown == world.state.current().map(|step| &step.id);
-    (is_asked && is_secret(world, &id)).then_some(id)
+    let is_asked = state.life == Life::Opening
+        || ui
+            .shown_step(state)
+            .is_some_and(|(step, _)| state.has_its_turn(&step.id));
+    (is_asked && is_secret(state, &id)).then_some(id)
 }
 
 /// Handles a key while a secret is selected; false if the key has its usual meaning.
-pub(super) fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
-    let Some(key) = keymap::pressed(pressed.event) else {
+pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
+    let Some((key, id)) = keymap::pressed(pressed.event).zip(selected_secret(world, ui)) else {
         return false;
     };
-    let is_typed = matches!(
-        key,
-        Key {
-            code: KeyCode::Char(_),
-            ctrl: false
+    match key.code {
+        KeyCode::Esc => pass(ui, id),
+        KeyCode::Char(_) if !key.ctrl => {
+            on_step::open_answer(world, ui, &id);
+            if let Some(dialog) = &mut ui.dialog
+                && let Some(editor) = dialog.kind.content_mut().editor()
+            {
+                editor.key(key);
+            }
         }
-    );
-    if !is_typed && key.code != KeyCode::Esc {
-        return false;
-    }
-    let Some(id) = selected_secret(world, ui) else {
-        return false;
-    };
-    if !is_typed {
-        pass(ui, id);
-        return true;
-    }
-    on_step::open_answer(world, ui, id);
-    if let Some(editor) = ui
-        .dialog
-        .as_mut()
-        .and_then(|dialog| dialog.kind.content_mut().editor())
-    {
-        editor.key(key);
+        _ => return false,
     }
     true
 }
 
 /// Opens the selected secret for pasted text.
-pub(super) fn open_for_paste(world: World<'_>, ui: &mut UiState) {
+pub fn open_selected(world: World<'_>, ui: &mut UiState) {
     if let Some(id) = selected_secret(world, ui) {
-        on_step::open_answer(world, ui, id);
+        on_step::open_answer(world, ui, &id);
     }
 }
 
 /// Leaves a secret for later. Keys are commands again, and the question is selected only on request.
-pub(super) fn pass(ui: &mut UiState, id: InputId) {
+pub fn pass(ui: &mut UiState, id: InputId) {
     ui.secrets_passed.push(id);
     ui.selected = None;
     ui.entering = None;
-    ui.message = Some(text::SECRET_PASSED.to_owned());
+    ui.say("not entered; keys are commands again, and Tab returns to the question");
 }
 
 /// Runs a step again on these hosts. Asks for its secrets first, because one of them may be wrong.
-pub(super) fn retry(
-    world: World<'_>,
-    ui: &mut UiState,
-    step: &StepId,
-    hosts: Vec<HostName>,
-) -> Vec<Request> {
-    let Some((_, model)) = world.state.step_model(step) else {
-        return Vec::new();
+pub fn retry(world: World<'_>, ui: &mut UiState, step: &StepId, hosts: Vec<HostName>) {
+    let Some(model) = world.state.model(step) else {
+        return;
     };
-    let secrets = world.state.used_secrets(model);
-    let inputs = secrets.map(|input| input.id.clone()).collect();
+    let inputs = world
+        .state
+        .used_secrets(model)
+        .map(|input| input.id.clone())
+        .collect();
     let then = hosts
         .into_iter()
         .map(|host| Command::Retry {
@@ -124,60 +117,38 @@ pub(super) fn retry(
             host,
         })
         .collect();
-    next(world, ui, Entering { inputs, then })
+    next(world, ui, Entering { inputs, then });
 }
 
-fn next(world: World<'_>, ui: &mut UiState, entering: Entering) -> Vec<Request> {
+fn next(world: World<'_>, ui: &mut UiState, entering: Entering) {
     ui.dialog = None;
-    match entering
-        .inputs
-        .first()
-        .cloned()
-        .filter(|_| world.takes_secrets)
+    if world.takes_secrets
+        && let Some(id) = entering.inputs.first()
     {
-        Some(id) => {
-            on_step::open_answer(world, ui, id);
-            ui.entering = Some(entering);
-            Vec::new()
-        }
-        None => entering
+        on_step::open_answer(world, ui, id);
+        ui.entering = Some(entering);
+    } else {
+        entering
             .then
             .into_iter()
-            .map(|command| ask(ui, command))
-            .collect(),
+            .for_each(|command| ui.ask(command));
     }
 }
 
 /// Stores a typed secret. An empty text keeps the old one.
-pub(super) fn submit(
-    world: World<'_>,
-    ui: &mut UiState,
-    input: InputId,
-    typed: String,
-) -> Vec<Request> {
+pub fn submit(world: World<'_>, ui: &mut UiState, input: InputId, typed: String) {
     if typed.is_empty() && !world.state.answers.contains_key(&input) {
-        if let Some(dialog) = &mut ui.dialog {
-            dialog.refusal = Some(text::NO_SECRET_TYPED.to_owned());
-        }
-        return Vec::new();
+        return ui.refuse("type it, or press Esc to enter it later");
     }
     ui.selected = None;
-    let mut todo = Vec::new();
-    if !typed.is_empty() {
-        todo.push(Request::Secret(input.clone(), typed));
-        todo.push(ask(ui, act::answer(input.clone(), Given::Secret)));
-    }
     let mut entering = ui.entering.take().unwrap_or_default();
     entering.inputs.retain(|one| *one != input);
-    todo.extend(next(world, ui, entering));
-    todo
-}
-
-/// The hint below the text field.
-pub(super) fn hint(world: World<'_>, input: &InputId) -> &'static str {
-    if world.state.answers.contains_key(input) {
-        text::SECRET_KNOWN
-    } else {
-        text::SECRET_HIDDEN
+    if !typed.is_empty() {
+        ui.requests.push(Request::Secret(input.clone(), typed));
+        ui.ask(Command::Answer {
+            input,
+            given: Given::Secret,
+        });
     }
+    next(world, ui, entering);
 }

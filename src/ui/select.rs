@@ -5,52 +5,72 @@ use super::{
     act::World,
     correct,
     decide::{self, PendingDecision},
-    keymap::{Context, Intent},
+    keymap::Intent,
     model::{self, Item},
     secret,
-    ui_state::{UiState, page_context},
+    ui_state::UiState,
 };
-use session::{Context as Names, RowStatus, row_gates};
+use session::{Context, Life, State, row_gates};
 
-/// Everything on the page that can be selected.
-pub fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
+/// Everything on the page that can be selected, in the order of the page.
+fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
+    let state = world.state;
+    if state.life == Life::Opening {
+        let runbook = state.runbook();
+        let consequences = runbook
+            .consequences
+            .iter()
+            .map(|item| Item::Consequence(item.id.clone()));
+        let asked = runbook.inputs.iter().filter(|input| state.is_asked(input));
+        return consequences
+            .chain(asked.map(|input| Item::Ask(input.id.clone())))
+            .collect();
+    }
+    // The last page has nothing to select.
+    let Some((step, model)) = ui
+        .shown_step(state)
+        .filter(|_| !state.is_over() || ui.viewing.is_some())
+    else {
+        return Vec::new();
+    };
+    let mut asks: Vec<_> = state
+        .checklist(model)
+        .map(|item| Item::Check(item.id.clone()))
+        .collect();
     if let Some(pending) = decide::pending_decision(world, ui) {
-        return decision_items(world, pending);
+        return [asks, answers(state, pending)].concat();
     }
-    match page_context(world.state) {
-        Context::Plan => model::plan_items(world.state),
-        // The last page has nothing to select.
-        Context::Over if ui.viewing.is_none() => Vec::new(),
-        _ => model::shown_step(world.state, ui.viewing.as_ref())
-            .map(|(step, _, model)| model::step_items(world.state, step, model, world.now))
-            .unwrap_or_default(),
+    asks.extend(
+        state
+            .asked_by(model)
+            .map(|input| Item::Ask(input.id.clone())),
+    );
+    let mut rows = Vec::new();
+    for host in model::listed(state, step, model, world.now) {
+        rows.push(Item::Row(host.clone()));
+        let gates = step.row(&host).map_or(0, |row| row.gates.len());
+        rows.extend((0..gates).map(|gate| Item::Gate(host.clone(), gate)));
     }
+    let (mut first, second) = if model::rows_first(step) {
+        (rows, asks)
+    } else {
+        (asks, rows)
+    };
+    first.extend(second);
+    first
 }
 
-/// Checklist items first, then the offered answers.
-fn decision_items(
-    world: World<'_>,
-    PendingDecision {
-        model, decision, ..
-    }: PendingDecision<'_>,
-) -> Vec<Item> {
-    let checks = world
-        .state
-        .checklist(model)
-        .map(|item| Item::Check(item.id.clone()));
-    let offered = decide::asked(world.state, model).into_iter();
-    let correct = offered
-        .clone()
-        .next()
-        .and_then(|_| correct::rests_on(world.state, decision));
-    let offers = offered.flat_map(|(input, offers)| {
-        offers
-            .into_iter()
-            .map(move |offer| Item::Offer(input.id.clone(), offer.value))
-    });
-    checks
-        .chain(offers)
-        .chain(correct.map(|step| Item::Correct(step.id.clone())))
+/// The numbered items of a decision: the offered answers, and the offer to correct a finding.
+pub fn answers(state: &State, pending: PendingDecision<'_>) -> Vec<Item> {
+    let Some((input, offers)) = decide::asked(state, pending.model) else {
+        return Vec::new();
+    };
+    let correct =
+        correct::rests_on(state, pending.decision).map(|step| Item::Correct(step.id.clone()));
+    offers
+        .iter()
+        .map(|offer| offer.item(input))
+        .chain(correct)
         .collect()
 }
 
@@ -69,49 +89,34 @@ pub fn selected(world: World<'_>, ui: &UiState) -> Option<Item> {
     }
     items
         .into_iter()
-        .find(|item| !matches!(item, Item::Ask(id) if secret::is_secret(world, id)))
+        .find(|item| !matches!(item, Item::Ask(id) if secret::is_secret(world.state, id)))
 }
 
 /// True if an item still needs attention.
 fn is_open(world: World<'_>, ui: &UiState, item: &Item) -> bool {
     let state = world.state;
-    let shown = model::shown_step(state, ui.viewing.as_ref());
+    let Some((step, model)) = ui.shown_step(state) else {
+        return false;
+    };
     match item {
         Item::Consequence(id) => !state.acknowledged.contains(id),
-        Item::Check(id) => {
-            shown.is_some_and(|(step, _, _)| !step.is_closed() && !step.ticked.contains(id))
-        }
-        Item::Ask(id) => {
-            let names = Names::here(state);
-            let asked = state.runbook().input(id);
-            asked.is_some_and(|(_, input)| !input.optional && names.proposed(input).is_none())
-        }
+        Item::Check(id) => !step.is_closed() && !step.ticked.contains(id),
+        Item::Ask(id) => model::input(state, id)
+            .is_some_and(|input| !input.optional && Context::here(state).proposed(input).is_none()),
         // The proposed answer is selected first.
         Item::Offer(id, value) => {
-            let asked = state.runbook().input(id);
-            let proposed = asked.and_then(|(_, input)| decide::proposed(state, input));
-            proposed.as_ref() == Some(value)
+            model::input(state, id)
+                .and_then(|input| decide::proposed(state, input))
+                .as_ref()
+                == Some(value)
         }
-        Item::Correct(_) => false,
-        Item::Row(host) => {
-            shown
-                .and_then(|(step, _, _)| step.row(host))
-                .is_some_and(|row| match row.status {
-                    RowStatus::Stopped { .. } | RowStatus::InDoubt { .. } => true,
-                    RowStatus::Waiting
-                    | RowStatus::Running { .. }
-                    | RowStatus::Verifying { .. }
-                    | RowStatus::LeftOut { .. }
-                    | RowStatus::Done { .. } => false,
-                })
-        }
-        Item::Gate(host, gate) => shown.is_some_and(|(step, _, model)| {
-            step.row(host).is_some_and(|row| {
-                let views = row_gates(model, row, world.now);
-                let view = views.get(*gate);
-                matches!(row.status, RowStatus::Verifying { .. })
-                    && view.is_some_and(|view| view.overdue && !view.open)
-            })
+        Item::Correct(_) | Item::Entry(_) => false,
+        Item::Row(host) => step.row(host).is_some_and(model::is_stopped),
+        Item::Gate(host, gate) => step.row(host).is_some_and(|row| {
+            model::checks_since(row).is_some()
+                && row_gates(model, row, world.now)
+                    .get(*gate)
+                    .is_some_and(|view| view.overdue && !view.open)
         }),
     }
 }
@@ -142,8 +147,7 @@ fn turn_row(ui: &mut UiState, mut items: Vec<Item>, now: Option<&Item>, meant: I
         Some(at) if meant == Intent::NextRow => (at + 1) % items.len(),
         Some(at) => at.checked_sub(1).unwrap_or(last),
     };
-    ui.selected = items.get(next).cloned();
-    ui.follow_selected = true;
+    ui.select(items.get(next).cloned());
 }
 
 /// The first and last line of an item.
@@ -169,36 +173,31 @@ fn step_by_line(ui: &mut UiState, items: &[Item], now: Option<&Item>, down: bool
             to >= start && from < start
         }
     });
-    let next = match (at, down) {
-        (Some(at), true) => items.iter().skip(at + 1).find(|item| {
-            let lines = lines_of(ui, item);
-            lines.is_none_or(|(from, _)| from >= start)
-        }),
-        (Some(at), false) => items.iter().take(at).rev().find(|item| {
-            let lines = lines_of(ui, item);
-            lines.is_none_or(|(_, to)| to < end)
-        }),
-        (None, _) => items.first(),
+    let next = match at {
+        Some(at) if down => items
+            .iter()
+            .skip(at + 1)
+            .find(|item| lines_of(ui, item).is_none_or(|(from, _)| from >= start)),
+        Some(at) => items
+            .iter()
+            .take(at)
+            .rfind(|item| lines_of(ui, item).is_none_or(|(_, to)| to < end)),
+        None => items.first(),
     };
-    let next = next.filter(|item| {
-        let lines = lines_of(ui, item);
-        !reaches_out && lines.is_none_or(|(from, to)| from < end && to >= start)
-    });
-    match next {
-        Some(item) => {
-            ui.selected = Some(item.clone());
-            ui.follow_selected = true;
-        }
-        None => {
-            ui.selected = now.cloned();
-            ui.scroll = if down {
-                (start + 1).min(start_max)
-            } else {
-                start.saturating_sub(1)
-            };
-            ui.follow_selected = false;
-        }
+    if !reaches_out
+        && next.is_some_and(|item| {
+            lines_of(ui, item).is_none_or(|(from, to)| from < end && to >= start)
+        })
+    {
+        return ui.select(next.cloned());
     }
+    ui.selected = now.cloned();
+    ui.scroll = if down {
+        start_max.min(start + 1)
+    } else {
+        start.saturating_sub(1)
+    };
+    ui.follow_selected = false;
 }
 
 /// Scrolls the page. If the page shows part of a long list of answers, this moves through the list.
@@ -206,18 +205,12 @@ pub fn scroll(world: World<'_>, ui: &mut UiState, meant: Intent) {
     if ui.facts.page_lines <= ui.facts.page_height
         && let Some(answer) = turn_list(world, ui, meant)
     {
-        ui.selected = Some(answer);
-        ui.follow_selected = true;
-        return;
+        return ui.select(Some(answer));
     }
-    let page = ui.facts.page_height.saturating_sub(1).max(1);
     ui.follow_selected = false;
-    ui.scroll = match meant {
-        Intent::PageDown => ui.scroll.saturating_add(page),
-        Intent::PageUp => ui.scroll.saturating_sub(page),
-        Intent::Bottom => usize::MAX / 2,
-        _ => 0,
-    };
+    ui.scroll = meant
+        .moved(ui.scroll, ui.facts.page_height.saturating_sub(1))
+        .unwrap_or(0);
 }
 
 /// The answer one screen further in a list that does not fit.

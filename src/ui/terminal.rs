@@ -45,12 +45,7 @@ const STOP_ARRIVES: Duration = Duration::from_millis(50);
 const NOT_STOPPED: Duration = Duration::from_millis(150);
 
 /// Used if the terminal reports no size, as serial consoles do.
-const USUAL_SIZE: Rect = Rect {
-    x: 0,
-    y: 0,
-    width: 80,
-    height: 24,
-};
+const USUAL_SIZE: Rect = Rect::new(0, 0, 80, 24);
 
 /// Reports clicks and the wheel, but not movements (xterm modes 1000 and 1006).
 const MOUSE_ON: &str = "\u{1b}[?1000h\u{1b}[?1006h";
@@ -92,34 +87,19 @@ impl Screen {
         // After the poll crossterm notices changes of the size, even before the first key. Poll only here: if the terminal
         // is gone, crossterm would never return.
         let taken = take_modes().and_then(|()| crossterm::event::poll(Duration::ZERO));
-        if let Err(error) = taken {
-            drop(put_back());
-            return Err(error);
-        }
         let backend = CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, io::stdout()));
         // A fixed size, because some terminals report none.
-        match Terminal::with_options(
-            backend,
-            TerminalOptions {
-                viewport: Viewport::Fixed(USUAL_SIZE),
-            },
-        ) {
+        let viewport = Viewport::Fixed(USUAL_SIZE);
+        let terminal =
+            taken.and_then(|_| Terminal::with_options(backend, TerminalOptions { viewport }));
+        Ok(Self {
+            terminal: ManuallyDrop::new(terminal.inspect_err(|_| drop(put_back()))?),
+            area: USUAL_SIZE,
             // Clear the screen: a killed wizard may have left its last frame there.
-            Ok(terminal) => {
-                let (terminal, title) = (ManuallyDrop::new(terminal), window.then(String::new));
-                Ok(Self {
-                    terminal,
-                    area: USUAL_SIZE,
-                    whole: true,
-                    title,
-                    mouse: false,
-                })
-            }
-            Err(error) => {
-                drop(put_back());
-                Err(error)
-            }
-        }
+            whole: true,
+            title: window.then(String::new),
+            mouse: false,
+        })
     }
 
     /// Draws a frame and writes it in one piece.
@@ -154,16 +134,15 @@ impl Screen {
 
     /// Copies a text to the terminal's clipboard (OSC 52).
     pub(super) fn copy(&mut self, text: &str) -> io::Result<()> {
-        let out = self.terminal.backend_mut();
-        write!(out, "\u{1b}]52;c;{}\u{7}", BASE64_STANDARD.encode(text))?;
-        Write::flush(out)
+        self.send(&format!(
+            "\u{1b}]52;c;{}\u{7}",
+            BASE64_STANDARD.encode(text)
+        ))
     }
 
-    /// Asks for the background colour. The answer comes with the keys.
-    pub(super) fn ask_background(&mut self) -> io::Result<()> {
-        let out = self.terminal.backend_mut();
-        out.write_all(super::background::QUERY.as_bytes())?;
-        Write::flush(out)
+    /// Sends a control sequence at once.
+    pub(super) fn send(&mut self, sequence: &str) -> io::Result<()> {
+        execute!(self.terminal.backend_mut(), Print(sequence))
     }
 
     /// Sets the window title.
@@ -178,17 +157,7 @@ impl Screen {
     /// Switches the reports of the mouse on or off. While they are off, the mouse selects text.
     pub(super) fn listen_to_mouse(&mut self, listen: bool) -> io::Result<()> {
         self.mouse = listen;
-        execute!(
-            self.terminal.backend_mut(),
-            Print(if listen { MOUSE_ON } else { MOUSE_OFF })
-        )
-    }
-
-    /// Rings the terminal's bell.
-    pub(super) fn ring(&mut self) -> io::Result<()> {
-        let out = self.terminal.backend_mut();
-        out.write_all(b"\x07")?;
-        Write::flush(out)
+        self.send(if listen { MOUSE_ON } else { MOUSE_OFF })
     }
 
     /// Gives the terminal back, stops the process, and takes the terminal again when the process continues. Returns

@@ -107,28 +107,29 @@ impl Theme {
         }
     }
 
-    /// The symbol of a step's condition.
-    pub fn step_symbol(self, condition: StepCondition) -> char {
-        let (fine, ascii) = match condition {
-            StepCondition::Locked => ('·', '.'),
-            StepCondition::Ready => ('▸', '>'),
-            StepCondition::Running => ('●', '*'),
-            StepCondition::Verifying => ('○', 'o'),
-            StepCondition::Blocked => ('■', '#'),
-            StepCondition::InDoubt => ('?', '?'),
-            StepCondition::Failed => ('✗', 'x'),
-            StepCondition::Done => ('✓', 'v'),
-            StepCondition::NotNeeded => ('-', '-'),
-            StepCondition::Skipped => ('»', 's'),
+    /// The symbol, the word and the role of a step's condition.
+    pub fn condition(self, condition: StepCondition) -> (char, &'static str, Role) {
+        let (fine, ascii, word, role) = match condition {
+            StepCondition::Locked => ('·', '.', "later", Role::Dim),
+            StepCondition::Ready => ('▸', '>', "ready", Role::Strong),
+            StepCondition::Running => ('●', '*', "running", Role::Busy),
+            StepCondition::Verifying => ('○', 'o', "checking", Role::Busy),
+            StepCondition::Blocked => ('■', '#', "BLOCKED", Role::Bad),
+            StepCondition::InDoubt => ('?', '?', "RESULT UNKNOWN", Role::Bad),
+            StepCondition::Failed => ('✗', 'x', "FAILED", Role::Bad),
+            StepCondition::Done => ('✓', 'v', "done", Role::Good),
+            StepCondition::NotNeeded => ('-', '-', "not needed", Role::Dim),
+            StepCondition::Skipped => ('»', 's', "skipped", Role::Warn),
         };
-        self.sign(fine, ascii)
+        (self.sign(fine, ascii), word, role)
     }
 
-    pub fn finding_symbol(self, finding: Finding) -> char {
+    /// The symbol and the role of a finding.
+    pub fn finding(self, finding: Finding) -> (char, Role) {
         match finding {
-            Finding::Holds => self.sign('✓', 'v'),
-            Finding::Fails => self.sign('✗', 'x'),
-            Finding::Unknown => '?',
+            Finding::Holds => (self.sign('✓', 'v'), Role::Good),
+            Finding::Fails => (self.sign('✗', 'x'), Role::Bad),
+            Finding::Unknown => ('?', Role::Warn),
         }
     }
 
@@ -138,26 +139,36 @@ impl Theme {
     }
 
     /// A vertical line.
-    pub fn upright(self) -> char {
+    pub fn upright(self) -> &'static str {
         if self.signs == Signs::Ascii {
-            '|'
+            "|"
         } else {
-            '│'
+            "│"
         }
     }
 
     /// A horizontal line.
-    pub fn level(self) -> char {
+    pub fn level(self) -> &'static str {
         if self.signs == Signs::Ascii {
-            '-'
+            "-"
         } else {
-            '─'
+            "─"
         }
     }
 
     /// The mark at the end of a cut text.
-    pub fn cut(self) -> char {
+    pub fn ellipsis(self) -> char {
         self.sign('…', '~')
+    }
+
+    /// Cuts a clean text to this width.
+    pub fn cut(self, text: &str, width: usize) -> String {
+        ::text::cut(text, width, self.ellipsis())
+    }
+
+    /// Cleans a text and cuts it to this width.
+    pub fn fit(self, text: &str, width: usize) -> String {
+        self.cut(&self.clean_line(text), width)
     }
 
     /// Makes a text safe to draw in one line.
@@ -168,51 +179,13 @@ impl Theme {
     /// Makes a text safe to draw: control characters are removed, and very long texts are cut. Line ends stay.
     pub fn clean(self, text: &str) -> String {
         let end = text.char_indices().nth(TEXT_CHARS_MAX).map(|(at, _)| at);
-        let mut out = clean::lines(
-            text.get(..end.unwrap_or(text.len())).unwrap_or_default(),
-            usize::MAX,
-        )
-        .join("\n");
-        out.extend(end.map(|_| self.cut()));
+        let mut out = clean::lines(&text[..end.unwrap_or(text.len())], usize::MAX).join("\n");
+        out.extend(end.map(|_| self.ellipsis()));
         match self.signs {
             Signs::Fine => out,
             Signs::Console => to_ascii(&out, is_latin),
             Signs::Ascii => to_ascii(&out, |_| false),
         }
-    }
-}
-
-pub fn condition_word(condition: StepCondition) -> &'static str {
-    match condition {
-        StepCondition::Locked => "later",
-        StepCondition::Ready => "ready",
-        StepCondition::Running => "running",
-        StepCondition::Verifying => "checking",
-        StepCondition::Blocked => "BLOCKED",
-        StepCondition::InDoubt => "RESULT UNKNOWN",
-        StepCondition::Failed => "FAILED",
-        StepCondition::Done => "done",
-        StepCondition::NotNeeded => "not needed",
-        StepCondition::Skipped => "skipped",
-    }
-}
-
-pub fn condition_role(condition: StepCondition) -> Role {
-    match condition {
-        StepCondition::Locked | StepCondition::NotNeeded => Role::Dim,
-        StepCondition::Ready => Role::Strong,
-        StepCondition::Running | StepCondition::Verifying => Role::Busy,
-        StepCondition::Blocked | StepCondition::InDoubt | StepCondition::Failed => Role::Bad,
-        StepCondition::Done => Role::Good,
-        StepCondition::Skipped => Role::Warn,
-    }
-}
-
-pub fn finding_role(finding: Finding) -> Role {
-    match finding {
-        Finding::Holds => Role::Good,
-        Finding::Fails => Role::Bad,
-        Finding::Unknown => Role::Warn,
     }
 }
 

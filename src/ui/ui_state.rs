@@ -7,19 +7,21 @@
 use std::time::Duration;
 
 use super::{
+    act::Request,
     decide::Agreed,
     dialog::{Dialog, DialogKind},
     keymap::Context,
-    model::Item,
+    model::{self, Item},
     rows::TableUi,
     secret::Entering,
-    touch::Spot,
+    touch::Touched,
 };
-use runbook::model::{InputId, StepId};
-use session::{Life, State};
+use ratatui::layout::Rect;
+use runbook::model::{HostName, InputId, Step, StepId};
+use session::{Command, Life, State, StepState};
 
 /// The state of the wizard's screen.
-#[derive(Debug, Clone, Default)]
+#[derive(Default)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "each is a fact of its own about the screen"
@@ -69,14 +71,16 @@ pub struct UiState {
     pub entering: Option<Entering>,
     /// True while the terminal handles the mouse itself.
     pub mouse_left: bool,
-    /// Number of the next request to the engine.
-    pub next_ask: u64,
+    /// Number of the next request.
+    pub next_number: u64,
+    /// Requests that the loop of the wizard has not taken yet.
+    pub requests: Vec<Request>,
     /// Sizes and places of the newest frame.
     pub facts: Facts,
 }
 
 /// The state of the full-screen output.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Default)]
 pub struct OutputUi {
     /// First visible line, counted from the first line ever written; `None` follows the newest line.
     pub top: Option<u64>,
@@ -92,10 +96,10 @@ pub type Asked = (usize, u64);
 pub const PLAN: Asked = (usize::MAX, 0);
 
 /// Sizes and places of a frame. The next key needs them, for example to scroll by a page.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Default)]
 pub struct Facts {
     /// Areas that react to a click.
-    pub spots: Vec<Spot>,
+    pub spots: Vec<(Rect, Touched)>,
     /// Visible lines of the page.
     pub page_height: usize,
     /// First visible line of the page.
@@ -137,19 +141,88 @@ pub struct Facts {
 impl UiState {
     /// Returns the keys that count now.
     pub fn context(&self, state: &State) -> Context {
-        if let Some(dialog) = &self.dialog {
-            return dialog.kind.content().context();
+        match (&self.dialog, self.open_table(), self.output) {
+            (Some(dialog), ..) => dialog.form().context,
+            (_, Some(table), _) => table.context(),
+            (.., Some(_)) => Context::Output,
+            _ => page_context(state),
         }
-        match &self.table {
-            Some(table) if table.open => table.context(),
-            Some(_) | None if self.output.is_some() => Context::Output,
-            Some(_) | None => page_context(state),
-        }
+    }
+
+    pub fn open_table(&self) -> Option<&TableUi> {
+        self.table.as_ref().filter(|table| table.open)
+    }
+
+    /// The step to show: the chosen one, else the current one, else the last one.
+    pub fn shown_step<'a>(&self, state: &'a State) -> Option<(&'a StepState, &'a Step)> {
+        let chosen = self.viewing.as_ref().and_then(|id| model::step(state, id));
+        chosen
+            .or_else(|| model::current(state))
+            .or_else(|| model::steps(state).last())
+    }
+
+    /// The host that the engineer has selected. One that is only selected by default does not count.
+    pub fn chosen_host(&self) -> Option<&HostName> {
+        self.selected.as_ref()?.host()
+    }
+
+    /// Selects an item, and scrolls to it.
+    pub fn select(&mut self, item: Option<Item>) {
+        self.selected = item;
+        self.follow_selected = true;
     }
 
     /// Opens a dialog.
     pub fn open(&mut self, content: impl Into<DialogKind>) {
         self.dialog = Some(Dialog::new(content.into()));
+    }
+
+    pub fn dialog_kind(&self) -> Option<&DialogKind> {
+        Some(&self.dialog.as_ref()?.kind)
+    }
+
+    /// True while the dialog for the confirmation of a step is open.
+    pub fn asks_to_run(&self) -> bool {
+        matches!(self.dialog_kind(), Some(DialogKind::Run(_)))
+    }
+
+    /// Shows a message until the next key.
+    pub fn say(&mut self, message: &str) {
+        self.message = Some(message.to_owned());
+    }
+
+    pub fn says(&self, message: &str) -> bool {
+        self.message.as_deref() == Some(message)
+    }
+
+    /// Shows why something is not possible: in the open dialog, or else as a message.
+    pub fn refuse(&mut self, why: &str) {
+        match &mut self.dialog {
+            Some(dialog) => dialog.refusal = Some(why.to_owned()),
+            None => self.say(why),
+        }
+    }
+
+    /// A new number for a request.
+    pub fn number(&mut self) -> u64 {
+        self.next_number += 1;
+        self.next_number - 1
+    }
+
+    /// Sends a command to the engine.
+    pub fn ask(&mut self, command: Command) {
+        let number = self.number();
+        self.agreed.asks(number, &command);
+        self.requests.push(Request::Ask(number, command));
+    }
+
+    /// The same for a dialog, which stays open until the engine accepts the command.
+    pub fn ask_and_wait(&mut self, command: Command) {
+        if let Some(dialog) = &mut self.dialog {
+            dialog.waiting = Some(self.next_number);
+            dialog.refusal = None;
+        }
+        self.ask(command);
     }
 
     /// Stores the sizes and places of a frame. `at` is when it was on the screen.

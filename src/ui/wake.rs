@@ -2,11 +2,13 @@
 //! one bounded channel. Changes of the state only set a flag, because a newer state replaces the older one.
 
 use std::{
+    io,
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
         mpsc::{Receiver, SyncSender, sync_channel},
     },
+    thread::{Builder, JoinHandle},
     time::Duration,
 };
 
@@ -63,15 +65,14 @@ struct Flags {
     changed: AtomicBool,
     continued: AtomicBool,
     queued: AtomicBool,
-    quit: Mutex<Option<String>>,
+    quit: AtomicBool,
 }
 
 /// Flags that were set since they were last read.
-#[derive(Debug, Default)]
 pub(super) struct Flagged {
     pub changed: bool,
     pub continued: bool,
-    pub quit: Option<String>,
+    pub quit: bool,
 }
 
 /// Creates both ends.
@@ -87,25 +88,18 @@ pub fn remote() -> (Remote, Wakes) {
 impl Remote {
     /// Reports a new state or new output.
     pub fn changed(&self) {
-        self.flags.changed.store(true, Ordering::Release);
-        self.look_at_flags();
+        self.raise(&self.flags.changed);
     }
 
     /// Reports that the process was stopped and continues (SIGCONT): the wizard takes the terminal again and redraws
     /// it.
     pub fn continued(&self) {
-        self.flags.continued.store(true, Ordering::Release);
-        self.look_at_flags();
+        self.raise(&self.flags.continued);
     }
 
-    /// Ends the wizard for this reason. The session can be resumed.
-    pub fn quit(&self, why: &str) {
-        *self
-            .flags
-            .quit
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Some(why.to_owned());
-        self.look_at_flags();
+    /// Ends the wizard. The session can be resumed. The caller records the reason.
+    pub fn quit(&self, _why: &str) {
+        self.raise(&self.flags.quit);
     }
 
     pub(super) fn sender(&self) -> SyncSender<Wake> {
@@ -117,19 +111,22 @@ impl Remote {
         Flagged {
             changed: self.flags.changed.swap(false, Ordering::AcqRel),
             continued: self.flags.continued.swap(false, Ordering::AcqRel),
-            quit: self
-                .flags
-                .quit
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .take(),
+            quit: self.flags.quit.swap(false, Ordering::AcqRel),
         }
     }
 
     /// Never blocks: if the channel is full, its reader is busy and reads the flags after each event.
-    fn look_at_flags(&self) {
+    fn raise(&self, flag: &AtomicBool) {
+        flag.store(true, Ordering::Release);
         if !self.flags.queued.swap(true, Ordering::AcqRel) {
             drop(self.sender.try_send(Wake::Flags));
         }
     }
+}
+
+/// Starts a thread with a name.
+pub(super) fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+    // One type of closure keeps the code for threads from being copied for each caller.
+    let run: Box<dyn FnOnce() + Send> = Box::new(run);
+    Builder::new().name(name.to_owned()).spawn(run)
 }

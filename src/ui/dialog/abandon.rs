@@ -3,20 +3,24 @@
 
 use std::collections::BTreeSet;
 
-use super::{Content, Foot, ask_and_wait};
+use super::{Content, Foot, Form};
 use crate::{
-    act::{Request, World},
+    act::World,
+    compose::{Joined, only_if, unique},
     doc::Doc,
     editor::Editor,
-    keymap::Context,
-    model, report, text,
-    theme::{Role, Theme},
+    model,
+    report::{self, status::Losses},
+    theme::Role,
     ui_state::UiState,
     view::Scene,
 };
 use ::text::phrase;
-use runbook::model::HostName;
-use session::{Command, Context as Names, State, kept_aside};
+
+use session::{Command, Context, State, kept_aside};
+
+/// The words to type for an abort. The second one is from released versions.
+const ABORT_WORDS: [&str; 2] = ["abort", "abandon"];
 
 #[derive(Debug, Clone, Default)]
 pub struct Abandon {
@@ -28,20 +32,26 @@ pub struct Abandon {
 }
 
 impl Content for Abandon {
+    fn form(&self) -> Form {
+        Form {
+            has_fields: true,
+            refuses_paste: !self.on_reason,
+            ..Form::typing(if self.on_reason { "abort" } else { "next" })
+        }
+    }
+
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let state = scene.world.state;
+        let state = scene.state();
         show_consequences(state, doc);
         doc.gap();
-        doc.text(Role::Plain, &text::abandon_type(state));
+        doc.text(
+            Role::Plain,
+            &format!(
+                "Type \u{201c}abort\u{201d} and a reason. {}",
+                what_follows(state)
+            ),
+        );
         "Abort the session?".to_owned()
-    }
-
-    fn delays_steps(&self) -> bool {
-        true
-    }
-
-    fn context(&self) -> Context {
-        Context::Type
     }
 
     fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
@@ -57,30 +67,16 @@ impl Content for Abandon {
         })
     }
 
-    fn has_fields(&self) -> bool {
-        true
-    }
-
     fn next_field(&mut self) {
         self.on_reason = !self.on_reason;
     }
 
-    fn refuses_paste(&self) -> bool {
-        !self.on_reason
-    }
-
-    fn submit_label(&self) -> &'static str {
-        if self.on_reason { "abort" } else { "next" }
-    }
-
-    fn submit(&self, _: World<'_>, ui: &mut UiState) -> Vec<Request> {
+    fn submit(&self, _: World<'_>, ui: &mut UiState) {
         let typed = self.word.text();
-        let is_right = text::ABORT_WORDS
-            .iter()
-            .any(|word| phrase::is_same(&typed, word));
+        let is_right = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
         if is_right && self.on_reason {
             let reason = self.reason.text();
-            return ask_and_wait(ui, Command::Abandon { reason });
+            return ui.ask_and_wait(Command::Abandon { reason });
         }
         if let Some(dialog) = &mut ui.dialog {
             dialog.revision += 1;
@@ -91,7 +87,19 @@ impl Content for Abandon {
             }
             .into();
         }
-        Vec::new()
+    }
+}
+
+fn what_follows(state: &State) -> &'static str {
+    match state.changes() {
+        _ if !state.has_changed_anything() => "The session then ends. There is nothing to undo.",
+        0 => {
+            "There is nothing to undo. Firstlight then only checks the cluster. It starts no service without asking."
+        }
+        _ if state.past_return().is_some() => {
+            "Firstlight then undoes only the changes listed after \u{201c}undo\u{201d}. It starts no service without asking."
+        }
+        _ => "Firstlight then undoes its changes. It starts no service without asking.",
     }
 }
 
@@ -113,58 +121,57 @@ fn show_consequences(state: &State, doc: &mut Doc) {
             "\u{201c}{}\u{201d} on {host} has no result yet: what can be undone depends on it",
             model.title
         );
-        doc.put(None, ("first     ", Role::Dim), (&say, Role::Bad));
+        doc.labelled("first     ", Role::Bad, &say);
     }
-    doc.labelled("undo      ", Role::Plain, &put_back(state));
+    doc.fact("undo      ", &put_back(state));
     for (model, row) in state.half_done() {
         let say = format!(
             "\u{201c}{}\u{201d} on {}, which failed halfway",
             model.title, row.host
         );
-        doc.put(None, ("and undo  ", Role::Dim), (&say, Role::Warn));
+        doc.labelled("and undo  ", Role::Warn, &say);
     }
     for stays in stays(state) {
-        doc.put(None, ("stays     ", Role::Dim), (&stays, Role::Warn));
+        doc.labelled("stays     ", Role::Warn, &stays);
     }
     doc.labelled("then      ", Role::Strong, &afterwards(state));
     // These tasks are killed even after an abort: undoing changes does not bring them back into the restored state.
-    let told = report::by_owner(&report::to_tell(state));
+    let told = report::by_owner(&Losses::of(state).to_tell);
     if !told.is_empty() {
-        doc.put(
-            None,
-            ("killed    ", Role::Dim),
-            (&format!("in any case: tasks of {told}"), Role::Bad),
+        doc.labelled(
+            "killed    ",
+            Role::Bad,
+            &format!("in any case: tasks of {told}"),
         );
     }
 }
 
 /// The same as text.
 pub fn abandon_text(state: &State, width: u16) -> String {
-    let mut doc = Doc::new(Theme::RECORDED, width);
-    show_consequences(state, &mut doc);
-    doc.plain()
+    Doc::record(width, |doc| show_consequences(state, doc))
 }
 
 /// Changes by the steps that made them, newest first.
 fn put_back(state: &State) -> String {
-    let (mut titles, mut hosts): (Vec<&str>, BTreeSet<&HostName>) = (Vec::new(), BTreeSet::new());
-    for entry in state.still_changed().filter(|entry| !entry.is_part) {
-        let title = state
-            .step_model(&entry.step)
-            .map_or(entry.step.as_str(), |(_, model)| model.title.as_str());
-        if !titles.contains(&title) {
-            titles.push(title);
-        }
-        hosts.insert(&entry.host);
-    }
-    if titles.is_empty() {
+    let changed: Vec<_> = state
+        .still_changed()
+        .filter(|entry| !entry.is_part)
+        .collect();
+    if changed.is_empty() {
         return "nothing: no change is left on the cluster".to_owned();
     }
-    let hosts = model::names(&hosts.into_iter().collect::<Vec<_>>());
-    let changes = text::changes(state.changes());
+    let titles = unique(
+        changed
+            .iter()
+            .map(|entry| report::title(state, &entry.step)),
+    );
+    let hosts: BTreeSet<_> = changed.iter().map(|entry| &entry.host).collect();
+    let count = state.changes();
     format!(
-        "{changes} on {hosts}, newest first: \u{201c}{}\u{201d}",
-        titles.join("\u{201d}, \u{201c}")
+        "{count} change{} on {}, newest first: \u{201c}{}\u{201d}",
+        only_if(count != 1, "s"),
+        model::names(&Vec::from_iter(hosts)),
+        titles.joined("\u{201d}, \u{201c}")
     )
 }
 
@@ -193,7 +200,7 @@ fn afterwards(state: &State) -> String {
         .abandon
         .as_ref()
         .filter(|_| state.past_return().is_none() && state.undecided().is_none());
-    let said = said.and_then(|text| Names::here(state).text(text).ok());
+    let said = said.and_then(|text| Context::here(state).text(text).ok());
     said.unwrap_or_else(|| {
         "Firstlight checks the cluster, and starts nothing without asking".to_owned()
     })

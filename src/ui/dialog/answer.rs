@@ -1,18 +1,12 @@
 //! Asks a question that is answered with a text or a secret.
 
-use super::{Content, Foot, ask_and_wait};
+use super::{Content, Foot, Form};
 use crate::{
-    act::{Request, World},
-    doc::Doc,
-    editor::Editor,
-    keymap::Context,
-    secret,
-    theme::Role,
-    ui_state::UiState,
+    act::World, doc::Doc, editor::Editor, model, secret, theme::Role, ui_state::UiState,
     view::Scene,
 };
 use runbook::model::InputId;
-use session::{Command, Context as Names, Given};
+use session::{Command, Context, Given};
 
 #[derive(Debug, Clone)]
 pub struct Answer {
@@ -22,31 +16,34 @@ pub struct Answer {
 }
 
 impl Content for Answer {
+    fn form(&self) -> Form {
+        Form {
+            takes_fast_typing: true,
+            ..Form::typing("answer")
+        }
+    }
+
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let state = scene.world.state;
-        let Some((_, input)) = state.runbook().input(&self.input) else {
+        let state = scene.state();
+        let Some(input) = model::input(state, &self.input) else {
             return String::new();
         };
         if let Some(help) = &input.help {
-            doc.text(Role::Plain, &Names::here(state).show(help));
+            doc.text(Role::Plain, &Context::here(state).show(help));
         }
         input.title.clone()
-    }
-
-    fn delays_steps(&self) -> bool {
-        true
-    }
-
-    fn context(&self) -> Context {
-        Context::Type
     }
 
     fn show_fields(&self, scene: Scene<'_>, foot: &mut Foot) {
         if !self.is_secret {
             return foot.field("> ", &self.editor, true);
         }
-        foot.doc
-            .text(Role::Dim, secret::hint(scene.world, &self.input));
+        let hint = if scene.state().answers.contains_key(&self.input) {
+            "What you type is not shown. Enter alone keeps what you entered before."
+        } else {
+            "What you type is not shown, and never written down."
+        };
+        foot.doc.text(Role::Dim, hint);
         let stars = "*".repeat(self.editor.text().chars().count());
         foot.line("> ", &stars, self.editor.before().chars().count(), true);
     }
@@ -55,15 +52,7 @@ impl Content for Answer {
         Some(&mut self.editor)
     }
 
-    fn takes_fast_typing(&self) -> bool {
-        true
-    }
-
-    fn submit_label(&self) -> &'static str {
-        "answer"
-    }
-
-    fn submit(&self, world: World<'_>, ui: &mut UiState) -> Vec<Request> {
+    fn submit(&self, world: World<'_>, ui: &mut UiState) {
         let (input, typed) = (self.input.clone(), self.editor.text());
         if self.is_secret {
             return secret::submit(world, ui, input, typed);
@@ -73,7 +62,7 @@ impl Content for Answer {
         } else {
             Given::Text(typed)
         };
-        ask_and_wait(ui, Command::Answer { input, given })
+        ui.ask_and_wait(Command::Answer { input, given });
     }
 
     fn cancelled(&self, ui: &mut UiState) {

@@ -1,24 +1,27 @@
 //! Shows the status of the session, to paste into a chat.
 
-use super::Content;
-use crate::{act::World, doc::Doc, report, theme::Role, view::Scene};
+use super::{Content, Form};
+use crate::{act::World, doc::Doc, report, view::Scene};
 
 #[derive(Debug, Clone)]
 pub struct Brief(pub String);
 
 impl Content for Brief {
+    fn form(&self) -> Form {
+        Form {
+            delays_steps: false,
+            ..Form::READ
+        }
+    }
+
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         for line in self.0.lines() {
             let (label, said) = line
                 .split_at_checked(report::BRIEF_LABEL)
                 .unwrap_or(("", line));
-            doc.labelled(label, Role::Plain, said);
+            doc.fact(label, said);
         }
         "Status, to paste into the incident channel".to_owned()
-    }
-
-    fn delays_steps(&self) -> bool {
-        false
     }
 
     fn text_to_copy(&self, _: World<'_>) -> Option<String> {

@@ -1,10 +1,10 @@
 //! Shows all keys of the keymap by topic. Keys of tables, output and dialogs come last.
 
-use super::Content;
+use super::{Content, Form, Height};
 use crate::{
     doc::Doc,
     intent::Purpose,
-    keymap::{self, Binding, Context},
+    keymap::{self, Binding},
     theme::Role,
     view::Scene,
 };
@@ -16,12 +16,18 @@ const KEYS_WIDTH: usize = 12;
 pub struct Help;
 
 impl Content for Help {
+    fn form(&self) -> Form {
+        Form {
+            height: Height::Screen,
+            delays_steps: false,
+            ..Form::READ
+        }
+    }
+
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
-        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) =
-            keymap::TABLE.iter().partition(|binding| {
-                let mut contexts = binding.contexts.iter();
-                contexts.any(|at| matches!(at, Context::Plan | Context::Walk | Context::Over))
-            });
+        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::TABLE
+            .iter()
+            .partition(|binding| binding.contexts.iter().any(|context| context.is_page()));
         for purpose in Purpose::ALL {
             doc.gap();
             doc.text(Role::Strong, purpose.title());
@@ -38,14 +44,6 @@ impl Content for Help {
         }
         "Keys".to_owned()
     }
-
-    fn delays_steps(&self) -> bool {
-        false
-    }
-
-    fn height(&self, _: Scene<'_>, _: u16, all: u16) -> u16 {
-        all
-    }
 }
 
 fn show_keys(doc: &mut Doc, binding: &Binding) {
@@ -59,5 +57,5 @@ fn show_keys(doc: &mut Doc, binding: &Binding) {
         keys = vec![format!("{first} to {last}")];
     }
     let keys = format!("  {:<KEYS_WIDTH$}", keys.join(" "));
-    doc.put(None, (&keys, Role::Strong), (binding.help, Role::Plain));
+    doc.marked(Role::Strong, &keys, Role::Plain, binding.help);
 }

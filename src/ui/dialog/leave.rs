@@ -1,54 +1,70 @@
 //! Asks whether to end the wizard.
 
-use super::Content;
+use super::{Content, Form};
 use crate::{
-    act::{self, Request, World},
+    act::{self, World},
     doc::Doc,
-    keymap::Context,
     text,
     theme::Role,
     ui_state::UiState,
     view::Scene,
 };
 use ::text::wrap;
-use engine::Health;
+
 use runbook::plan;
+use session::State;
 
 #[derive(Debug, Clone)]
 pub struct Leave;
 
 impl Content for Leave {
-    fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let title = "Leave?".to_owned();
-        if matches!(scene.world.health, Health::ReadOnly(_)) {
-            let say = "You are only watching: the session continues without you.";
-            doc.text(Role::Plain, say);
-            return title;
+    fn form(&self) -> Form {
+        Form {
+            delays_steps: false,
+            ..Form::confirm("leave")
         }
-        let state = scene.world.state;
-        let running = state.attempts.values().filter(|one| one.doubt.is_none());
-        let busy: Vec<String> = running
-            .map(|attempt| format!("{} on {}", plan::describe(&attempt.kind), attempt.host))
-            .collect();
-        for line in wrap(&text::leave(&busy, state), usize::from(u16::MAX)) {
+    }
+
+    fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
+        let say = if scene.world.is_writing() {
+            &consequences(scene.state())
+        } else {
+            "You are only watching: the session continues without you."
+        };
+        for line in wrap(say, usize::from(u16::MAX)) {
             doc.text(Role::Plain, &line);
         }
-        title
+        "Leave?".to_owned()
     }
 
-    fn delays_steps(&self) -> bool {
-        false
+    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+        act::leave_when_idle(world, ui);
     }
+}
 
-    fn context(&self) -> Context {
-        Context::Confirm
+/// Describes what happens to the running actions and to the cluster if you leave now.
+fn consequences(state: &State) -> String {
+    let down = state.says_down();
+    let mut lines = Vec::from_iter(
+        down.as_ref()
+            .map(|down| format!("{down}. It stays down until you resume this session.")),
+    );
+    let running = state.attempts.values().filter(|one| one.doubt.is_none());
+    let running: String = running
+        .map(|one| format!("  {} on {}\n", plan::describe(&one.kind), one.host))
+        .collect();
+    lines.push(if running.is_empty() {
+        "No action is running. `firstlight resume` continues the session.".to_owned()
+    } else {
+        format!("Running now:\n{running}Enter or Ctrl-C: wait until this has ended, start nothing new, then leave.")
+    });
+    match state.changes() {
+        0 => {}
+        1 => lines.push("1 change of this session is still on the cluster.".to_owned()),
+        count => lines.push(format!(
+            "{count} changes of this session are still on the cluster."
+        )),
     }
-
-    fn submit_label(&self) -> &'static str {
-        "leave"
-    }
-
-    fn submit(&self, world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-        act::leave_when_idle(world, ui)
-    }
+    lines.extend(text::left_stopped(state).filter(|_| down.is_none()));
+    lines.join("\n")
 }

@@ -22,14 +22,16 @@ mod run;
 mod search;
 mod take_rows;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
 use super::{
-    act::{Pressed, Request, World, ask},
+    act::{self, Pressed, World},
     doc::Doc,
     editor::Editor,
     keymap::{self, Context, Intent},
+    model::Item,
     text,
+    touch::Touched,
     ui_state::UiState,
     view::Scene,
 };
@@ -39,7 +41,7 @@ pub use abandon::{Abandon, abandon_text};
 pub use answer::Answer;
 pub use begin::Begin;
 pub use brief::Brief;
-pub use choose::{Choice, Choices, Choose, undo_text};
+pub use choose::{Choices, Choose, undo_text};
 pub use draw::{Foot, draw};
 pub use drift::Drift;
 pub use evidence::{Evidence, findings, found_on};
@@ -90,23 +92,77 @@ dialogs! {
     TypeReason
 }
 
+/// The size of a dialog, its keys, and what it prevents.
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the properties are independent"
+)]
+pub struct Form {
+    /// The keys to which it reacts.
+    pub context: Context,
+    pub height: Height,
+    /// True if steps that were already confirmed do not start while it is open.
+    pub delays_steps: bool,
+    /// What Enter does, for the bottom line.
+    pub submit_label: &'static str,
+    /// False if Enter would do nothing.
+    pub can_submit: bool,
+    /// True if Tab does something.
+    pub has_fields: bool,
+    /// True if a paste does not confirm it.
+    pub refuses_paste: bool,
+    /// True if Enter counts although the last letters are not on the screen yet.
+    pub takes_fast_typing: bool,
+}
+
+pub enum Height {
+    /// As high as its text.
+    Text,
+    /// The same, with room for details of different lengths.
+    WithDetails,
+    Lines(u16),
+    Screen,
+}
+
+impl Form {
+    /// A dialog that only shows a text.
+    pub const READ: Self = Self {
+        context: Context::Read,
+        height: Height::Text,
+        delays_steps: true,
+        submit_label: "do it",
+        can_submit: true,
+        has_fields: false,
+        refuses_paste: false,
+        takes_fast_typing: false,
+    };
+
+    /// A dialog that asks for Enter.
+    fn confirm(submit_label: &'static str) -> Self {
+        Self {
+            context: Context::Confirm,
+            submit_label,
+            refuses_paste: true,
+            ..Self::READ
+        }
+    }
+
+    /// A dialog with a text field.
+    fn typing(submit_label: &'static str) -> Self {
+        Self {
+            context: Context::Type,
+            submit_label,
+            ..Self::READ
+        }
+    }
+}
+
 /// What a dialog shows, and what its keys do. The defaults fit a dialog that only shows a text.
 pub trait Content {
+    fn form(&self) -> Form;
+
     /// Writes the text, and returns the title.
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String;
-
-    /// True if steps that were already confirmed do not start while it is open.
-    fn delays_steps(&self) -> bool;
-
-    /// The keys to which it reacts.
-    fn context(&self) -> Context {
-        Context::Read
-    }
-
-    /// Its height on a screen of `all` lines, if its text takes `own`.
-    fn height(&self, _: Scene<'_>, own: u16, _all: u16) -> u16 {
-        own
-    }
 
     /// Writes details of the selected entry below the text.
     fn show_details(&self, _: Scene<'_>, _: &mut Doc, _height: u16) {}
@@ -119,11 +175,6 @@ pub trait Content {
         None
     }
 
-    /// True if Tab does something.
-    fn has_fields(&self) -> bool {
-        false
-    }
-
     /// Handles Tab.
     fn next_field(&mut self) {}
 
@@ -132,30 +183,8 @@ pub trait Content {
         None
     }
 
-    /// True if a paste does not confirm it.
-    fn refuses_paste(&self) -> bool {
-        self.context() == Context::Confirm
-    }
-
-    /// True if Enter counts although the last letters are not on the screen yet.
-    fn takes_fast_typing(&self) -> bool {
-        false
-    }
-
-    /// What Enter does, for the bottom line.
-    fn submit_label(&self) -> &'static str {
-        "do it"
-    }
-
-    /// False if Enter would do nothing.
-    fn can_submit(&self) -> bool {
-        true
-    }
-
     /// Handles Enter.
-    fn submit(&self, _: World<'_>, _: &mut UiState) -> Vec<Request> {
-        Vec::new()
-    }
+    fn submit(&self, _: World<'_>, _: &mut UiState) {}
 
     /// Called after the engine has accepted its command.
     fn accepted(&self, _: &mut UiState) {}
@@ -169,7 +198,6 @@ pub trait Content {
     }
 }
 
-#[derive(Debug, Clone)]
 pub struct Dialog {
     pub kind: DialogKind,
     /// Counts the changes of its contents.
@@ -203,10 +231,14 @@ impl Dialog {
         }
     }
 
+    pub fn form(&self) -> Form {
+        self.kind.content().form()
+    }
+
     /// True if a key that was pressed at this time was meant for what the screen shows now.
     pub fn answers_frame(&self, read: Duration) -> bool {
         // Someone who types fast presses Enter before the last letters are drawn. A pasted text has more letters.
-        let undrawn = if self.kind.content().takes_fast_typing() {
+        let undrawn = if self.form().takes_fast_typing {
             TYPED_AHEAD
         } else {
             0
@@ -217,147 +249,108 @@ impl Dialog {
 }
 
 /// Handles a key while a dialog is open.
-pub fn key(
-    world: World<'_>,
-    ui: &mut UiState,
-    pressed: Pressed,
-    meant: Option<Intent>,
-) -> Vec<Request> {
-    let Some(dialog) = &mut ui.dialog else {
-        return Vec::new();
-    };
+pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
+    let Some(dialog) = &mut ui.dialog else { return };
     match meant {
         Some(Intent::Close) => {
             let closed = dialog.kind.clone();
             ui.dialog = None;
             closed.content().cancelled(ui);
         }
-        Some(Intent::Submit) => return submit(world, ui, pressed),
+        Some(Intent::Submit) if dialog.waiting.is_some() => {}
+        Some(Intent::Submit) => match dialog.why_not_confirmed(pressed, ui.facts.dialog_read) {
+            Some(why) => ui.refuse(why),
+            None => dialog.kind.clone().content().submit(world, ui),
+        },
         Some(Intent::NextField) => {
             dialog.revision += 1;
             dialog.kind.content_mut().next_field();
         }
-        Some(
-            moved @ (Intent::NextItem
-            | Intent::PreviousItem
-            | Intent::PageDown
-            | Intent::PageUp
-            | Intent::Top
-            | Intent::Bottom),
-        ) => go(world, ui, moved),
-        Some(Intent::Copy) => return copy(world, ui),
+        Some(Intent::Copy) => {
+            if let Some(text) = dialog.kind.content().text_to_copy(world) {
+                act::copy(world, ui, text);
+            }
+        }
         Some(Intent::DidByHand) => {
             if let DialogKind::Manual(manual) = dialog.kind.clone() {
                 manual.did_by_hand(world, ui);
             }
         }
-        Some(_) | None => type_key(world, ui, pressed),
-    }
-    Vec::new()
-}
-
-/// Moves the selection of a list, or scrolls the text.
-fn go(world: World<'_>, ui: &mut UiState, moved: Intent) {
-    let Some(dialog) = &mut ui.dialog else { return };
-    let Some((selected, count)) = dialog.kind.content_mut().list(world) else {
-        let page = ui.facts.dialog_height.saturating_sub(1);
-        dialog.scroll = moved_to(moved, ui.facts.dialog_scroll, page);
-        return;
-    };
-    // An entry may take several lines, so a page is as many entries as are visible.
-    let spots = ui.facts.spots.iter();
-    let in_sight: BTreeSet<usize> = spots.filter_map(|spot| spot.what.entry()).collect();
-    *selected = moved_to(moved, *selected, in_sight.len()).min(count.saturating_sub(1));
-    dialog.revision += 1;
-}
-
-fn moved_to(moved: Intent, from: usize, page: usize) -> usize {
-    match moved {
-        Intent::NextItem => from.saturating_add(1),
-        Intent::PreviousItem => from.saturating_sub(1),
-        Intent::PageDown => from.saturating_add(page.max(1)),
-        Intent::PageUp => from.saturating_sub(page.max(1)),
-        Intent::Bottom => usize::MAX / 2,
-        _ => 0,
+        // Moves the selection of a list, or scrolls the text.
+        Some(meant)
+            if let Some(line) = meant.moved(
+                ui.facts.dialog_scroll,
+                ui.facts.dialog_height.saturating_sub(1),
+            ) =>
+        {
+            let Some((selected, count)) = dialog.kind.content_mut().list(world) else {
+                dialog.scroll = line;
+                return;
+            };
+            // An entry may take several lines, so a page is as many entries as are visible.
+            let in_sight = ui
+                .facts
+                .spots
+                .iter()
+                .filter(|(_, what)| matches!(what, Touched::Item(Item::Entry(_))));
+            *selected = meant
+                .moved(*selected, in_sight.count())
+                .unwrap_or(0)
+                .min(count.saturating_sub(1));
+            dialog.revision += 1;
+        }
+        _ => dialog.type_key(world, pressed),
     }
 }
 
-fn type_key(world: World<'_>, ui: &mut UiState, pressed: Pressed) {
-    let Some(key) = keymap::pressed(pressed.event) else {
-        return;
-    };
-    let Some(dialog) = &mut ui.dialog else { return };
-    let content = dialog.kind.content_mut();
-    let early = content.refuses_paste() && dialog.first_drawn.is_none_or(|at| pressed.read < at);
-    let Some(editor) = content.editor().filter(|_| dialog.waiting.is_none()) else {
-        return;
-    };
-    if early {
-        dialog.refusal = Some(text::NOT_DRAWN.to_owned());
-        return;
+impl Dialog {
+    fn type_key(&mut self, world: World<'_>, pressed: Pressed) {
+        let is_early = self.form().refuses_paste && !self.was_drawn_before(pressed);
+        let content = self.kind.content_mut();
+        let (Some(key), Some(editor), None) = (
+            keymap::pressed(pressed.event),
+            content.editor(),
+            self.waiting,
+        ) else {
+            return;
+        };
+        if is_early {
+            self.refusal = Some(text::NOT_DRAWN.to_owned());
+            return;
+        }
+        if editor.key(key) {
+            self.revision += 1;
+            self.refusal = None;
+        }
+        if let Some((selected, _)) = content.list(world) {
+            *selected = 0;
+        }
     }
-    if editor.key(key) {
-        dialog.revision += 1;
-        dialog.refusal = None;
-    }
-    if let Some((selected, _)) = content.list(world) {
-        *selected = 0;
-    }
-}
 
-fn submit(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> Vec<Request> {
-    let Some(dialog) = ui.dialog.as_mut().filter(|open| open.waiting.is_none()) else {
-        return Vec::new();
-    };
-    // A search changes nothing.
-    let wrong = if pressed.held {
-        text::HELD_DOWN
-    } else if dialog.answers_frame(pressed.read) || matches!(dialog.kind, DialogKind::Search(_)) {
-        return dialog.kind.clone().content().submit(world, ui);
-    } else if dialog.kind.content().takes_fast_typing()
-        && dialog.first_drawn.is_some_and(|at| at <= pressed.read)
-    {
-        text::TEXT_NOT_DRAWN
-    } else if ui.facts.dialog_read {
-        text::NOT_DRAWN
-    } else {
-        text::TOO_SMALL
-    };
-    dialog.refusal = Some(wrong.to_owned());
-    Vec::new()
-}
-
-fn copy(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    let dialog = ui.dialog.as_ref();
-    let Some(shown) = dialog.and_then(|dialog| dialog.kind.content().text_to_copy(world)) else {
-        return Vec::new();
-    };
-    if !world.may_copy {
-        ui.message = Some(text::NO_COPY.to_owned());
-        return Vec::new();
+    fn was_drawn_before(&self, pressed: Pressed) -> bool {
+        self.first_drawn.is_some_and(|at| at <= pressed.read)
     }
-    ui.message = Some(text::COPIED.to_owned());
-    vec![Request::Copy(shown)]
+
+    /// Why Enter does not count; `None` if it does.
+    fn why_not_confirmed(&self, pressed: Pressed, is_readable: bool) -> Option<&'static str> {
+        // A search changes nothing.
+        Some(if pressed.held {
+            text::HELD_DOWN
+        } else if self.answers_frame(pressed.read) || matches!(self.kind, DialogKind::Search(_)) {
+            return None;
+        } else if self.form().takes_fast_typing && self.was_drawn_before(pressed) {
+            "that key came before your text was shown; read it, then press it again"
+        } else if is_readable {
+            text::NOT_DRAWN
+        } else {
+            "the terminal is too small to show what you confirm: make it larger"
+        })
+    }
 }
 
 /// True if the session would accept this now; otherwise a message says why not.
 pub fn is_accepted(world: World<'_>, ui: &mut UiState, meant: &Command) -> bool {
-    let Err(refusal) = decide(world.state, world.now, meant) else {
-        return true;
-    };
-    match &mut ui.dialog {
-        Some(dialog) => dialog.refusal = Some(refusal.to_string()),
-        None => ui.message = Some(refusal.to_string()),
-    }
-    false
-}
-
-/// Sends a command. The dialog stays open until the engine accepts it.
-fn ask_and_wait(ui: &mut UiState, command: Command) -> Vec<Request> {
-    let asked = ask(ui, command);
-    if let (Some(dialog), Request::Ask(number, _)) = (&mut ui.dialog, &asked) {
-        dialog.waiting = Some(*number);
-        dialog.refusal = None;
-    }
-    vec![asked]
+    decide(world.state, world.now, meant)
+        .inspect_err(|refusal| ui.refuse(&refusal.to_string()))
+        .is_ok()
 }

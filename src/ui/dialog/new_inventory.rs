@@ -1,12 +1,10 @@
 //! A corrected inventory: reads the file again, shows what differs, and lets the caller of the wizard resume the
 //! session with it.
 
-use super::{Content, DialogKind};
+use super::{Content, DialogKind, Form, Height};
 use crate::{
     act::{self, Request, World},
     doc::Doc,
-    keymap::Context,
-    text,
     theme::Role,
     ui_state::UiState,
     view::Scene,
@@ -25,14 +23,13 @@ pub struct NewInventory {
 
 impl NewInventory {
     /// Opens the dialog and asks for the differences.
-    pub fn ask(ui: &mut UiState) -> Vec<Request> {
-        let number = ui.next_ask;
-        ui.next_ask += 1;
+    pub fn ask(ui: &mut UiState) {
+        let number = ui.number();
         ui.open(Self {
             number,
             differences: None,
         });
-        vec![Request::Reread(number)]
+        ui.requests.push(Request::Reread(number));
     }
 
     /// Shows the differences, unless the dialog was closed meanwhile.
@@ -48,43 +45,33 @@ impl NewInventory {
 }
 
 impl Content for NewInventory {
+    fn form(&self) -> Form {
+        Form {
+            height: Height::Screen,
+            // Only if the session can use the new inventory, and it differs.
+            can_submit: matches!(&self.differences, Some(Ok(differs)) if !differs.is_empty()),
+            ..Form::confirm("use the new inventory")
+        }
+    }
+
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         match &self.differences {
-            None => doc.text(Role::Busy, text::READING_INVENTORY),
+            None => doc.text(Role::Busy, "Reading the inventory…"),
             Some(Err(why)) => doc.text(Role::Bad, why),
-            Some(Ok(differs)) if differs.is_empty() => doc.text(Role::Plain, text::SAME_INVENTORY),
+            Some(Ok(differs)) if differs.is_empty() => doc.text(
+                Role::Plain,
+                "Nothing: the session already uses this inventory.",
+            ),
             Some(Ok(differs)) => differs.iter().for_each(|line| doc.text(Role::Plain, line)),
         }
         "Changes in the inventory".to_owned()
     }
 
-    fn delays_steps(&self) -> bool {
-        true
-    }
-
-    fn context(&self) -> Context {
-        Context::Confirm
-    }
-
-    fn height(&self, _: Scene<'_>, _: u16, all: u16) -> u16 {
-        all
-    }
-
-    fn submit_label(&self) -> &'static str {
-        "use the new inventory"
-    }
-
-    /// True if the session can use the new inventory, and it differs.
-    fn can_submit(&self) -> bool {
-        matches!(&self.differences, Some(Ok(differs)) if !differs.is_empty())
-    }
-
     /// Leaves as soon as no action runs. The caller of the wizard then resumes the session with the new inventory.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-        if !self.can_submit() {
-            return Vec::new();
+    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+        if self.form().can_submit {
+            ui.take_over = true;
+            act::leave_when_idle(world, ui);
         }
-        ui.take_over = true;
-        act::leave_when_idle(world, ui)
     }
 }

@@ -1,11 +1,13 @@
 //! Finds a command by its name.
 
-use super::{Content, Foot, draw::entry_item};
+use super::{Content, Foot, Form, Height};
 use crate::{
-    act::{self, Request, World},
+    act::{self, World},
+    available_keys::is_useful,
     doc::Doc,
     editor::Editor,
-    keymap::{self, Binding, Context},
+    keymap::{self, Binding},
+    model::Item,
     select, text,
     theme::Role,
     ui_state::{UiState, page_context},
@@ -26,19 +28,12 @@ pub struct Palette {
 impl Palette {
     /// Lists the commands that are useful now.
     pub fn new(world: World<'_>, ui: &UiState) -> Self {
-        let context = page_context(world.state);
         let selected = select::selected(world, ui);
-        let mut offered: Vec<&'static Binding> = Vec::new();
-        for binding in keymap::TABLE {
-            if binding.contexts.contains(&context)
-                && !offered.iter().any(|known| known.intent == binding.intent)
-                && act::is_useful(world, ui, selected.as_ref(), binding.intent)
-            {
-                offered.push(binding);
-            }
-        }
+        let all = keymap::bindings(page_context(world.state));
         Self {
-            offered,
+            offered: all
+                .filter(|binding| is_useful(world, ui, selected.as_ref(), binding.intent))
+                .collect(),
             editor: Editor::default(),
             selected: 0,
         }
@@ -65,17 +60,27 @@ fn in_order(wanted: &str, text: &str) -> bool {
 }
 
 impl Content for Palette {
+    fn form(&self) -> Form {
+        Form {
+            height: Height::Lines(HEIGHT),
+            delays_steps: false,
+            has_fields: true,
+            ..Form::typing("do it")
+        }
+    }
+
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         let found = self.found();
         let selected = self.selected.min(found.len().saturating_sub(1));
-        *doc = Doc::selecting(doc.theme(), doc.width(), Some(entry_item(selected)));
+        *doc = Doc::selecting(doc.theme, doc.width, Some(Item::Entry(selected)));
         for (at, binding) in found.iter().enumerate() {
-            let key = binding.keys.first().map(|key| keymap::key_name(*key));
-            let label = format!("{:<16}{:<10}", binding.label, key.unwrap_or_default());
-            doc.put(
-                Some(&entry_item(at)),
-                (&label, Role::Strong),
-                (binding.help, Role::Dim),
+            let label = format!("{:<16}{:<10}", binding.label, binding.key_name());
+            doc.item(
+                Item::Entry(at),
+                Role::Strong,
+                &label,
+                Role::Dim,
+                binding.help,
             );
         }
         if found.is_empty() {
@@ -84,28 +89,12 @@ impl Content for Palette {
         "Commands".to_owned()
     }
 
-    fn delays_steps(&self) -> bool {
-        false
-    }
-
-    fn context(&self) -> Context {
-        Context::Type
-    }
-
-    fn height(&self, _: Scene<'_>, _: u16, _: u16) -> u16 {
-        HEIGHT
-    }
-
     fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
         foot.field("> ", &self.editor, true);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
         Some(&mut self.editor)
-    }
-
-    fn has_fields(&self) -> bool {
-        true
     }
 
     fn next_field(&mut self) {
@@ -119,18 +108,17 @@ impl Content for Palette {
     }
 
     /// Executes the selected command.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) -> Vec<Request> {
+    fn submit(&self, world: World<'_>, ui: &mut UiState) {
         ui.dialog = None;
         let found = self.found();
         let Some(binding) = found.get(self.selected).or(found.last()) else {
-            return Vec::new();
+            return;
         };
         let selected = select::selected(world, ui);
-        if !act::is_useful(world, ui, selected.as_ref(), binding.intent) {
+        if !is_useful(world, ui, selected.as_ref(), binding.intent) {
             // The situation has changed since the list was opened.
-            ui.message = Some(text::not_here(binding.label));
-            return Vec::new();
+            return ui.say(&text::not_here(binding.label));
         }
-        act::intent(world, ui, binding.intent)
+        act::intent(world, ui, binding.intent);
     }
 }

@@ -1,15 +1,9 @@
 //! Shows the preview of a step: what it would change on the hosts.
 
-use super::{Content, DialogKind};
-use crate::{
-    act::{Request, World},
-    doc::Doc,
-    model, text,
-    theme::Role,
-    ui_state::UiState,
-    view::Scene,
-};
+use super::{Content, DialogKind, Form, Height};
+use crate::{act::Request, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
 use runbook::model::StepId;
+use session::State;
 
 #[derive(Debug, Clone)]
 pub struct Preview {
@@ -22,22 +16,20 @@ pub struct Preview {
 
 impl Preview {
     /// Asks for the preview of the step on the screen.
-    pub fn ask(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-        let Some((step, _, model)) = model::shown_step(world.state, ui.viewing.as_ref()) else {
-            return Vec::new();
+    pub fn ask(state: &State, ui: &mut UiState) {
+        let Some((step, model)) = ui.shown_step(state) else {
+            return;
         };
-        if model.actions.iter().all(|action| action.kind.looks()) {
-            ui.message = Some(text::ONLY_LOOKS.to_owned());
-            return Vec::new();
+        if model::only_looks(model) {
+            return ui.say("this step changes nothing");
         }
-        let (step, number) = (step.id.clone(), ui.next_ask);
-        ui.next_ask += 1;
+        let number = ui.number();
         ui.open(Self {
-            step: step.clone(),
+            step: step.id.clone(),
             number,
             lines: None,
         });
-        vec![Request::Preview(number, step)]
+        ui.requests.push(Request::Preview(number, step.id.clone()));
     }
 
     /// Shows the preview, unless its dialog was closed meanwhile.
@@ -53,9 +45,16 @@ impl Preview {
 }
 
 impl Content for Preview {
+    fn form(&self) -> Form {
+        Form {
+            height: Height::Screen,
+            ..Form::READ
+        }
+    }
+
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         if self.lines.is_none() {
-            doc.text(Role::Busy, text::PREVIEW_RUNS);
+            doc.text(Role::Busy, "checking the hosts…");
         }
         for line in self.lines.iter().flatten() {
             // Indent the rest of a long line of a diff, so that it does not look like a mark.
@@ -68,17 +67,9 @@ impl Content for Preview {
                 _ => Role::Plain,
             };
             let gap = " ".repeat(marked);
-            doc.put(None, (&format!("{indent}{gap}"), role), (line, role));
+            doc.marked(role, &format!("{indent}{gap}"), role, line);
         }
-        let number = model::number(scene.world.state, &self.step);
+        let number = model::number(scene.state(), &self.step);
         format!("Preview of step {number}")
-    }
-
-    fn delays_steps(&self) -> bool {
-        true
-    }
-
-    fn height(&self, _: Scene<'_>, _: u16, all: u16) -> u16 {
-        all
     }
 }

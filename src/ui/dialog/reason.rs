@@ -1,14 +1,8 @@
 //! Asks for a reason or a note.
 
-use super::{Content, Foot, ask_and_wait, is_accepted};
+use super::{Content, Foot, Form, is_accepted};
 use crate::{
-    act::{Request, World},
-    doc::Doc,
-    editor::Editor,
-    keymap::Context,
-    on_step, text,
-    theme::Role,
-    ui_state::UiState,
+    act::World, doc::Doc, editor::Editor, model, on_step, theme::Role, ui_state::UiState,
     view::Scene,
 };
 use runbook::{
@@ -45,40 +39,83 @@ pub enum Reason {
 
 impl Reason {
     /// The command for the typed text.
-    pub fn command(self, text: String) -> Command {
+    fn command(self, reason: String) -> Command {
         match self {
-            Self::Note => Command::Note { text },
-            Self::Skip(step) => Command::Skip { step, reason: text },
-            Self::GoBack(step) => Command::GoBack { step, reason: text },
-            Self::ByHand(step, host) => Command::ByHand {
-                step,
-                host,
-                reason: text,
-            },
+            Self::Note => Command::Note { text: reason },
+            Self::Skip(step) => Command::Skip { step, reason },
+            Self::GoBack(step) => Command::GoBack { step, reason },
+            Self::ByHand(step, host) => Command::ByHand { step, host, reason },
             Self::Override(step, host, gate) => Command::Override {
                 step,
                 host,
                 gate,
-                reason: text,
+                reason,
             },
             Self::Settle(attempt, happened) => Command::Settle {
                 attempt,
                 happened,
-                reason: text,
+                reason,
             },
-            Self::UndoByHand(entry) => Command::UndoByHand {
-                entry,
-                reason: text,
-            },
-            Self::LeaveOut(host) => Command::LeaveOut { host, reason: text },
-            Self::Kill(step, host) => Command::Kill {
-                step,
-                host,
-                reason: text,
-            },
-            Self::TakeIn(host) => Command::TakeIn { host, reason: text },
-            Self::SeenTo(host) => Command::SeenTo { host, how: text },
+            Self::UndoByHand(entry) => Command::UndoByHand { entry, reason },
+            Self::LeaveOut(host) => Command::LeaveOut { host, reason },
+            Self::Kill(step, host) => Command::Kill { step, host, reason },
+            Self::TakeIn(host) => Command::TakeIn { host, reason },
+            Self::SeenTo(host) => Command::SeenTo { host, how: reason },
         }
+    }
+}
+
+/// The title of a dialog that asks for a reason or a note, and its question.
+fn title_and_question(about: &Reason) -> (&'static str, &'static str) {
+    match about {
+        Reason::Note => (
+            "Note",
+            "It is saved in the session record, with the time and the current step.",
+        ),
+        Reason::Skip(_) => (
+            "Skip this step",
+            "Why can it be skipped? The reason is saved in the record and the report.",
+        ),
+        Reason::GoBack(_) => (
+            "Go back",
+            "Why? This step and all later ones run again. Their answers and results no longer count. They stay in the session record.",
+        ),
+        Reason::ByHand(..) => (
+            "Done by hand",
+            "What did you do, and how do you know that it worked? Firstlight still runs the checks.",
+        ),
+        Reason::Override(..) => (
+            "Override a check",
+            "Why should it count as passed? The record and the report will mark it as overridden.",
+        ),
+        Reason::Settle(_, true) => (
+            "It has happened",
+            "How do you know that the action has happened?",
+        ),
+        Reason::Settle(_, false) => (
+            "It has not happened",
+            "How do you know that the action has not happened?",
+        ),
+        Reason::UndoByHand(_) => (
+            "Undone by hand",
+            "How did you undo it, or why should it stay? Firstlight then takes it off the list and does not undo it.",
+        ),
+        Reason::LeaveOut(_) => (
+            "Exclude this host",
+            "Why is it dead? Make sure that it is really down. If it is only unreachable from here, its service still takes part. The last page says what to do when it returns.",
+        ),
+        Reason::Kill(..) => (
+            "End it with SIGKILL",
+            "Why? It ignores its stop command. SIGKILL ends it at once: a file that it is writing may be incomplete. Firstlight checks the process again right before.",
+        ),
+        Reason::TakeIn(_) => (
+            "Include this host again",
+            "How do you know that it is healthy again?",
+        ),
+        Reason::SeenTo(_) => (
+            "This host is repaired",
+            "What was done there? This removes the host from the to-do list.",
+        ),
     }
 }
 
@@ -100,39 +137,42 @@ pub fn ask_reason(world: World<'_>, ui: &mut UiState, about: Reason) {
 }
 
 impl Content for TypeReason {
+    fn form(&self) -> Form {
+        Form {
+            delays_steps: self.about != Reason::Note,
+            takes_fast_typing: true,
+            ..Form::typing("save")
+        }
+    }
+
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let state = scene.world.state;
-        let (title, question) = text::reason(&self.about);
+        let state = scene.state();
+        let (title, question) = title_and_question(&self.about);
         match &self.about {
             Reason::Override(step, host, gate) => {
-                let failed = on_step::failed_checks(scene.world, step);
-                let known = failed
-                    .iter()
-                    .find(|(on, at, _, _)| on == host && at == gate);
-                if let Some((_, _, say, why)) = known {
-                    let check = format!("{host}: {say}: {why}");
-                    doc.put(None, ("check  ", Role::Dim), (&check, Role::Warn));
+                for check in on_step::failed_checks(scene.world, step) {
+                    if check.host == *host && check.gate == *gate {
+                        doc.labelled("check  ", Role::Warn, &check.line);
+                    }
                 }
             }
             Reason::Settle(attempt, _) => {
                 if let Some(known) = state.attempts.get(attempt) {
                     let action = format!("{}: {}", known.host, plan::describe(&known.kind));
-                    doc.put(None, ("action ", Role::Dim), (&action, Role::Warn));
+                    doc.labelled("action ", Role::Warn, &action);
                 }
             }
             Reason::UndoByHand(entry) => {
                 if let Some(known) = state.undo.iter().find(|known| &known.id == entry) {
                     let change = format!("{}: {}", known.host, plan::describe(&known.kind));
-                    doc.put(None, ("change ", Role::Dim), (&change, Role::Warn));
+                    doc.labelled("change ", Role::Warn, &change);
                 }
             }
             Reason::ByHand(_, None) => {
                 doc.labelled("hosts  ", Role::Strong, "all on which it is not done yet");
             }
             Reason::GoBack(step) => {
-                let model = state.step_model(step);
-                let title = model.map_or("", |(_, model)| model.title.as_str());
-                doc.labelled("step   ", Role::Strong, title);
+                doc.labelled("step   ", Role::Strong, model::title(state, step));
             }
             Reason::ByHand(_, Some(host))
             | Reason::LeaveOut(host)
@@ -142,7 +182,7 @@ impl Content for TypeReason {
                 doc.labelled("host   ", Role::Strong, host.as_str());
                 for end in state.open_ends().iter().filter(|end| &end.host == host) {
                     for todo in &end.todo {
-                        doc.put(None, ("  - ", Role::Dim), (todo, Role::Plain));
+                        doc.fact("  - ", todo);
                     }
                 }
             }
@@ -150,14 +190,6 @@ impl Content for TypeReason {
         }
         doc.text(Role::Plain, question);
         title.to_owned()
-    }
-
-    fn delays_steps(&self) -> bool {
-        self.about != Reason::Note
-    }
-
-    fn context(&self) -> Context {
-        Context::Type
     }
 
     fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
@@ -168,18 +200,10 @@ impl Content for TypeReason {
         Some(&mut self.editor)
     }
 
-    fn takes_fast_typing(&self) -> bool {
-        true
-    }
-
-    fn submit_label(&self) -> &'static str {
-        "save"
-    }
-
-    fn submit(&self, _: World<'_>, ui: &mut UiState) -> Vec<Request> {
+    fn submit(&self, _: World<'_>, ui: &mut UiState) {
         if matches!(self.about, Reason::GoBack(_)) {
             ui.viewing = None;
         }
-        ask_and_wait(ui, self.about.clone().command(self.editor.text()))
+        ui.ask_and_wait(self.about.clone().command(self.editor.text()));
     }
 }

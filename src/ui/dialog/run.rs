@@ -1,13 +1,12 @@
 //! Asks for the confirmation of a step, with Enter or a typed phrase.
 
-use super::{Content, Foot, ask_and_wait, draw::DECIDED_HEIGHT};
+use super::{Content, Foot, Form, Height};
 use crate::{
-    act::{Request, World},
-    decide,
+    act::World,
     doc::Doc,
     editor::Editor,
     keymap::Context,
-    on_step,
+    model, on_step,
     theme::Role,
     ui_state::UiState,
     view::{Scene, confirm_body},
@@ -27,41 +26,33 @@ pub struct Run {
 }
 
 impl Content for Run {
+    fn form(&self) -> Form {
+        let has_phrase = self.phrase.is_some();
+        Form {
+            context: if has_phrase {
+                Context::Type
+            } else {
+                Context::Confirm
+            },
+            height: Height::Screen,
+            takes_fast_typing: has_phrase,
+            ..Form::confirm("run it")
+        }
+    }
+
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let state = scene.world.state;
-        if decide::pending_decision(scene.world, scene.ui).is_some() {
+        let state = scene.state();
+        if scene.decision().is_some() {
             // The decision above says what will run.
-            return state
-                .step_model(&self.step)
-                .map_or_else(String::new, |(_, model)| model.title.clone());
+            return model::title(state, &self.step).to_owned();
         }
         confirm_body(state, &self.step, doc);
         "Run this step?".to_owned()
     }
 
-    fn delays_steps(&self) -> bool {
-        true
-    }
-
-    fn context(&self) -> Context {
-        match self.phrase {
-            Some(_) => Context::Type,
-            None => Context::Confirm,
-        }
-    }
-
-    fn height(&self, scene: Scene<'_>, _: u16, all: u16) -> u16 {
-        // The decision stays visible above.
-        match decide::pending_decision(scene.world, scene.ui) {
-            Some(_) => DECIDED_HEIGHT,
-            None => all,
-        }
-    }
-
     fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
         if let Some((phrase, editor)) = &self.phrase {
-            let label = ("type to confirm: ", Role::Dim);
-            foot.doc.put(None, label, (phrase, Role::Bad));
+            foot.doc.labelled("type to confirm: ", Role::Bad, phrase);
             foot.field("> ", editor, true);
         }
     }
@@ -70,33 +61,18 @@ impl Content for Run {
         self.phrase.as_mut().map(|(_, editor)| editor)
     }
 
-    fn refuses_paste(&self) -> bool {
-        true
-    }
-
-    fn takes_fast_typing(&self) -> bool {
-        self.phrase.is_some()
-    }
-
-    fn submit_label(&self) -> &'static str {
-        "run it"
-    }
-
     /// Runs the step. The proposed answers are recorded first.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-        let answers = on_step::answer_proposed(world, ui, &self.step);
-        if !answers.is_empty() {
+    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+        let model = world.state.model(&self.step);
+        if model.is_some_and(|model| on_step::answer_proposed(world.state, ui, model)) {
             ui.dialog = None;
-            return answers;
+            return;
         }
-        ask_and_wait(
-            ui,
-            Command::Run {
-                step: self.step.clone(),
-                typed: self.phrase.as_ref().map(|(_, editor)| editor.text()),
-                shown: self.shown.clone(),
-                seen_seq: self.seen_seq,
-            },
-        )
+        ui.ask_and_wait(Command::Run {
+            step: self.step.clone(),
+            typed: self.phrase.as_ref().map(|(_, editor)| editor.text()),
+            shown: self.shown.clone(),
+            seen_seq: self.seen_seq,
+        });
     }
 }

@@ -1,14 +1,8 @@
 //! Asks for a text to search for in the output.
 
-use super::{Content, Foot};
+use super::{Content, Foot, Form};
 use crate::{
-    act::{Request, World},
-    doc::Doc,
-    editor::Editor,
-    keymap::{Context, Intent},
-    search,
-    theme::Role,
-    ui_state::UiState,
+    act::World, doc::Doc, editor::Editor, keymap::Intent, search, theme::Role, ui_state::UiState,
     view::Scene,
 };
 
@@ -18,20 +12,19 @@ pub struct Search {
 }
 
 impl Content for Search {
+    fn form(&self) -> Form {
+        Form {
+            delays_steps: false,
+            ..Form::typing("search")
+        }
+    }
+
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         doc.text(
             Role::Dim,
             "The search goes up from the newest line; N goes further up, n down again.",
         );
         "Search the output".to_owned()
-    }
-
-    fn delays_steps(&self) -> bool {
-        false
-    }
-
-    fn context(&self) -> Context {
-        Context::Type
     }
 
     fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
@@ -42,15 +35,10 @@ impl Content for Search {
         Some(&mut self.editor)
     }
 
-    fn submit_label(&self) -> &'static str {
-        "search"
-    }
-
-    fn submit(&self, world: World<'_>, ui: &mut UiState) -> Vec<Request> {
+    fn submit(&self, world: World<'_>, ui: &mut UiState) {
         ui.dialog = None;
         ui.query = self.editor.text();
         search::find(world, ui, Intent::PreviousMatch);
-        Vec::new()
     }
 
     fn cancelled(&self, ui: &mut UiState) {

@@ -2,18 +2,10 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use super::{Content, ask_and_wait};
-use crate::{
-    act::{Request, World},
-    doc::Doc,
-    keymap::Context,
-    rows,
-    theme::Role,
-    ui_state::UiState,
-    view::Scene,
-};
+use super::{Content, Form};
+use crate::{act::World, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
 use runbook::model::InputId;
-use session::{Command, Context as Names};
+use session::{Command, Context, Given};
 
 /// Most groups that are listed.
 const GROUPS_SHOWN: usize = 6;
@@ -52,13 +44,17 @@ fn marked_groups(scene: Scene<'_>) -> Option<String> {
 }
 
 impl Content for TakeRows {
+    fn form(&self) -> Form {
+        Form::confirm("answer")
+    }
+
     /// Shows the question, the answer, and how many rows it selects.
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let state = scene.world.state;
-        if let Some((_, input)) = state.runbook().input(&self.input) {
+        let state = scene.state();
+        if let Some(input) = model::input(state, &self.input) {
             doc.text(Role::Strong, &input.title);
             if let Some(help) = &input.help {
-                doc.text(Role::Warn, &Names::here(state).show(help));
+                doc.text(Role::Warn, &Context::here(state).show(help));
             }
         }
         doc.gap();
@@ -69,26 +65,21 @@ impl Content for TakeRows {
             let groups = marked_groups(scene).unwrap_or_default();
             doc.labelled("rows    ", Role::Strong, &self.rows.to_string());
             doc.labelled("groups  ", Role::Strong, &groups);
-            doc.labelled("answer  ", Role::Plain, &self.answer);
+            doc.fact("answer  ", &self.answer);
         }
         "Answer with these rows?".to_owned()
     }
 
-    fn delays_steps(&self) -> bool {
-        true
-    }
-
-    fn context(&self) -> Context {
-        Context::Confirm
-    }
-
-    fn submit_label(&self) -> &'static str {
-        "answer"
-    }
-
-    fn submit(&self, _: World<'_>, ui: &mut UiState) -> Vec<Request> {
-        let (input, given) = (self.input.clone(), rows::given(&self.answer));
-        ask_and_wait(ui, Command::Answer { input, given })
+    fn submit(&self, _: World<'_>, ui: &mut UiState) {
+        let given = if self.answer.is_empty() {
+            Given::Nothing
+        } else {
+            Given::Text(self.answer.clone())
+        };
+        ui.ask_and_wait(Command::Answer {
+            input: self.input.clone(),
+            given,
+        });
     }
 
     fn accepted(&self, ui: &mut UiState) {

@@ -1,58 +1,55 @@
 //! The pages after the first: each step with its commands, their results and its checks.
 
 use super::{
-    Command, Confirmation, Evidence, NotDone, StepTime, Story,
-    first_page::clock,
-    page::{Block, Entry, Line, Tone},
+    Story,
+    entries::{Command, Evidence, StepTime},
+    page::{Block, Entry, Line, Page, Tone, plain, strong},
     radius,
     sentence::{finding_word, status_word},
 };
-use crate::groups::add_to_group;
+use crate::compose::{grouped, non_empty, only_if, prefixed};
 use session::Finding;
 use text::words::duration;
 
 /// Replaces the host name in texts, to find those that are the same on several hosts.
 const HOST: &str = "HOST";
 
-/// Replaces the number of an attempt in the same way.
-const ATTEMPT: &str = "N";
-
 /// Adds the appendix.
-pub(super) fn write(story: &Story, blocks: &mut Vec<Block>) {
-    radius::write(story, blocks);
-    blocks.push(Block::Heading("Step by step".to_owned()));
-    steps(story, blocks);
-    left_out(story, blocks);
-    blocks.push(Block::Heading("The record".to_owned()));
-    record(story, blocks);
+pub fn write(story: &Story, page: &mut Page) {
+    radius::write(&story.losses.radius, page);
+    page.heading("Step by step");
+    steps(story, page);
+    not_done(story, page);
+    page.heading("The record");
+    record(story, page);
 }
 
-fn steps(story: &Story, blocks: &mut Vec<Block>) {
-    let mut commands: Vec<&Command> = story.commands.iter().collect();
-    let mut evidence: Vec<&Evidence> = story.evidence.iter().collect();
-    let mut phase = "";
-    let mut entries = Vec::new();
-    for step in story.steps.iter().filter(|step| step.ready.is_some()) {
-        if step.phase != phase {
-            if !entries.is_empty() {
-                blocks.push(Block::Timeline(std::mem::take(&mut entries)));
-            }
-            phase = &step.phase;
-            blocks.push(Block::Below(phase.to_owned()));
-        }
-        // Two steps have the same title, so the text of both is below the first.
-        let own = commands
-            .extract_if(.., |one| one.step == step.step)
-            .collect::<Vec<_>>();
-        let seen = evidence
-            .extract_if(.., |one| one.step == step.step)
-            .collect::<Vec<_>>();
-        entries.push(one_step(story, step, &own, &seen));
+fn steps(story: &Story, page: &mut Page) {
+    let mut commands: Vec<_> = story.commands.iter().collect();
+    let mut evidence: Vec<_> = story.evidence.iter().collect();
+    let reached: Vec<_> = story
+        .steps
+        .iter()
+        .filter(|step| step.ready.is_some())
+        .collect();
+    if reached.is_empty() {
+        page.text(plain("No step was started."));
     }
-    if entries.is_empty() {
-        blocks.push(Block::Text(Line::of("No step was started.")));
-    } else {
-        blocks.push(Block::Timeline(entries));
+    for steps in reached.chunk_by(|one, next| one.phase == next.phase) {
+        if let Some(phase) = steps.first().and_then(|step| non_empty(&step.phase)) {
+            page.push(Block::Subheading(phase.to_owned()));
+        }
+        let entries = steps.iter().map(|step| {
+            // If two steps have the same title, the text of both is below the first.
+            let own: Vec<_> = commands
+                .extract_if(.., |one| one.step == step.step)
+                .collect();
+            let seen: Vec<_> = evidence
+                .extract_if(.., |one| one.step == step.step)
+                .collect();
+            one_step(story, step, &own, &seen)
+        });
+        page.push(Block::Timeline(entries.collect()));
     }
 }
 
@@ -62,158 +59,116 @@ fn one_step(
     commands: &[&Command],
     evidence: &[&Evidence],
 ) -> Entry {
-    let took = step
-        .worked_ms
-        .map(|took| format!(" in {}", duration(took)))
-        .unwrap_or_default();
-    let what = Line::default()
-        .strong(&step.step)
-        .plain(format!(": {}{took}", status_word(step.status)));
     let mut lines = Vec::new();
-    for again in story
-        .reopened
-        .iter()
-        .filter(|one| one.step.as_ref() == Some(&step.step))
-    {
-        let why = format!(" at {}: {}", clock(&again.at, &story.began), again.text);
-        lines.push(Line::default().strong("had to run again").plain(why));
+    for again in &story.reopened {
+        if again.step.as_ref() == Some(&step.step) {
+            let why = format!(" at {}: {}", story.clock(&again.at), again.text);
+            lines.push(strong("had to run again").plain(why));
+        }
     }
-    ran(story, commands, &mut lines);
-    gates(evidence, &mut lines);
-    let mut below = if lines.is_empty() {
-        Vec::new()
-    } else {
-        vec![Block::List(lines)]
-    };
-    for Confirmation {
-        at,
-        by,
-        typed,
-        shown,
-        ..
-    } in story
+    add_commands(story, commands, &mut lines);
+    add_checks(evidence, &mut lines);
+    let mut below = Page::default();
+    below.list(lines);
+    for one in story
         .confirmations
         .iter()
         .filter(|one| one.step == step.step)
     {
-        let typed = typed
-            .as_ref()
-            .map(|typed| format!(", typing \u{201c}{typed}\u{201d}"))
-            .unwrap_or_default();
+        let typed = prefixed(
+            ", typing ",
+            one.typed
+                .as_ref()
+                .map(|typed| format!("\u{201c}{typed}\u{201d}")),
+        );
         let title = format!(
-            "confirmed by {by} at {}{typed}; the screen showed",
-            clock(at, &story.began)
+            "confirmed by {} at {}{typed}; the screen showed",
+            one.by,
+            story.clock(&one.at)
         );
         below.push(Block::More(
             title,
-            shown.lines().map(str::to_owned).collect(),
+            one.shown.lines().map(str::to_owned).collect(),
         ));
     }
-    let details = details(story, commands, evidence);
-    if !details.is_empty() {
-        below.push(Block::More(
-            "every command and check, with its output".to_owned(),
-            details,
-        ));
-    }
-    let tone = match step.status {
-        "done" => Tone::Good,
-        "failed" | "blocked" | "in doubt" => Tone::Bad,
-        "skipped" => Tone::Warn,
-        _ => Tone::Plain,
-    };
+    below.more(
+        "every command and check, with its output",
+        details(story, commands, evidence),
+    );
     let when = step.started.as_ref().or(step.ready.as_ref());
-    let when = when
-        .map(|began| clock(began, &story.began))
-        .unwrap_or_default();
+    let took = prefixed(" in ", step.worked_ms.map(duration));
     Entry {
-        when,
-        tone,
-        what,
+        when: when.map(|at| story.clock(at)).unwrap_or_default(),
+        tone: match step.status {
+            "done" => Tone::Good,
+            "failed" | "blocked" | "in doubt" => Tone::Bad,
+            "skipped" => Tone::Warn,
+            _ => Tone::Plain,
+        },
+        what: strong(&step.step).plain(format!(": {}{took}", status_word(step.status))),
         below,
         open: false,
     }
 }
 
-/// The commands and their results. Hosts with the same command and result share a line.
-fn ran(story: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
-    let mut groups = Vec::new();
-    for one in commands {
-        let what = without_host(&without_attempt(&one.what, &story.session), &one.host);
-        add_to_group(&mut groups, what, *one);
-    }
-    for (what, all) in groups {
-        let undoes = if all.iter().any(|one| one.undoes) {
-            "undo: "
-        } else {
-            ""
-        };
-        let whole = if let [one] = all.as_slice() {
-            &one.what
-        } else {
-            &what
-        };
-        lines.push(Line::of(undoes).code(whole));
-        let mut results = Vec::new();
-        for one in all {
-            let said = without_host(&one.said, &one.host);
-            add_to_group(&mut results, (one.outcome, said), one.host.as_str());
-        }
-        for ((outcome, said), hosts) in results {
-            let said = if let [host] = hosts.as_slice() {
-                said.replace(HOST, host)
-            } else {
-                said
-            };
-            let line = Line::of(places(hosts));
-            let line = if outcome == "done" {
-                line
-            } else {
-                line.strong(status_word(outcome)).plain(": ")
-            };
-            lines.push(line.plain(if said.is_empty() {
-                status_word(outcome).to_owned()
-            } else {
-                said
-            }));
+/// Adds the commands and their results. Hosts with the same command and result share a line.
+fn add_commands(story: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
+    let general = commands.iter().map(|one| {
+        (
+            without_host(&without_attempt(&one.what, &story.session), &one.host),
+            *one,
+        )
+    });
+    for (what, all) in grouped(general) {
+        let undoes = only_if(all.iter().any(|one| one.undoes), "undo: ");
+        lines.push(plain(undoes).code(match all.as_slice() {
+            [one] => &one.what,
+            _ => &what,
+        }));
+        let results = all.iter().map(|one| {
+            (
+                (one.outcome, without_host(&one.said, &one.host)),
+                one.host.as_str(),
+            )
+        });
+        for ((outcome, mut said), hosts) in grouped(results) {
+            if let [host] = hosts.as_slice() {
+                said = said.replace(HOST, host);
+            }
+            let word = status_word(outcome);
+            let mut line = on_hosts(hosts);
+            if outcome != "done" {
+                line = line.strong(word).plain(": ");
+            }
+            lines.push(line.plain(non_empty(&said).unwrap_or(word)));
         }
     }
 }
 
-/// The results of the checks. Passed checks take one line each.
-fn gates(evidence: &[&Evidence], lines: &mut Vec<Line>) {
-    let mut gates = Vec::new();
-    for one in evidence.iter().filter(|one| one.not_needed.is_none()) {
-        add_to_group(&mut gates, &one.gate, *one);
-    }
-    for (say, all) in gates {
-        let (passed, others): (Vec<&Evidence>, Vec<&Evidence>) = all
+/// Adds the results of the checks. Passed checks take one line each.
+fn add_checks(evidence: &[&Evidence], lines: &mut Vec<Line>) {
+    let needed = evidence.iter().filter(|one| one.not_needed.is_none());
+    for (say, all) in grouped(needed.map(|one| (&one.gate, *one))) {
+        let (passed, others): (Vec<_>, Vec<_>) = all
             .into_iter()
             .partition(|one| one.finding == Some(Finding::Holds));
-        let seen = match passed.as_slice() {
-            [one] => format!(": {}", one.seen),
-            _ => String::new(),
-        };
-        if !passed.is_empty() {
+        if let Some(first) = passed.first() {
+            let seen = only_if(passed.len() == 1, format!(": {}", first.seen));
             let hosts = passed.iter().map(|one| one.host.as_str()).collect();
             lines.push(
-                Line::of(places(hosts))
+                on_hosts(hosts)
                     .plain("passed: ")
                     .plain(format!("{say}{seen}")),
             );
         }
         for one in others {
-            let found = match (&one.overridden, one.finding) {
-                (Some(_), _) => "overridden",
-                (None, found) => found.map_or("not checked", finding_word),
+            let found = match one.overridden {
+                Some(_) => "overridden",
+                None => one.finding.map_or("not checked", finding_word),
             };
-            let seen = if one.seen.is_empty() {
-                String::new()
-            } else {
-                format!(": {}", one.seen)
-            };
+            let seen = prefixed(": ", non_empty(&one.seen));
             lines.push(
-                Line::of(places(vec![&one.host]))
+                on_hosts(vec![&one.host])
                     .strong(found)
                     .plain(format!(": {say}{seen}")),
             );
@@ -221,18 +176,17 @@ fn gates(evidence: &[&Evidence], lines: &mut Vec<Line>) {
     }
 }
 
-/// The hosts, with a colon; nothing for the operator's own machine.
-fn places(mut hosts: Vec<&str>) -> String {
+/// Begins a line with the hosts and a colon; with nothing for the operator's own machine.
+fn on_hosts(mut hosts: Vec<&str>) -> Line {
     hosts.sort_unstable();
     hosts.dedup();
-    if hosts == [runbook::model::LOCAL] {
-        String::new()
-    } else {
-        format!("{}: ", hosts.join(", "))
-    }
+    plain(only_if(
+        hosts != [runbook::model::LOCAL],
+        hosts.join(", ") + ": ",
+    ))
 }
 
-/// The text without the numbers of this session's attempts.
+/// The text with `N` for the numbers of this session's attempts.
 fn without_attempt(text: &str, session: &str) -> String {
     let mark = format!("{session}-a");
     let mut parts = text.split(&mark);
@@ -240,7 +194,7 @@ fn without_attempt(text: &str, session: &str) -> String {
     for part in parts {
         out.extend([
             &mark,
-            ATTEMPT,
+            "N",
             part.trim_start_matches(|c: char| c.is_ascii_digit()),
         ]);
     }
@@ -249,32 +203,28 @@ fn without_attempt(text: &str, session: &str) -> String {
 
 /// The text without the name of its host.
 fn without_host(text: &str, host: &str) -> String {
-    let mut out = String::with_capacity(text.len());
+    let mut out = String::new();
     let mut from = 0;
     for (at, _) in text.match_indices(host) {
-        let (before, after) = (
-            text.get(..at).unwrap_or_default(),
-            text.get(at + host.len()..).unwrap_or_default(),
-        );
-        if !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric) {
-            out.push_str(text.get(from..at).unwrap_or_default());
-            out.push_str(HOST);
-            from = at + host.len();
+        let end = at + host.len();
+        if !text[..at].ends_with(char::is_alphanumeric)
+            && !text[end..].starts_with(char::is_alphanumeric)
+        {
+            out.extend([&text[from..at], HOST]);
+            from = end;
         }
     }
-    out + text.get(from..).unwrap_or_default()
+    out + &text[from..]
 }
 
 /// Every command and check with all details.
 fn details(story: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec<String> {
     let mut lines = Vec::new();
     for one in commands {
-        let took = one
-            .took_ms
-            .map_or_else(|| "time unknown".to_owned(), duration);
-        let at = clock(&one.at, &story.began);
+        let took = one.took_ms.map_or("time unknown".to_owned(), duration);
         lines.push(format!(
-            "{at} {} on {}: {}: {}, {took}",
+            "{} {} on {}: {}: {}, {took}",
+            story.clock(&one.at),
             one.attempt,
             one.host,
             one.what,
@@ -288,19 +238,15 @@ fn details(story: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec<
         lines.extend(one.details.iter().map(|detail| format!("    {detail}")));
     }
     for one in evidence {
-        let at = one
-            .at
-            .as_ref()
-            .map(|at| format!("since {} ", clock(at, &story.began)))
-            .unwrap_or_default();
+        let since = prefixed("since ", one.at.as_ref().map(|at| story.clock(at) + " "));
         let found = match (&one.not_needed, &one.overridden, one.finding) {
-            (Some(why), _, _) => format!("not needed: {why}"),
-            (None, Some(why), _) => format!("overridden: {why}; found: {}", one.seen),
-            (None, None, Some(finding)) => format!("{}: {}", finding_word(finding), one.seen),
-            (None, None, None) => "not checked".to_owned(),
+            (Some(why), ..) => format!("not needed: {why}"),
+            (_, Some(why), _) => format!("overridden: {why}; found: {}", one.seen),
+            (.., Some(finding)) => format!("{}: {}", finding_word(finding), one.seen),
+            _ => "not checked".to_owned(),
         };
         lines.push(format!(
-            "{at}{}: {}: {found} ({})",
+            "{since}{}: {}: {found} ({})",
             one.host, one.gate, one.what
         ));
         lines.extend(one.details.iter().map(|detail| format!("    {detail}")));
@@ -308,94 +254,68 @@ fn details(story: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec<
     lines
 }
 
-/// The steps that did not run, with the reasons.
-fn left_out(story: &Story, blocks: &mut Vec<Block>) {
-    let mut lines: Vec<(&NotDone, Vec<&str>)> = Vec::new();
-    for one in &story.not_done {
-        match lines.iter_mut().find(|(known, _)| {
-            (&known.step, known.how, &known.why) == (&one.step, one.how, &one.why)
-        }) {
-            Some((_, hosts)) => hosts.extend(one.host.as_deref()),
-            None => lines.push((one, one.host.as_deref().into_iter().collect())),
-        }
-    }
-    if lines.is_empty() {
+/// Adds the steps that did not run, with the reasons.
+fn not_done(story: &Story, page: &mut Page) {
+    if story.not_done.is_empty() {
         return;
     }
-    let mut steps = Vec::new();
-    for (one, mut hosts) in lines {
+    let all = story
+        .not_done
+        .iter()
+        .map(|one| ((&one.step, one.how, &one.why), one.host.as_deref()));
+    let lines = grouped(all).into_iter().map(|((step, how, why), hosts)| {
+        let mut hosts: Vec<_> = hosts.into_iter().flatten().collect();
         hosts.sort_unstable();
-        let on = if hosts.is_empty() {
-            String::new()
-        } else {
-            format!(" on {}", hosts.join(", "))
-        };
-        let why = if one.why.is_empty() {
-            String::new()
-        } else {
-            format!(": {}", one.why)
-        };
-        let line = Line::default().strong(one.how);
-        steps.push(line.plain(format!(": {}{on}{why}", one.step)));
-    }
-    blocks.push(Block::Heading("Not done".to_owned()));
-    let what = Line::of("Steps and actions that did not run, with the reasons");
-    let below = vec![Block::List(steps)];
-    blocks.push(Block::Timeline(vec![Entry {
-        when: String::new(),
-        tone: Tone::Plain,
-        what,
-        below,
-        open: false,
-    }]));
+        let on = prefixed(" on ", non_empty(&hosts.join(", ")));
+        strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
+    });
+    let mut entry = Entry {
+        what: plain("Steps and actions that did not run, with the reasons"),
+        ..Entry::default()
+    };
+    entry.below.list(lines.collect());
+    page.heading("Not done");
+    page.push(Block::Timeline(vec![entry]));
 }
 
-/// The sources of the report.
-fn record(story: &Story, blocks: &mut Vec<Block>) {
-    let runbook = Line::of(format!("{}, SHA-256 ", story.runbook)).code(&story.runbook_sha256);
-    let journal = Line::of(format!("{} records, head ", story.records)).code(&story.head);
+/// Adds the sources of the report.
+fn record(story: &Story, page: &mut Page) {
+    let runbook = plain(format!("{}, SHA-256 ", story.runbook)).code(&story.runbook_sha256);
+    let journal = plain(format!("{} records, head ", story.records)).code(&story.head);
     let mut rows = vec![
-        vec![Line::of("Session"), Line::default().code(&story.session)],
-        vec![Line::of("Runbook"), runbook],
-        vec![Line::of("Inventory"), Line::of(&story.inventory)],
-        vec![Line::of("Journal"), journal],
+        vec![plain("Session"), Line::default().code(&story.session)],
+        vec![plain("Runbook"), runbook],
+        vec![plain("Inventory"), plain(&story.inventory)],
+        vec![plain("Journal"), journal],
     ];
     for one in &story.presences {
         let end = match &one.left {
-            Some(why) => format!("left: {why}"),
-            None if story.over => "to the end".to_owned(),
-            None => "ended without leaving".to_owned(),
+            Some(why) => &format!("left: {why}"),
+            None if story.summary.over => "to the end",
+            None => "ended without leaving",
         };
-        let (from, to) = (clock(&one.from, &story.began), clock(&one.to, &story.began));
-        let away = if one.away_ms > 0 {
-            format!(", after {} without a driver", duration(one.away_ms))
-        } else {
-            String::new()
-        };
-        let who = Line::default().strong(&one.operator);
-        let what = format!(
-            " on {}, version {}: {from} to {to}{away}; {end}",
-            one.machine, one.version
+        let away = only_if(
+            one.away_ms > 0,
+            format!(", after {} without a driver", duration(one.away_ms)),
         );
-        rows.push(vec![Line::of("Driven by"), who.plain(what)]);
+        let what = format!(
+            " on {}, version {}: {} to {}{away}; {end}",
+            one.machine,
+            one.version,
+            story.clock(&one.from),
+            story.clock(&one.to)
+        );
+        rows.push(vec![plain("Driven by"), strong(&one.operator).plain(what)]);
     }
-    blocks.push(Block::Table(vec!["", ""], rows));
-    let read: Vec<String> = story
-        .acknowledged
-        .iter()
-        .flat_map(|one| one.text.lines().map(str::to_owned))
-        .collect();
-    if !read.is_empty() {
-        blocks.push(Block::More(
-            "consequences that were accepted before the first step".to_owned(),
-            read,
-        ));
-    }
-    let more = format!("firstlight journal show {}", story.session);
-    blocks.push(Block::Text(
-        Line::of("All times are UTC. The journal (").code(more).plain(
-            ") has every event. The output of each action is in output/ATTEMPT.log next to it. The HTML report has more details than \
-             the Markdown report.",
-        ),
+    page.push(Block::Table(vec!["", ""], rows));
+    let accepted = story.acknowledged.iter().flat_map(|one| one.text.lines());
+    page.more(
+        "consequences that were accepted before the first step",
+        accepted.map(str::to_owned).collect(),
+    );
+    let show = format!("firstlight journal show {}", story.session);
+    page.text(plain("All times are UTC. The journal (").code(show).plain(
+        ") has every event. The output of each action is in output/ATTEMPT.log next to it. The HTML report has more details than \
+         the Markdown report.",
     ));
 }

@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use super::page::{Bar, Block};
+use crate::compose::only_if;
 use text::words::duration;
 
 /// A drill that is over.
@@ -24,17 +25,17 @@ pub struct DrillDone {
     pub outage_ms: Option<u64>,
     /// True if the cluster was still down at the end.
     pub still_down: bool,
-    /// Lost tasks, or revisions of etcd. `null` if unknown.
+    /// Lost tasks or revisions. `null` if unknown.
     pub lost: Option<u64>,
 }
 
 pub(super) fn write(drill: &DrillTold, session: &str, blocks: &mut Vec<Block>) {
-    blocks.push(Block::Heading("Debrief".to_owned()));
+    blocks.push(Block::Heading("Debrief"));
     blocks.push(Block::Lines(drill.debrief.clone()));
     if drill.drills.len() < 2 {
         return;
     }
-    blocks.push(Block::Heading("Outage of each drill".to_owned()));
+    blocks.push(Block::Heading("Outage of each drill"));
     // Nothing is counted in drills on a system of the user.
     let is_counted = drill.drills.iter().any(|one| one.lost.is_some());
     let longest = drill.drills.iter().filter_map(|one| one.outage_ms).max();
@@ -50,26 +51,17 @@ pub(super) fn write(drill: &DrillTold, session: &str, blocks: &mut Vec<Block>) {
             None if is_counted => ", loss unknown".to_owned(),
             None => String::new(),
         };
-        let this = if one.session == session {
-            " (this drill)"
-        } else {
-            ""
-        };
+        let this = only_if(one.session == session, " (this drill)");
         Bar {
             label: format!("{}{this}", one.label),
-            percent: percent(one.outage_ms, longest),
+            percent: one
+                .outage_ms
+                .and_then(|ms| ms.saturating_mul(100).checked_div(longest?))
+                .unwrap_or(0),
             value: format!("{outage}{lost}"),
         }
     });
     blocks.push(Block::Chart(bars.collect()));
-}
-
-/// Returns the length of a bar. The longest has 100.
-fn percent(ms: Option<u64>, longest: Option<u64>) -> u64 {
-    match (ms, longest) {
-        (Some(ms), Some(longest)) if longest > 0 => ms.saturating_mul(100) / longest,
-        _ => 0,
-    }
 }
 
 #[cfg(test)]

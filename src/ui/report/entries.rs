@@ -3,13 +3,15 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use ::text::units::Stamp;
-use session::Finding;
-
-use super::DrillTold;
+use super::{
+    DrillTold,
+    status::{Losses, Remains, Summary},
+};
+use session::{Answer, Finding};
+use text::{units::Stamp, words::moment};
 
 /// A point in time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct Moment {
     /// In words.
     pub at: String,
@@ -34,7 +36,7 @@ impl From<Stamp> for Moment {
 }
 
 /// The whole report.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Serialize)]
 pub struct Story {
     /// Version of the JSON format.
     pub format: u32,
@@ -63,36 +65,8 @@ pub struct Story {
     pub records: u64,
     /// Hash of the last record. It covers the whole journal.
     pub head: String,
-    /// True if the session is over.
-    pub over: bool,
-    /// When it ended. Notes may be newer.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub ended: Option<Moment>,
-    /// The outcome, or the current step.
-    pub outcome: String,
-    /// Why it was aborted, if it was.
-    pub abandoned: Option<String>,
-    /// Whether the cluster is up, if the runbook has checks for it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub service: Option<ServiceTold>,
-    /// The step that cannot be undone, once it has changed something.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub no_way_back: Option<String>,
-    /// The step that cannot be undone, while it is unknown whether it has happened.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub undecided: Option<String>,
-    /// Events that were still to come, because nobody waited for them.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub to_come: Vec<(String, i64)>,
-    /// The consequences of the first of them, if they are known.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub means: Option<String>,
-    /// Hosts on which a service stays blocked after the end.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub held_down: Vec<String>,
-    /// The service that the session stopped, since when, and until when.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub outage: Option<(String, Moment, Option<Moment>)>,
+    #[serde(flatten)]
+    pub(super) summary: Summary,
     /// The end of a drill. The caller adds it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drill: Option<DrillTold>,
@@ -125,54 +99,38 @@ pub struct Story {
     pub drift: Vec<Drifted>,
     /// Steps and actions that did not run.
     pub not_done: Vec<NotDone>,
-    /// The changes by this session, oldest first.
-    pub changed: Vec<Changed>,
-    /// Excluded hosts, with the work that is to be done there.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub left_out: Vec<LeftOutHost>,
-    /// The step that left services stopped, until the session continues or is aborted.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub left_stopped: Option<String>,
-    /// Changes that Firstlight does not undo, each with the runbook's explanation.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub stays: Vec<String>,
-    /// Renamed files and directories that are still there: host and path.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub kept_aside: Vec<(String, String)>,
-    /// Copies of directories that this session made and that stay: host and path.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub copied: Vec<(String, String)>,
-    /// When the first implicit reconciliation came, if it did.
-    pub swept: Option<Moment>,
-    /// Renamed files and directories that are gone: host, path, and who removed them.
-    pub gone_aside: Vec<(String, String, String)>,
+    #[serde(flatten)]
+    pub(super) remains: Remains,
     /// Losses that actions and checks have reported.
     pub lost: Vec<Loss>,
-    /// The predicted and the actual effect of a restore on the tasks.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub radius: Vec<super::Radius>,
+    #[serde(flatten)]
+    pub(super) losses: Losses,
     /// All steps with their times, in the runbook's order.
     pub steps: Vec<StepTime>,
     /// All events in order.
-    pub timeline: Vec<Told>,
+    pub timeline: Vec<TimelineEntry>,
 }
 
-/// Whether the cluster is up, by the last phase of the runbook.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ServiceTold {
-    /// `yes`, `in_part`, `no` or `unknown`.
-    pub serves: &'static str,
-    /// The same in a few words.
-    pub headline: String,
-    /// The findings, each once.
-    pub seen: Vec<String>,
-    /// The outcome of the session without this headline.
-    #[serde(skip)]
-    pub besides: Option<String>,
+impl Story {
+    /// The time of day in UTC. The date is added if it is another day than at the beginning.
+    pub(super) fn clock(&self, at: &Moment) -> String {
+        self.clock_ms(at.utc_ms)
+    }
+
+    /// The same for milliseconds since 1970.
+    pub(super) fn clock_ms(&self, at_ms: i64) -> String {
+        let at = moment(at_ms);
+        let at = at.strip_suffix(" UTC").unwrap_or(&at);
+        match at.split_once(' ') {
+            Some((day, time)) if moment(self.began.utc_ms).starts_with(day) => time,
+            _ => at,
+        }
+        .to_owned()
+    }
 }
 
 /// A decision, with what was known at that moment.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Default, Serialize)]
 pub struct Decided {
     /// When it was made.
     pub at: Moment,
@@ -195,7 +153,7 @@ pub struct Decided {
 }
 
 /// A fact behind a decision.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Ground {
     /// Its subject in a word; empty for a text about the decision itself.
     pub about: String,
@@ -204,7 +162,7 @@ pub struct Ground {
 }
 
 /// A process that drove the session.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Presence {
     /// The person who started it.
     pub operator: String,
@@ -223,7 +181,7 @@ pub struct Presence {
 }
 
 /// A text by a person, with its subject.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Remark {
     /// When it was written.
     pub at: Moment,
@@ -237,7 +195,7 @@ pub struct Remark {
 }
 
 /// An answer to a question.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Serialize)]
 pub struct Answered {
     /// When it was given.
     pub at: Moment,
@@ -252,25 +210,17 @@ pub struct Answered {
 }
 
 /// The value of an answer.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Given {
-    Text(String),
-    /// An entry of a list.
-    Picked {
-        /// The value that identifies it.
-        value: String,
-        /// The whole entry.
-        entry: Value,
-    },
-    /// A secret. It is not recorded anywhere.
-    Secret,
     /// The answer was withdrawn.
     TakenBack,
+    #[serde(untagged)]
+    Answer(Answer),
 }
 
 /// A confirmed step.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Confirmation {
     /// When it was confirmed.
     pub at: Moment,
@@ -285,7 +235,7 @@ pub struct Confirmation {
 }
 
 /// An action.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Default, Serialize)]
 pub struct Command {
     /// Its id, which is also the name of its output file.
     pub attempt: String,
@@ -310,21 +260,8 @@ pub struct Command {
     pub details: Vec<String>,
 }
 
-/// An excluded host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct LeftOutHost {
-    pub host: String,
-    /// When it was excluded.
-    pub at: Moment,
-    pub reason: String,
-    /// The work to do there when it returns, in this order.
-    pub todo: Vec<String>,
-    /// How it was repaired, if it was.
-    pub seen_to: Option<String>,
-}
-
 /// A check.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Default, Serialize)]
 pub struct Evidence {
     /// The step's title.
     pub step: String,
@@ -350,7 +287,7 @@ pub struct Evidence {
 }
 
 /// A failed check that counted as passed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Overridden {
     /// When that was decided.
     pub at: Moment,
@@ -367,7 +304,7 @@ pub struct Overridden {
 }
 
 /// An action with an unknown result.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Doubt {
     /// When the problem came up.
     pub at: Moment,
@@ -385,7 +322,7 @@ pub struct Doubt {
 }
 
 /// The answer to an unknown result.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Settled {
     /// When it became known.
     pub at: Moment,
@@ -396,7 +333,7 @@ pub struct Settled {
 }
 
 /// A result of an earlier step that had changed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct Drifted {
     /// When that was found.
     pub at: Moment,
@@ -414,7 +351,7 @@ pub struct Drifted {
 }
 
 /// A step or an action that did not run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Serialize)]
 pub struct NotDone {
     /// The step's title.
     pub step: String,
@@ -426,25 +363,8 @@ pub struct NotDone {
     pub why: String,
 }
 
-/// The status of a change that is still in place.
-pub(super) const STILL_CHANGED: &str = "still changed";
-
-/// A change by this session.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Changed {
-    /// The step's title.
-    pub step: String,
-    pub host: String,
-    /// The command that undoes it.
-    pub undo: String,
-    /// True if it is still in place and should not stay.
-    pub open: bool,
-    /// The result.
-    pub status: String,
-}
-
 /// A loss.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Serialize)]
 pub struct Loss {
     /// The step's title.
     pub step: String,
@@ -457,7 +377,7 @@ pub struct Loss {
 }
 
 /// A step with its times.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Serialize)]
 pub struct StepTime {
     /// The phase's title.
     pub phase: String,
@@ -477,8 +397,8 @@ pub struct StepTime {
 }
 
 /// A line of the timeline.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Told {
+#[derive(Serialize)]
+pub struct TimelineEntry {
     /// Number of the record.
     pub seq: u64,
     /// When it happened.
@@ -490,36 +410,4 @@ pub struct Told {
     /// The same, with times in the form of the other texts.
     #[serde(skip)]
     pub words: String,
-}
-
-/// A duration in the form of the texts in the JSON report.
-pub(super) fn took_in_json(ms: u64) -> String {
-    match ms {
-        0..=999 => format!("{ms} ms"),
-        1_000..=59_999 => format!("{}.{} s", ms / 1000, ms % 1000 / 100),
-        60_000..=3_599_999 => format!("{} min {:02} s", ms / 60_000, ms / 1000 % 60),
-        _ => format!(
-            "{} h {:02} min {:02} s",
-            ms / 3_600_000,
-            ms / 60_000 % 60,
-            ms / 1000 % 60
-        ),
-    }
-}
-
-/// True if two losses are of the same kind and from the same place.
-pub(super) fn same_loss(one: &Loss, other: &Loss) -> bool {
-    (&one.step, &one.host, &one.kind) == (&other.step, &other.host, &other.kind)
-}
-
-/// False for a value that means no loss.
-pub(super) fn says_something(what: &Value) -> bool {
-    match what {
-        Value::Null | Value::Bool(false) => false,
-        Value::Bool(true) => true,
-        Value::Number(number) => number.as_f64() != Some(0.0),
-        Value::String(text) => !text.is_empty(),
-        Value::Array(list) => !list.is_empty(),
-        Value::Object(members) => !members.is_empty(),
-    }
 }

@@ -2,10 +2,11 @@
 
 use super::{
     Story,
+    first_page::whole,
     markup::escaped,
-    page::{Bar, Block, Entry, Line, Page, Span, Tone},
-    whole,
+    page::{Block, Entry, Line, Page, Span, Tone},
 };
+use crate::compose::{Joined, only_if};
 use text::clean;
 
 /// The style for screens, phones and paper.
@@ -16,149 +17,102 @@ const LINES_MAX: usize = 400;
 
 /// The report as HTML.
 pub fn html(story: &Story) -> String {
-    let Page { title, blocks } = whole(story);
-    let title = escaped(&title);
+    let (title, page) = whole(story);
+    let (title, body) = (escaped(&title), blocks(&page));
     // The policy blocks all scripts and downloads, in case a value is not escaped correctly.
-    let mut out = format!(
+    format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n<title>{title}</title>\n<style>\n{STYLE}</style>\n</head>\n\
-         <body>\n<main>\n<h1>{title}</h1>\n"
-    );
-    all(&mut out, &blocks);
-    out.push_str("</main>\n</body>\n</html>\n");
-    out
+         <body>\n<main>\n<h1>{title}</h1>\n{body}</main>\n</body>\n</html>\n"
+    )
 }
 
-fn all(out: &mut String, blocks: &[Block]) {
-    blocks.iter().for_each(|block| one(out, block));
+fn blocks(page: &Page) -> String {
+    page.blocks.iter().map(|one| block(one) + "\n").collect()
 }
 
-/// Adds an element.
-fn tag(out: &mut String, tag: &str, inside: &str) {
-    out.extend(["<", tag, ">", inside, "</", tag, ">\n"]);
-}
-
-fn one(out: &mut String, block: &Block) {
+fn block(block: &Block) -> String {
     match block {
-        Block::Heading(text) => tag(out, "h2", &escaped(text)),
-        Block::Below(text) => tag(out, "h3", &escaped(text)),
-        Block::Text(text) => tag(out, "p", &line(text)),
-        Block::Said(tone, text) => {
-            out.extend([
-                "<p class=\"said ",
-                class(*tone),
-                "\">",
-                &line(text),
-                "</p>\n",
-            ]);
+        Block::Heading(text) => element("h2", escaped(text)),
+        Block::Subheading(text) => element("h3", escaped(text)),
+        Block::Text(text) => element("p", line(text)),
+        Block::Notice(tone, text) => {
+            format!("<p class=\"said {}\">{}</p>", class(*tone), line(text))
         }
-        Block::List(items) => tag(out, "ul", &each(items)),
-        Block::Ordered(items) => tag(out, "ol", &each(items)),
-        Block::Table(heads, rows) => table(out, heads, rows),
-        Block::Timeline(entries) => {
-            out.push_str("<ol class=\"timeline\">\n");
-            entries.iter().for_each(|one| entry(out, one));
-            out.push_str("</ol>\n");
+        Block::List(items) => element("ul", each("li", items)),
+        Block::Ordered(items) => element("ol", each("li", items)),
+        Block::Table(heads, rows) => {
+            let head = heads
+                .iter()
+                .map(|head| element("th", escaped(head)))
+                .joined("");
+            let has_head = heads.iter().any(|head| !head.is_empty());
+            let head = only_if(has_head, format!("<thead><tr>{head}</tr></thead>\n"));
+            let rows = rows.iter().map(|row| element("tr", each("td", row)) + "\n");
+            format!(
+                "<div class=\"wide\"><table>\n{head}{}</table></div>",
+                rows.joined("")
+            )
         }
-        Block::Lines(lines) => {
-            let lines: Vec<String> = lines.iter().map(|line| escaped(line)).collect();
-            tag(out, "pre", &lines.join("\n"));
-        }
+        Block::Timeline(entries) => format!(
+            "<ol class=\"timeline\">\n{}</ol>",
+            entries.iter().map(entry).joined("")
+        ),
+        Block::Lines(lines) => element("pre", lines.iter().map(|line| escaped(line)).joined("\n")),
         Block::Chart(bars) => {
-            out.push_str("<table class=\"chart\">\n");
-            for Bar {
-                label,
-                percent,
-                value,
-            } in bars
-            {
-                out.extend([
-                    "<tr><th>",
-                    &escaped(label),
-                    "</th><td><span style=\"width: ",
-                    &percent.to_string(),
-                    "%\"></span>",
-                    &escaped(value),
-                    "</td></tr>\n",
-                ]);
-            }
-            out.push_str("</table>\n");
+            let rows = bars.iter().map(|bar| {
+                format!(
+                    "<tr><th>{}</th><td><span style=\"width: {}%\"></span>{}</td></tr>\n",
+                    escaped(&bar.label),
+                    bar.percent,
+                    escaped(&bar.value)
+                )
+            });
+            format!("<table class=\"chart\">\n{}</table>", rows.joined(""))
         }
-        Block::More(what, lines) => {
-            out.extend([
-                "<details class=\"more\"><summary>",
-                &escaped(what),
-                "</summary><pre>",
-            ]);
-            for line in lines.iter().take(LINES_MAX) {
-                out.extend([&escaped(line), "\n"]);
-            }
-            if lines.len() > LINES_MAX {
-                out.extend([
-                    "and ",
-                    &(lines.len() - LINES_MAX).to_string(),
-                    " more lines\n",
-                ]);
-            }
-            out.push_str("</pre></details>\n");
+        Block::More(title, lines) => {
+            let shown = lines
+                .iter()
+                .take(LINES_MAX)
+                .map(|line| escaped(line) + "\n");
+            let more = lines.len().saturating_sub(LINES_MAX);
+            format!(
+                "<details class=\"more\"><summary>{}</summary><pre>{}{}</pre></details>",
+                escaped(title),
+                shown.joined(""),
+                only_if(more > 0, format!("and {more} more lines\n"))
+            )
         }
     }
 }
 
-fn each(items: &[Line]) -> String {
-    items
-        .iter()
-        .map(|item| format!("<li>{}</li>", line(item)))
-        .collect()
+fn element(tag: &str, inside: String) -> String {
+    format!("<{tag}>{inside}</{tag}>")
 }
 
-fn table(out: &mut String, heads: &[&str], rows: &[Vec<Line>]) {
-    out.push_str("<div class=\"wide\"><table>\n");
-    if heads.iter().any(|head| !head.is_empty()) {
-        out.push_str("<thead><tr>");
-        heads
-            .iter()
-            .for_each(|head| out.extend(["<th>", &escaped(head), "</th>"]));
-        out.push_str("</tr></thead>\n");
-    }
-    for row in rows {
-        out.push_str("<tr>");
-        row.iter()
-            .for_each(|cell| out.extend(["<td>", &line(cell), "</td>"]));
-        out.push_str("</tr>\n");
-    }
-    out.push_str("</table></div>\n");
+/// An element for each line.
+fn each(tag: &str, lines: &[Line]) -> String {
+    lines.iter().map(|one| element(tag, line(one))).collect()
 }
 
-fn entry(
-    out: &mut String,
-    Entry {
-        when,
-        tone,
-        what,
-        below,
-        open,
-    }: &Entry,
-) {
-    out.extend(["<li class=\"", class(*tone), "\">"]);
-    let said = format!("<time>{}</time> <span>{}</span>", escaped(when), line(what));
-    if below.is_empty() {
-        out.extend(["<div class=\"what\">", &said, "</div>"]);
+fn entry(entry: &Entry) -> String {
+    let what = format!(
+        "<time>{}</time> <span>{}</span>",
+        escaped(&entry.when),
+        line(&entry.what)
+    );
+    let inside = if entry.below.blocks.is_empty() {
+        format!("<div class=\"what\">{what}</div>")
     } else {
-        let open = if *open { " open" } else { "" };
-        out.extend([
-            "<details",
-            open,
-            "><summary class=\"what\">",
-            &said,
-            "</summary><div class=\"below\">\n",
-        ]);
-        all(out, below);
-        out.push_str("</div></details>");
-    }
-    out.push_str("</li>\n");
+        format!(
+            "<details{}><summary class=\"what\">{what}</summary><div class=\"below\">\n{}</div></details>",
+            only_if(entry.open, " open"),
+            blocks(&entry.below)
+        )
+    };
+    format!("<li class=\"{}\">{inside}</li>\n", class(entry.tone))
 }
 
 fn class(tone: Tone) -> &'static str {
@@ -171,14 +125,11 @@ fn class(tone: Tone) -> &'static str {
 }
 
 fn line(Line(spans): &Line) -> String {
-    let mut out = String::new();
-    for span in spans {
-        match span {
-            Span::Plain(text) => out.push_str(&escaped(text)),
-            Span::Strong(text) => out.extend(["<strong>", &escaped(text), "</strong>"]),
-            Span::Code(text) if clean::line(text).trim().is_empty() => out.push_str("(nothing)"),
-            Span::Code(text) => out.extend(["<code>", &escaped(text), "</code>"]),
-        }
-    }
-    out
+    let parts = spans.iter().map(|span| match span {
+        Span::Plain(text) => escaped(text),
+        Span::Strong(text) => element("strong", escaped(text)),
+        Span::Code(text) if clean::line(text).trim().is_empty() => "(nothing)".to_owned(),
+        Span::Code(text) => element("code", escaped(text)),
+    });
+    parts.collect()
 }

@@ -2,129 +2,98 @@
 
 use super::{
     Story,
+    first_page::whole,
     markup::{code, inline},
-    page::{Block, Entry, Line, Page, Span},
-    whole,
+    page::{Block, Line, Page, Span},
 };
+use crate::compose::{Joined, only_if};
 
 /// The report as Markdown.
 pub fn markdown(story: &Story) -> String {
-    let Page { title, blocks } = whole(story);
-    let mut out = format!("# {}\n", inline(&title));
-    all(&mut out, &blocks, "");
-    out
+    let (title, page) = whole(story);
+    format!("# {}\n{}", inline(&title), blocks(&page, ""))
 }
 
-fn all(out: &mut String, blocks: &[Block], indent: &str) {
-    for block in blocks {
-        // No empty lines between the parts of an entry.
-        let gap = if indent.is_empty() { "\n" } else { "" };
-        match block {
-            Block::Heading(text) => out.extend(["\n## ", &inline(text), "\n"]),
-            Block::Below(text) => out.extend(["\n### ", &inline(text), "\n"]),
-            Block::Text(text) if indent.is_empty() => out.extend(["\n", &line(text), "\n"]),
-            Block::Text(text) => out.extend([indent, "- ", &line(text), "\n"]),
-            // The tone has no form of its own: the words already say it.
-            Block::Said(_, text) => out.extend([gap, indent, "> ", &line(text), "\n"]),
-            Block::List(items) => {
-                out.push_str(gap);
-                items
-                    .iter()
-                    .for_each(|item| out.extend([indent, "- ", &line(item), "\n"]));
-            }
-            Block::Ordered(items) => {
-                out.push_str(gap);
-                for (at, item) in items.iter().enumerate() {
-                    out.extend([indent, &format!("{}. ", at + 1), &line(item), "\n"]);
-                }
-            }
-            Block::Table(heads, rows) => table(out, heads, rows),
-            Block::Timeline(entries) => {
-                out.push_str(gap);
-                entries.iter().for_each(|one| entry(out, one, indent));
-            }
-            Block::Lines(lines) => {
-                out.push_str("\n```text\n");
-                lines.iter().for_each(|line| out.extend([line, "\n"]));
-                out.push_str("```\n");
-            }
-            Block::Chart(bars) => {
-                out.push_str(gap);
-                for bar in bars {
-                    out.extend([
-                        indent,
-                        "- ",
-                        &inline(&bar.label),
-                        ": ",
-                        &inline(&bar.value),
-                        "\n",
-                    ]);
-                }
-            }
-            Block::More(..) => {}
+fn blocks(page: &Page, indent: &str) -> String {
+    // No empty lines between the parts of an entry.
+    let gap = only_if(indent.is_empty(), "\n");
+    let shown = page.blocks.iter().filter_map(|one| block(one, indent));
+    shown.map(|text| format!("{gap}{text}")).collect()
+}
+
+fn block(block: &Block, indent: &str) -> Option<String> {
+    Some(match block {
+        Block::Heading(text) => format!("## {}\n", inline(text)),
+        Block::Subheading(text) => format!("### {}\n", inline(text)),
+        Block::Text(text) => line(text) + "\n",
+        // The tone has no form of its own: the words already say it.
+        Block::Notice(_, text) => format!("> {}\n", line(text)),
+        Block::List(items) => items
+            .iter()
+            .map(|item| format!("{indent}- {}\n", line(item)))
+            .collect(),
+        Block::Ordered(items) => (1..)
+            .zip(items)
+            .map(|(number, item)| format!("{number}. {}\n", line(item)))
+            .collect(),
+        Block::Table(heads, rows) => {
+            let heading = heads.iter().map(|head| inline(head)).joined(" | ");
+            let rows = rows
+                .iter()
+                .map(|row| format!("| {} |\n", row.iter().map(cell).joined(" | ")));
+            format!(
+                "| {heading} |\n|{}\n{}",
+                "---|".repeat(heads.len()),
+                rows.joined("")
+            )
         }
-    }
+        Block::Timeline(entries) => entries
+            .iter()
+            .map(|entry| {
+                let gap = only_if(!entry.when.is_empty(), " ");
+                format!(
+                    "- {}{gap}{}\n{}",
+                    entry.when,
+                    line(&entry.what),
+                    blocks(&entry.below, "  ")
+                )
+            })
+            .collect(),
+        Block::Lines(lines) => format!(
+            "```text\n{}```\n",
+            lines.iter().map(|line| format!("{line}\n")).joined("")
+        ),
+        Block::Chart(bars) => bars
+            .iter()
+            .map(|bar| format!("- {}: {}\n", inline(&bar.label), inline(&bar.value)))
+            .collect(),
+        Block::More(..) => return None,
+    })
 }
 
-fn entry(
-    out: &mut String,
-    Entry {
-        when, what, below, ..
-    }: &Entry,
-    indent: &str,
-) {
-    let when = if when.is_empty() {
-        String::new()
-    } else {
-        format!("{when} ")
-    };
-    out.extend([indent, "- ", &when, &line(what), "\n"]);
-    all(out, below, &format!("{indent}  "));
-}
-
-fn table(out: &mut String, heads: &[&str], rows: &[Vec<Line>]) {
-    let heading: Vec<String> = heads.iter().map(|head| inline(head)).collect();
-    out.extend(["\n| ", &heading.join(" | "), " |\n"]);
-    out.extend(["|", &"---|".repeat(heads.len()), "\n"]);
-    for cells in rows {
-        // A vertical bar would end the cell, even inside code.
-        let cells: Vec<String> = cells.iter().map(|cell| line(&without_bars(cell))).collect();
-        out.extend(["| ", &cells.join(" | "), " |\n"]);
-    }
-}
-
-fn without_bars(Line(spans): &Line) -> Line {
-    let mut spans = spans.clone();
-    for span in &mut spans {
-        if let Span::Code(text) = span {
-            *text = text.replace('|', "/");
-        }
-    }
-    Line(spans)
+/// A vertical bar would end the cell, even inside code.
+fn cell(Line(spans): &Line) -> String {
+    let parts = spans.iter().map(|one| match one {
+        Span::Code(text) => code(&text.replace('|', "/")),
+        other => span(other),
+    });
+    parts.collect()
 }
 
 fn line(Line(spans): &Line) -> String {
-    let mut out = String::new();
-    for span in spans {
-        match span {
-            Span::Plain(text) => out.push_str(&words(text)),
-            Span::Strong(text) => out.extend(["**", &inline(text), "**"]),
-            Span::Code(text) => out.push_str(&code(text)),
-        }
-    }
-    out
+    spans.iter().map(span).collect()
 }
 
-/// A text keeps its spaces at both ends, because other text may follow.
-fn words(text: &str) -> String {
-    let inside = inline(text);
-    let (lead, end) = (
-        text.starts_with(' '),
-        text.ends_with(' ') && !inside.is_empty(),
-    );
-    format!(
-        "{}{inside}{}",
-        if lead { " " } else { "" },
-        if end { " " } else { "" }
-    )
+fn span(span: &Span) -> String {
+    match span {
+        // A text keeps its spaces at both ends, because other text may follow.
+        Span::Plain(text) => {
+            let inside = inline(text);
+            let lead = only_if(text.starts_with(' '), " ");
+            let end = only_if(text.ends_with(' ') && !inside.is_empty(), " ");
+            format!("{lead}{inside}{end}")
+        }
+        Span::Strong(text) => format!("**{}**", inline(text)),
+        Span::Code(text) => code(text),
+    }
 }

@@ -1,5 +1,6 @@
 //! Escapes texts for Markdown and HTML, so that texts by people and hosts never become markup.
 
+use crate::compose::only_if;
 use text::clean;
 
 /// A text inside a line of Markdown.
@@ -10,18 +11,15 @@ pub(super) fn inline(text: &str) -> String {
     let mut chars = text.chars().enumerate().peekable();
     while let Some((n, c)) = chars.next() {
         let word_ends = chars.peek().is_none_or(|(_, next)| next.is_whitespace());
-        match c {
-            '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '#' | '$' => {
-                out.extend(['\\', c]);
-            }
-            '-' | '+' | '=' if n == 0 => {
-                out.extend(['\\', c]);
-            }
-            '.' | ')' if n > 0 && word_ends && text.chars().take(n).all(|c| c.is_ascii_digit()) => {
-                out.extend(['\\', c]);
-            }
-            c => out.push(c),
+        let is_markup = match c {
+            '-' | '+' | '=' => n == 0,
+            '.' | ')' => n > 0 && word_ends && text.chars().take(n).all(|c| c.is_ascii_digit()),
+            _ => "\\`*_[]<>|~&#$".contains(c),
+        };
+        if is_markup {
+            out.push('\\');
         }
+        out.push(c);
     }
     out
 }
@@ -32,38 +30,23 @@ pub(super) fn code(text: &str) -> String {
     if text.trim().is_empty() {
         return "(nothing)".to_owned();
     }
-    let fence = "`".repeat(longest_run(&text) + 1);
-    let pad = if text.starts_with(['`', ' ']) || text.ends_with(['`', ' ']) {
-        " "
-    } else {
-        ""
-    };
+    let longest_run = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
+    let fence = "`".repeat(longest_run + 1);
+    let pad = only_if(
+        text.starts_with(['`', ' ']) || text.ends_with(['`', ' ']),
+        " ",
+    );
     format!("{fence}{pad}{text}{pad}{fence}")
 }
 
 /// A text inside an element or attribute of HTML.
-pub(super) fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len() + 8);
-    for char in clean::line(text).chars() {
-        match char {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            char => out.push(char),
-        }
-    }
-    out
-}
-
-fn longest_run(text: &str) -> usize {
-    let (mut longest, mut run) = (0, 0);
-    for c in text.chars() {
-        run = if c == '`' { run + 1 } else { 0 };
-        longest = longest.max(run);
-    }
-    longest
+pub fn escaped(text: &str) -> String {
+    clean::line(text)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
+        .replace('\'', "&#39;")
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! The parts of a report, before they become Markdown or HTML.
 
 /// The importance of a text. Only the colour depends on it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Tone {
-    /// Information.
+#[derive(Debug, Clone, Copy, Default)]
+pub enum Tone {
+    #[default]
     Plain,
     /// Everything is fine.
     Good,
@@ -14,9 +14,8 @@ pub(super) enum Tone {
 }
 
 /// A part of a line. Each output format escapes it in its own way.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Span {
-    /// Plain text.
+#[derive(Debug, Clone)]
+pub enum Span {
     Plain(String),
     /// Text that readers look for.
     Strong(String),
@@ -24,45 +23,45 @@ pub(super) enum Span {
     Code(String),
 }
 
-/// A line of text.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Line(pub(super) Vec<Span>);
+#[derive(Debug, Clone, Default)]
+pub struct Line(pub Vec<Span>);
+
+/// Begins a line with plain text.
+pub fn plain(text: impl Into<String>) -> Line {
+    Line::default().plain(text)
+}
+
+/// Begins a line with text that readers look for.
+pub fn strong(text: impl Into<String>) -> Line {
+    Line::default().strong(text)
+}
 
 impl Line {
-    /// A line with this text.
-    pub(super) fn of(text: impl Into<String>) -> Self {
-        Self::default().plain(text)
-    }
-
-    /// Adds plain text.
-    pub(super) fn plain(mut self, text: impl Into<String>) -> Self {
+    pub fn plain(mut self, text: impl Into<String>) -> Self {
         self.0.push(Span::Plain(text.into()));
         self
     }
 
-    /// Adds text that readers look for.
-    pub(super) fn strong(mut self, text: impl Into<String>) -> Self {
+    pub fn strong(mut self, text: impl Into<String>) -> Self {
         self.0.push(Span::Strong(text.into()));
         self
     }
 
-    /// Adds a command, a path or the like.
-    pub(super) fn code(mut self, text: impl Into<String>) -> Self {
+    pub fn code(mut self, text: impl Into<String>) -> Self {
         self.0.push(Span::Code(text.into()));
         self
     }
 }
 
 /// A part of a page.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) enum Block {
-    Heading(String),
-    /// A smaller heading.
-    Below(String),
+#[derive(Debug)]
+pub enum Block {
+    Heading(&'static str),
+    Subheading(String),
     /// A short paragraph.
     Text(Line),
     /// An important message.
-    Said(Tone, Line),
+    Notice(Tone, Line),
     /// A list without an order.
     List(Vec<Line>),
     /// A list of steps.
@@ -80,35 +79,62 @@ pub(super) enum Block {
 }
 
 /// A value of a chart.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Bar {
-    /// Its name.
-    pub(super) label: String,
+#[derive(Debug)]
+pub struct Bar {
+    pub label: String,
     /// The length of the bar, compared with the longest one.
-    pub(super) percent: u64,
+    pub percent: u64,
     /// The value in words.
-    pub(super) value: String,
+    pub value: String,
 }
 
 /// An event.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct Entry {
+#[derive(Debug, Default)]
+pub struct Entry {
     /// The time; empty if it is unknown.
-    pub(super) when: String,
-    /// Its importance.
-    pub(super) tone: Tone,
-    /// What happened.
-    pub(super) what: Line,
+    pub when: String,
+    pub tone: Tone,
+    pub what: Line,
     /// Its details.
-    pub(super) below: Vec<Block>,
+    pub below: Page,
     /// True if the details are unfolded.
-    pub(super) open: bool,
+    pub open: bool,
 }
 
-/// A whole report.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct Page {
-    pub(super) title: String,
-    /// Everything below it.
-    pub(super) blocks: Vec<Block>,
+/// A whole report, or the details of an event.
+#[derive(Debug, Default)]
+pub struct Page {
+    pub blocks: Vec<Block>,
+}
+
+impl Page {
+    pub fn push(&mut self, block: Block) {
+        self.blocks.push(block);
+    }
+
+    pub fn heading(&mut self, text: &'static str) {
+        self.push(Block::Heading(text));
+    }
+
+    pub fn text(&mut self, line: Line) {
+        self.push(Block::Text(line));
+    }
+
+    pub fn notice(&mut self, tone: Tone, line: Line) {
+        self.push(Block::Notice(tone, line));
+    }
+
+    /// Adds a list, unless it is empty.
+    pub fn list(&mut self, lines: Vec<Line>) {
+        if !lines.is_empty() {
+            self.push(Block::List(lines));
+        }
+    }
+
+    /// Adds folded details, if there are any.
+    pub fn more(&mut self, title: &str, lines: Vec<String>) {
+        if !lines.is_empty() {
+            self.push(Block::More(title.to_owned(), lines));
+        }
+    }
 }

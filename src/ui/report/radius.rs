@@ -1,19 +1,18 @@
 //! The predicted and the actual effect of a restore on the tasks, the differences, and the owners to tell.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    Moment, Story,
-    first_page::clock_ms,
-    page::{Block, Line, Tone},
-    standing::point_of_no_return,
+    Story,
+    page::{Block, Line, Page, Tone, plain, strong},
 };
-use runbook::{kind::Told, model::Register};
+use crate::compose::{Joined, grouped, non_empty, only_if, prefixed};
+use runbook::{kind::Told, model::HostName};
 use session::State;
-use text::words::{count as count_of, moment};
+use text::words::{self, moment};
 
 /// Most jobs that are listed; the saved lists have all of them.
 const JOBS_MAX: usize = 50;
@@ -22,23 +21,26 @@ const TASKS_MAX: usize = 500;
 /// Most differences that are listed.
 const DIFFERENCES_MAX: usize = 200;
 
+pub const PREDICTED: &str = "predicted";
+pub const HAPPENED: &str = "happened";
+
 /// A prediction, or the actual effect.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Serialize)]
 pub struct Radius {
     /// The step's title.
     pub step: String,
     /// The host that reported it.
-    pub host: String,
-    /// `predicted` or `happened`.
-    pub what: &'static str,
+    host: String,
+    /// [`PREDICTED`] or [`HAPPENED`].
+    what: &'static str,
     /// The findings, with the saved files.
     pub found: Value,
 }
 
 /// All predictions and effects, in the runbook's order.
-pub(super) fn gather(state: &State) -> Vec<Radius> {
-    let mut found = Vec::new();
-    for (_, step) in state.runbook().steps() {
+pub fn gather(state: &State) -> Vec<Radius> {
+    let mut all = Vec::new();
+    for step in state.runbook().all_steps() {
         let actions = step
             .actions
             .iter()
@@ -46,140 +48,104 @@ pub(super) fn gather(state: &State) -> Vec<Radius> {
         let gates = step.gates.iter().map(|gate| (&gate.kind, &gate.register));
         for (kind, register) in actions.chain(gates) {
             let what = match kind.told() {
-                Some(Told::LossPredicted) => "predicted",
-                Some(Told::LossCounted) => "happened",
-                Some(Told::LossAt | Told::Running) | None => continue,
+                Some(Told::LossPredicted) => PREDICTED,
+                Some(Told::LossCounted) => HAPPENED,
+                _ => continue,
             };
-            let outputs = register
-                .as_ref()
-                .and_then(|register| state.outputs.get(register));
-            for (host, found_there) in outputs.into_iter().flat_map(|hosts| hosts.iter()) {
-                let (step, host) = (step.title.clone(), host.to_string());
-                found.push(Radius {
-                    step,
-                    host,
+            let outputs = register.iter().filter_map(|name| state.outputs.get(name));
+            for (HostName(host), found) in outputs.flat_map(|hosts| hosts.iter()) {
+                all.push(Radius {
+                    step: step.title.clone(),
+                    host: host.clone(),
                     what,
-                    found: found_there.clone(),
+                    found: found.clone(),
                 });
             }
         }
     }
-    found
+    all
 }
 
-/// The last effect of this kind: `predicted` or `happened`.
-pub(super) fn last<'r>(all: &'r [Radius], what: &str) -> Option<&'r Radius> {
-    all.iter().rev().find(|one| one.what == what)
+/// The last effect of this kind: [`PREDICTED`] or [`HAPPENED`].
+pub fn last<'r>(all: &'r [Radius], what: &str) -> Option<&'r Radius> {
+    all.iter().rfind(|one| one.what == what)
 }
 
 /// Tasks of a job that are or will be killed, with the people to tell.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ToTell {
     /// The job, or the id of a task whose job is unknown.
-    pub job: String,
+    job: String,
     /// Number of killed tasks.
-    pub tasks: u64,
-    /// The known owners.
-    pub owners: Vec<String>,
-    /// The tasks that run instead, if somebody has checked.
-    pub since: Option<Since>,
+    tasks: u64,
+    owners: Vec<String>,
+    /// What became of them, if somebody has checked.
+    fates: Option<Fates>,
 }
 
-/// The fate of the killed tasks' instances: the number of each kind.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Since {
-    /// Running again, with a new id.
-    pub again: u64,
-    /// When the last of these started, in milliseconds since 1970.
-    pub again_ms: Option<i64>,
-    /// The scheduler will restart them, but they are not running yet.
-    pub awaited: u64,
-    /// Only their owners can start them again.
-    pub for_good: u64,
-    pub unknown: u64,
-}
-
-impl Since {
-    fn of(lost: &Value) -> Self {
+impl ToTell {
+    /// Reads the entry of a job. `tasks` names the member that counts them.
+    fn of(job: &Value, tasks: &str, fates: Option<Fates>) -> Self {
         Self {
-            again: known_count(lost, "again"),
-            again_ms: lost.get("since_ms").and_then(Value::as_i64),
-            awaited: known_count(lost, "awaited"),
-            for_good: known_count(lost, "for_good"),
-            unknown: known_count(lost, "unknown"),
+            job: text(job, "job").to_owned(),
+            tasks: known_count(job, tasks),
+            owners: owners(job),
+            fates,
         }
     }
 }
 
-/// The jobs whose tasks were killed, with the owners to tell, most tasks first. Before anybody has checked, the
-/// prediction counts, if the commit has begun.
-pub fn to_tell(state: &State) -> Vec<ToTell> {
-    let all = gather(state);
-    match (last(&all, "happened"), last(&all, "predicted")) {
-        (Some(happened), predicted) => seen(&happened.found, predicted.map(|one| &one.found)),
-        (None, Some(predicted)) if point_of_no_return(state).is_some() => {
-            expected(&predicted.found)
-        }
-        (None, _) => Vec::new(),
-    }
+/// The fates of the killed tasks' instances: the number of each kind.
+#[derive(Clone, Copy, Default)]
+struct Fates {
+    /// Running again, with a new id.
+    again: u64,
+    /// When the last of these started, in milliseconds since 1970.
+    again_ms: Option<i64>,
+    /// The cluster will restart them, but they are not running yet.
+    awaited: u64,
+    /// Only their owners can start them again.
+    for_good: u64,
+    unknown: u64,
 }
 
 /// Separates an outcome from its warning about updates and drains. They can still kill tasks, so the warning gets its
 /// own line.
-pub fn apart(state: &State, outcome: &str) -> (String, Option<String>) {
-    apart_of(&gather(state), outcome)
-}
-
-pub(super) fn apart_of(radius: &[Radius], outcome: &str) -> (String, Option<String>) {
-    let said = radius.iter().filter(|one| one.what == "predicted");
-    let said = said
+pub fn apart_of(radius: &[Radius], outcome: &str) -> (String, Option<String>) {
+    let predictions = radius.iter().filter(|one| one.what == PREDICTED);
+    let warning = predictions
         .map(|one| text(&one.found, "goes_on").trim().trim_end_matches('.'))
         .rfind(|said| !said.is_empty() && outcome.contains(said));
-    match said {
-        Some(said) => {
-            let rest = outcome.replacen(&format!(", {said}"), "", 1);
-            (rest.replacen(said, "", 1), Some(said.to_owned()))
-        }
-        None => (outcome.to_owned(), None),
-    }
+    let Some(said) = warning else {
+        return (outcome.to_owned(), None);
+    };
+    let rest = outcome.replacen(&format!(", {said}"), "", 1);
+    (rest.replacen(said, "", 1), Some(said.to_owned()))
 }
 
-/// The owners who were warned before the session was aborted: none of their tasks is killed after all.
-pub fn spared(state: &State) -> Vec<ToTell> {
-    let actions = state.runbook().steps().flat_map(|(_, step)| &step.actions);
-    let predictions: Vec<&Register> = actions
-        .filter(|action| action.kind.told() == Some(Told::LossPredicted))
-        .filter_map(|action| action.register.as_ref())
-        .collect();
+/// True if a checklist was ticked below the table of a prediction: the owners have been warned then.
+pub fn were_warned(state: &State) -> bool {
     let mut ticked = state.steps.iter().filter(|step| !step.ticked.is_empty());
-    let were_told = ticked.any(|step| {
-        let model = state.step_model(&step.id);
-        let table = model.and_then(|(_, model)| model.decision.as_ref()?.table.as_ref());
-        table.is_some_and(|table| predictions.contains(&&table.from))
-    });
-    if !were_told || !state.is_over() || point_of_no_return(state).is_some() {
-        return Vec::new();
-    }
-    last(&gather(state), "predicted")
-        .map(|one| expected(&one.found))
-        .unwrap_or_default()
+    ticked.any(|step| {
+        let table = state
+            .model(&step.id)
+            .and_then(|model| model.decision.as_ref()?.table.as_ref());
+        let mut actions = state.runbook().all_steps().flat_map(|step| &step.actions);
+        table.is_some_and(|table| {
+            actions.any(|action| {
+                action.kind.told() == Some(Told::LossPredicted)
+                    && action.register.as_ref() == Some(&table.from)
+            })
+        })
+    })
 }
 
 /// The predicted time of the first implicit reconciliation, if it is past.
-pub(super) fn swept(state: &State) -> Option<i64> {
-    let steps = state.runbook().steps().map(|(_, step)| step);
-    let actions = steps.flat_map(|step| {
-        step.actions
-            .iter()
-            .map(|action| (&action.kind, &action.register))
-    });
-    let asked = actions
-        .filter(|(kind, _)| kind.told() == Some(Told::LossAt))
-        .filter_map(|(_, register)| register.as_ref());
-    let found = asked
-        .filter_map(|register| state.outputs.get(register))
-        .flat_map(|hosts| hosts.values());
-    found
+pub fn swept(state: &State) -> Option<i64> {
+    let actions = state.runbook().all_steps().flat_map(|step| &step.actions);
+    actions
+        .filter(|action| action.kind.told() == Some(Told::LossAt))
+        .filter_map(|action| state.outputs.get(action.register.as_ref()?))
+        .flat_map(|hosts| hosts.values())
         .filter_map(|found| found.get("at_ms")?.as_i64())
         .max()
         .filter(|at_ms| *at_ms <= state.at.utc_ms)
@@ -189,177 +155,148 @@ pub(super) fn swept(state: &State) -> Option<i64> {
 pub fn by_owner(told: &[ToTell]) -> String {
     let mut owners: BTreeMap<&str, (u64, u64, u64)> = BTreeMap::new();
     for one in told {
-        let since = one.since.unwrap_or_default();
+        let fates = one.fates.unwrap_or_default();
         let nobody = one.owners.is_empty().then_some("unknown owners");
         for owner in one.owners.iter().map(String::as_str).chain(nobody) {
             let (tasks, gone, again) = owners.entry(owner).or_default();
-            (*tasks, *gone, *again) = (
-                *tasks + one.tasks,
-                *gone + since.for_good,
-                *again + since.again,
-            );
+            *tasks += one.tasks;
+            *gone += fates.for_good;
+            *again += fates.again;
         }
     }
-    let mut owners: Vec<_> = owners.into_iter().collect();
-    owners.sort_by_key(|(_, (_, gone, _))| std::cmp::Reverse(*gone));
-    let told = owners
-        .into_iter()
-        .map(|(owner, (tasks, gone, again))| match (gone, again) {
-            (0, again) if again == tasks => {
-                format!("{owner} ({}, running again)", count_of(tasks, "task"))
-            }
-            (0, _) => format!("{owner} ({})", count_of(tasks, "task")),
-            (gone, _) if gone == tasks => {
-                format!("{owner} ({} GONE FOR GOOD)", count_of(tasks, "task"))
-            }
-            (gone, _) => format!(
-                "{owner} ({}, {gone} of them GONE FOR GOOD)",
-                count_of(tasks, "task")
-            ),
-        });
-    told.collect::<Vec<_>>().join(", ")
+    let mut owners = Vec::from_iter(owners);
+    owners.sort_by_key(|(_, (_, gone, _))| Reverse(*gone));
+    let told = owners.into_iter().map(|(owner, (tasks, gone, again))| {
+        let fate = match gone {
+            0 => only_if(again == tasks, ", running again"),
+            _ if gone == tasks => " GONE FOR GOOD",
+            _ => &format!(", {gone} of them GONE FOR GOOD"),
+        };
+        format!("{owner} ({}{fate})", words::count(tasks, "task"))
+    });
+    told.joined(", ")
 }
 
-/// The same by job: first the tasks that are gone for good, then those that run again.
-pub(super) fn by_job(told: &[ToTell]) -> String {
-    let mut fates = vec![
-        ("GONE FOR GOOD: ", Vec::new()),
-        ("not restarted yet: ", Vec::new()),
-        ("unknown whether restarted: ", Vec::new()),
-        ("running again: ", Vec::new()),
-    ];
-    let mut unchecked = Vec::new();
+/// The same by job: first the tasks that are gone for good, then those that run again, then those that nobody has
+/// checked.
+pub fn by_job(told: &[ToTell]) -> String {
+    let mut groups = [
+        "GONE FOR GOOD: ",
+        "not restarted yet: ",
+        "unknown whether restarted: ",
+        "running again: ",
+        "",
+    ]
+    .map(|fate| (fate, Vec::new()));
     for one in told {
-        let Some(since) = one.since else {
+        let Some(fates) = one.fates else {
+            let [.., (_, unchecked)] = &mut groups;
             unchecked.push(format!("{} ({})", one.job, one.tasks));
             continue;
         };
-        let counts = [since.for_good, since.awaited, since.unknown, since.again];
-        for ((_, jobs), tasks) in fates.iter_mut().zip(counts) {
+        let counts = [fates.for_good, fates.awaited, fates.unknown, fates.again];
+        for ((_, jobs), tasks) in groups.iter_mut().zip(counts) {
             if tasks > 0 {
                 jobs.push(format!("{} ({tasks})", one.job));
             }
         }
     }
-    fates.push(("", unchecked));
-    fates.retain(|(_, jobs)| !jobs.is_empty());
-    let parts = fates
-        .iter()
-        .map(|(fate, jobs)| format!("{fate}{}", jobs.join(", ")));
-    parts.collect::<Vec<_>>().join("; ")
+    let used = groups.iter().filter(|(_, jobs)| !jobs.is_empty());
+    used.map(|(fate, jobs)| format!("{fate}{}", jobs.join(", ")))
+        .joined("; ")
 }
 
 /// Adds what was lost and whom to tell; if nobody has checked, the prediction. Returns the step that found it.
-pub(super) fn lost(story: &Story, blocks: &mut Vec<Block>) -> Option<String> {
-    let predicted = last(&story.radius, "predicted");
-    if let Some(happened) = last(&story.radius, "happened") {
-        let found = &happened.found;
-        blocks.push(Block::Text(
-            Line::default().strong(format!("{}.", gone(found))),
-        ));
-        if let Some(back) = back(found) {
-            let left = known_count(found, "for_good") > 0;
-            let swept = story.swept.as_ref().map(|at| {
-                format!(
-                    " The first implicit reconciliation came at {}.",
-                    clock_ms(at.utc_ms, &story.began)
-                )
-            });
-            let swept = swept.unwrap_or_default();
-            let owners = if left {
-                " Tasks that are gone for good run again only if their owners start them."
-            } else {
-                ""
-            };
-            blocks.push(Block::Text(Line::of(format!(
-                "Of these {back}.{owners}{swept}"
-            ))));
-        }
-        if text(found, "as_predicted") != "yes" {
-            let what = Line::default().strong("This differs from the prediction.");
-            blocks.push(Block::Said(
+pub fn write_lost<'s>(story: &'s Story, page: &mut Page) -> Option<&'s String> {
+    let Story {
+        summary, losses, ..
+    } = story;
+    let predicted = losses.predicted();
+    let coming = summary
+        .coming
+        .first()
+        .map(|clock| format!(" The {} comes at {}.", clock.title, moment(clock.at_ms)));
+    let (source, heading) = if let Some(happened) = losses.happened() {
+        write_happened(story, &happened.found, page);
+        (happened, "Tasks lost")
+    } else if let (Some(predicted), Some(title)) = (predicted, &summary.no_way_back) {
+        if let Some(when) = coming {
+            let what = strong(still_to_kill(&predicted.found) + ".");
+            page.notice(
                 Tone::Warn,
-                what.plain(" The differences are below, under \u{201c}Tasks\u{201d}."),
-            ));
+                what.plain(format!(
+                    "{when} This is the prediction from before \u{201c}{title}\u{201d}."
+                )),
+            );
+            (predicted, "Will be killed")
+        } else {
+            let why = format!(
+                ": nobody has checked since \u{201c}{title}\u{201d}. Prediction: {}",
+                text(&predicted.found, "headline")
+            );
+            page.notice(Tone::Warn, strong("The losses are unknown").plain(why));
+            (predicted, "Would be killed")
         }
-        table(
-            "Tasks lost",
-            &seen(found, predicted.map(|one| &one.found)),
-            &story.began,
-            blocks,
-        );
-        went_back(predicted, blocks);
-        return Some(happened.step.clone());
-    }
-    let (Some(predicted), Some(title)) = (predicted, &story.no_way_back) else {
-        // No backup was committed, but schedulers were started over an existing log.
-        if let (Some((clock, at_ms)), Some(means)) = (story.to_come.first(), &story.means) {
-            let when = format!(" The {clock} comes at {}.", moment(*at_ms));
-            blocks.push(Block::Text(
-                Line::default().strong(format!("{means}.")).plain(when),
-            ));
-        }
+    } else {
+        // No backup was committed, but services were started over an existing log.
+        page.text(strong(format!("{}.", summary.means.as_ref()?)).plain(coming?));
         return None;
     };
-    if let Some((clock, at_ms)) = story.to_come.first() {
-        let what = Line::default().strong(format!("{}.", still_to_kill(&predicted.found)));
-        let when = format!(
-            " The {clock} comes at {}. This is the prediction from before \u{201c}{title}\u{201d}.",
-            moment(*at_ms)
-        );
-        blocks.push(Block::Said(Tone::Warn, what.plain(when)));
-        table(
-            "Will be killed",
-            &expected(&predicted.found),
-            &story.began,
-            blocks,
-        );
-        went_back(Some(predicted), blocks);
-        return Some(predicted.step.clone());
+    write_table(story, heading, page);
+    // The updates, drains and the like that the backup brought back or removed, if they act without a person.
+    let changes = predicted
+        .map(|one| reverted(&one.found, false))
+        .unwrap_or_default();
+    if !changes.is_empty() {
+        page.text(plain("The restore also changes these:"));
+        page.list(changes);
     }
-    let what = Line::default().strong("The losses are unknown");
-    let why = format!(
-        ": nobody has checked since \u{201c}{title}\u{201d}. Prediction: {}",
-        text(&predicted.found, "headline")
-    );
-    blocks.push(Block::Said(Tone::Warn, what.plain(why)));
-    table(
-        "Would be killed",
-        &expected(&predicted.found),
-        &story.began,
-        blocks,
-    );
-    went_back(Some(predicted), blocks);
-    Some(predicted.step.clone())
+    Some(&source.step)
+}
+
+fn write_happened(story: &Story, found: &Value, page: &mut Page) {
+    page.text(strong(gone(found) + "."));
+    if let Some(back) = back(found) {
+        let owners = only_if(
+            known_count(found, "for_good") > 0,
+            " Tasks that are gone for good run again only if their owners start them.",
+        );
+        let swept = story.remains.swept.as_ref().map(|at| story.clock(at) + ".");
+        let swept = prefixed(" The first implicit reconciliation came at ", swept);
+        page.text(plain(format!("Of these {back}.{owners}{swept}")));
+    }
+    if text(found, "as_predicted") != "yes" {
+        let what = strong("This differs from the prediction.");
+        page.notice(
+            Tone::Warn,
+            what.plain(" The differences are below, under \u{201c}Tasks\u{201d}."),
+        );
+    }
 }
 
 /// How many tasks will still be killed, in the words of the confirmation.
-pub(super) fn still_to_kill(predicted: &Value) -> String {
+pub fn still_to_kill(predicted: &Value) -> String {
     match text(predicted, "kills_text") {
         "" => {
-            let tasks: u64 = expected(predicted).iter().map(|one| one.tasks).sum();
-            format!("{} will be KILLED", count_of(tasks, "task"))
+            let tasks = expected(predicted).iter().map(|one| one.tasks).sum();
+            words::count(tasks, "task") + " will be KILLED"
         }
         said => said.to_owned(),
     }
 }
 
+/// How many tasks are gone, and how many of them run again.
+pub fn gone_and_back(happened: &Value) -> String {
+    gone(happened) + &prefixed("; ", back(happened))
+}
+
 /// How many tasks are gone, in the same parts as the prediction.
-pub fn gone(happened: &Value) -> String {
-    let how = text(happened, "lost_text");
-    let how = if how.is_empty() {
-        String::new()
-    } else {
-        format!(": {how}")
-    };
+fn gone(happened: &Value) -> String {
+    let how = prefixed(": ", non_empty(text(happened, "lost_text")));
     // The list of ids may be cut; the numbers are whole.
     let parts =
         ["killed", "killed_besides", "gone_unpredicted"].map(|part| known_count(happened, part));
-    match parts
-        .iter()
-        .sum::<u64>()
-        .max(list(happened, "lost").len() as u64)
-    {
+    match u64::max(parts.iter().sum(), list(happened, "lost").len() as u64) {
         0 => "No task was lost".to_owned(),
         1 => format!("1 task{how}"),
         count => format!("{count} tasks{how}"),
@@ -367,228 +304,184 @@ pub fn gone(happened: &Value) -> String {
 }
 
 /// How many of them run again, if somebody has checked.
-pub fn back(happened: &Value) -> Option<String> {
+fn back(happened: &Value) -> Option<String> {
     let jobs = list(happened, "lost_jobs");
-    if jobs.is_empty() {
-        return None;
-    }
-    let [awaited, unknown] = ["awaited", "unknown"]
-        .map(|name| jobs.iter().map(|job| known_count(job, name)).sum::<u64>());
-    let again = count(happened, "again")?;
-    let for_good = count(happened, "for_good")?;
+    jobs.first()?;
+    let [awaited, unknown] =
+        ["awaited", "unknown"].map(|name| jobs.iter().map(|job| known_count(job, name)).sum());
     let fates = [
         (
-            again,
+            count(happened, "again")?,
             "runs again under a new id",
             "run again under new ids",
         ),
         (awaited, "is not restarted yet", "are not restarted yet"),
-        (for_good, "is GONE FOR GOOD", "are GONE FOR GOOD"),
+        (
+            count(happened, "for_good")?,
+            "is GONE FOR GOOD",
+            "are GONE FOR GOOD",
+        ),
         (
             unknown,
             "may run again (unknown)",
             "may run again (unknown)",
         ),
     ];
-    let mut parts = Vec::new();
-    for (tasks, one, several) in fates {
-        match tasks {
-            0 => {}
-            1 => parts.push(format!("1 {one}")),
-            _ => parts.push(format!("{tasks} {several}")),
-        }
-    }
-    Some(parts.join(", "))
+    let parts = fates
+        .into_iter()
+        .filter_map(|(tasks, one, several)| match tasks {
+            0 => None,
+            1 => Some(format!("1 {one}")),
+            _ => Some(format!("{tasks} {several}")),
+        });
+    Some(parts.joined(", "))
 }
 
-/// The lost tasks by job, with the owners from the prediction.
-fn seen(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
+/// The lost tasks by job.
+pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
     let by_job = list(happened, "lost_jobs");
     if !by_job.is_empty() {
-        let told = by_job.iter().map(|lost| ToTell {
-            job: text(lost, "job").to_owned(),
-            tasks: known_count(lost, "tasks"),
-            owners: owners(lost),
-            since: Some(Since::of(lost)),
+        let told = by_job.iter().map(|job| {
+            let fates = Fates {
+                again: known_count(job, "again"),
+                again_ms: job.get("since_ms").and_then(Value::as_i64),
+                awaited: known_count(job, "awaited"),
+                for_good: known_count(job, "for_good"),
+                unknown: known_count(job, "unknown"),
+            };
+            ToTell::of(job, "tasks", Some(fates))
         });
         return told.collect();
     }
-    // Older journals have only one list of jobs.
-    let jobs: Vec<&Value> = predicted
-        .into_iter()
-        .flat_map(|found| list(found, "killed_jobs").iter().chain(list(found, "jobs")))
-        .collect();
-    let mut told: Vec<ToTell> = Vec::new();
-    for task in list(happened, "lost").iter().filter_map(Value::as_str) {
-        let mut of = jobs.clone();
-        of.retain(|job| is_of(task, text(job, "job")));
-        of.dedup_by_key(|job| text(job, "job"));
-        let name = if let [job] = of.as_slice() {
+    // Older journals have only the ids of the tasks. Their jobs and owners are in the prediction.
+    let jobs = predicted
+        .iter()
+        .flat_map(|found| list(found, "killed_jobs").iter().chain(list(found, "jobs")));
+    let tasks = texts(happened, "lost").map(|task| {
+        let mut own: Vec<_> = jobs
+            .clone()
+            .filter(|job| is_of(task, text(job, "job")))
+            .collect();
+        own.dedup_by_key(|job| text(job, "job"));
+        let name = if let [job] = own.as_slice() {
             text(job, "job")
         } else {
             task
         };
-        match told.iter_mut().find(|one| one.job == name) {
-            Some(known) => known.tasks += 1,
-            None => {
-                let owners = of.pop().map(owners).unwrap_or_default();
-                told.push(ToTell {
-                    job: name.to_owned(),
-                    tasks: 1,
-                    owners,
-                    since: None,
-                });
-            }
-        }
-    }
-    told.sort_by(|one, other| {
-        other
-            .tasks
-            .cmp(&one.tasks)
-            .then_with(|| one.job.cmp(&other.job))
+        (name, own.pop())
     });
-    told
-}
-
-/// Returns the tasks that would be killed, according to a prediction.
-fn expected(predicted: &Value) -> Vec<ToTell> {
-    let named = list(predicted, "killed_jobs");
-    let jobs = if named.is_empty() {
-        list(predicted, "jobs")
-    } else {
-        named
-    };
-    let killed = jobs.iter().filter(|job| count(job, "kills") != Some(0));
-    let told = killed.map(|job| ToTell {
-        job: text(job, "job").to_owned(),
-        tasks: known_count(job, "kills"),
-        owners: owners(job),
-        since: None,
+    let mut tasks = grouped(tasks);
+    tasks.sort_by_key(|(name, jobs)| (Reverse(jobs.len()), *name));
+    let told = tasks.into_iter().map(|(name, jobs)| ToTell {
+        job: name.to_owned(),
+        tasks: jobs.len() as u64,
+        owners: jobs
+            .first()
+            .and_then(|job| job.map(owners))
+            .unwrap_or_default(),
+        fates: None,
     });
     told.collect()
 }
 
+/// Returns the tasks that would be killed, according to a prediction.
+pub fn expected(predicted: &Value) -> Vec<ToTell> {
+    let jobs = match list(predicted, "killed_jobs") {
+        [] => list(predicted, "jobs"),
+        named => named,
+    };
+    let killed = jobs.iter().filter(|job| count(job, "kills") != Some(0));
+    killed.map(|job| ToTell::of(job, "kills", None)).collect()
+}
+
 fn owners(job: &Value) -> Vec<String> {
-    list(job, "owners")
-        .iter()
-        .filter_map(|owner| owner.as_str().map(str::to_owned))
-        .collect()
+    texts(job, "owners").map(str::to_owned).collect()
 }
 
 /// True if a task's id is one of this job: role, environment, name, instance and a unique part.
 fn is_of(task: &str, job: &str) -> bool {
-    let rest = task
-        .strip_prefix(&job.replace('/', "-"))
-        .and_then(|rest| rest.strip_prefix('-'));
-    let instance = rest
-        .and_then(|rest| rest.split_once('-'))
-        .map(|(instance, _)| instance);
-    instance.is_some_and(|instance| {
-        !instance.is_empty() && instance.bytes().all(|byte| byte.is_ascii_digit())
-    })
+    let rest = task.strip_prefix(&(job.replace('/', "-") + "-"));
+    rest.and_then(|rest| rest.split_once('-'))
+        .is_some_and(|(instance, _)| {
+            !instance.is_empty() && instance.bytes().all(|byte| byte.is_ascii_digit())
+        })
 }
 
-fn table(lost: &'static str, told: &[ToTell], began: &Moment, blocks: &mut Vec<Block>) {
-    let looked = told.iter().any(|one| one.since.is_some());
-    let mut head = vec!["Job", lost, "To tell"];
-    if looked {
-        head.splice(2..2, ["Run again", "Gone for good"]);
+/// Adds the table of the jobs whose owners have to be told.
+fn write_table(story: &Story, heading: &'static str, page: &mut Page) {
+    let told = &story.losses.to_tell;
+    let is_checked = told.iter().any(|one| one.fates.is_some());
+    let mut head = vec!["Job", heading];
+    if is_checked {
+        head.extend(["Run again", "Gone for good"]);
     }
+    head.push("To tell");
     let mut rows = Vec::new();
     for one in told.iter().take(JOBS_MAX) {
-        let owners = if one.owners.is_empty() {
-            "unknown".to_owned()
-        } else {
-            one.owners.join(", ")
-        };
-        let mut cells = vec![
-            Line::default().code(&one.job),
-            Line::of(one.tasks.to_string()),
-            Line::of(owners),
-        ];
-        if looked {
-            let since = one.since.unwrap_or_default();
-            cells.splice(2..2, [Line::of(again(since, began)), Line::of(left(since))]);
+        let mut cells = vec![Line::default().code(&one.job), plain(one.tasks.to_string())];
+        if let Some(fates) = one.fates {
+            let since = prefixed(", since ", fates.again_ms.map(|ms| story.clock_ms(ms)));
+            cells.push(counts_cell(&[
+                (fates.again, &since),
+                (fates.awaited, " not yet"),
+                (fates.unknown, " unknown"),
+            ]));
+            cells.push(counts_cell(&[(fates.for_good, "")]));
         }
+        cells.push(if one.owners.is_empty() {
+            plain("unknown")
+        } else {
+            plain(one.owners.join(", "))
+        });
         rows.push(cells);
     }
     if told.len() > JOBS_MAX {
-        let mut more = vec![Line::default(); head.len()];
-        if let Some(first) = more.first_mut() {
-            *first = Line::of(format!("and {} more", told.len() - JOBS_MAX));
-        }
+        let mut more = vec![plain(format!("and {} more", told.len() - JOBS_MAX))];
+        more.resize(head.len(), Line::default());
         rows.push(more);
     }
     if !rows.is_empty() {
-        blocks.push(Block::Table(head, rows));
+        page.push(Block::Table(head, rows));
     }
 }
 
-fn again(since: Since, began: &Moment) -> String {
-    let at = since
-        .again_ms
-        .map(|ms| format!(", since {}", clock_ms(ms, began)))
-        .unwrap_or_default();
-    let runs = (since.again > 0).then(|| format!("{}{at}", since.again));
-    let awaited = (since.awaited > 0).then(|| format!("{} not yet", since.awaited));
-    let unknown = (since.unknown > 0).then(|| format!("{} unknown", since.unknown));
-    let parts: Vec<String> = [runs, awaited, unknown].into_iter().flatten().collect();
-    if parts.is_empty() {
-        "none".to_owned()
-    } else {
-        parts.join("; ")
-    }
+/// The counts that are not 0, each with its remark.
+fn counts_cell(counts: &[(u64, &str)]) -> Line {
+    let used = counts.iter().filter(|(count, _)| *count > 0);
+    let cell = used
+        .map(|(count, remark)| format!("{count}{remark}"))
+        .joined("; ");
+    plain(non_empty(&cell).unwrap_or("none"))
 }
 
-fn left(since: Since) -> String {
-    if since.for_good == 0 {
-        "none".to_owned()
-    } else {
-        since.for_good.to_string()
+/// Adds the section of the appendix, if anything was predicted.
+pub fn write(all: &[Radius], page: &mut Page) {
+    if !all.is_empty() {
+        page.heading("Tasks");
     }
-}
-
-/// Adds the updates, drains and the like that the backup brought back or removed, if they act without a person.
-fn went_back(predicted: Option<&Radius>, blocks: &mut Vec<Block>) {
-    let lines = predicted
-        .map(|one| reverted(&one.found, |change| change != "in-backup"))
-        .unwrap_or_default();
-    if !lines.is_empty() {
-        blocks.push(Block::Text(Line::of("The restore also changes these:")));
-        blocks.push(Block::List(lines));
-    }
-}
-
-/// Adds the section, if anything was predicted.
-pub(super) fn write(story: &Story, blocks: &mut Vec<Block>) {
-    if story.radius.is_empty() {
-        return;
-    }
-    blocks.push(Block::Heading("Tasks".to_owned()));
-    let mut said: Vec<&Value> = Vec::new();
-    for one in &story.radius {
-        let which = Line::default()
-            .strong(&one.step)
-            .plain(format!(" (from {}), {}:", one.host, one.what));
-        let facts = match one.what {
-            "predicted" => predicted(&one.found),
-            _ => happened(&one.found),
-        };
+    let mut said = Vec::new();
+    for one in all {
+        let found = &one.found;
+        let which = strong(&one.step).plain(format!(" (from {}), {}:", one.host, one.what));
         // An identical second prediction is not repeated.
-        let same = ["headline", "jobs", "running"].map(|member| one.found.get(member));
-        let again = said
-            .iter()
-            .any(|known| ["headline", "jobs", "running"].map(|member| known.get(member)) == same);
-        if again && one.what == "predicted" {
-            blocks.push(Block::Text(which.plain(" the same.")));
+        let essence = ["headline", "jobs", "running"].map(|member| found.get(member));
+        if one.what == PREDICTED && said.contains(&essence) {
+            page.text(which.plain(" the same."));
         } else {
-            blocks.extend([Block::Text(which), Block::List(facts)]);
+            page.text(which);
+            page.list(if one.what == PREDICTED {
+                predicted(found)
+            } else {
+                happened(found)
+            });
         }
-        let kept = files(&one.found);
-        if !kept.is_empty() {
-            blocks.push(Block::More("saved files".to_owned(), kept));
-        }
-        said.push(&one.found);
+        said.push(essence);
+        // The files next to the journal with the whole list.
+        let files = ["text", "tasks_csv", "jobs_csv", "evidence"]
+            .into_iter()
+            .filter_map(|member| found.get(member).filter(|file| file.is_object()))
+            .map(|file| format!("{}, SHA-256 {}", text(file, "file"), text(file, "sha256")));
+        page.more("saved files", files.collect());
     }
 }
 
@@ -597,7 +490,7 @@ fn text<'v>(found: &'v Value, name: &str) -> &'v str {
 }
 
 fn count(found: &Value, name: &str) -> Option<u64> {
-    found.get(name).and_then(Value::as_u64)
+    found.get(name)?.as_u64()
 }
 
 /// A number, or 0 if it is unknown.
@@ -605,9 +498,8 @@ fn known_count(found: &Value, name: &str) -> u64 {
     count(found, name).unwrap_or_default()
 }
 
-/// A number, or `unknown`.
-fn number(found: &Value, name: &str) -> String {
-    count(found, name).map_or_else(|| "unknown".to_owned(), |number| number.to_string())
+fn or_unknown(number: Option<u64>) -> String {
+    number.map_or("unknown".to_owned(), |number| number.to_string())
 }
 
 fn list<'v>(found: &'v Value, name: &str) -> &'v [Value] {
@@ -617,44 +509,37 @@ fn list<'v>(found: &'v Value, name: &str) -> &'v [Value] {
         .map_or(&[], Vec::as_slice)
 }
 
-/// Running tasks that are neither killed nor kept, if all numbers are known.
-fn other_fates(found: &Value, later: u64) -> Option<u64> {
-    count(found, "running")?
-        .checked_sub(count(found, "kills")?)?
-        .checked_sub(count(found, "kept")?)?
-        .checked_sub(later)
+/// The texts in a list.
+pub fn texts<'v>(found: &'v Value, name: &str) -> impl Iterator<Item = &'v str> {
+    list(found, name).iter().filter_map(Value::as_str)
 }
 
 fn predicted(found: &Value) -> Vec<Line> {
     let later = found
         .get("counts")
         .map_or(0, |counts| known_count(counts, "pending-runs"));
-    let others =
-        other_fates(found, later).map_or_else(|| "unknown".to_owned(), |others| others.to_string());
+    let counts = ["running", "kills", "kept", "starts", "unknown"].map(|name| count(found, name));
+    let [running, kills, kept, ..] = counts;
+    let others = or_unknown(running.and_then(|all| {
+        all.checked_sub(kills?)?
+            .checked_sub(kept?)?
+            .checked_sub(later)
+    }));
+    let [running, kills, kept, starts, unknown] = counts.map(or_unknown);
     let mut lines = vec![
-        Line::of(text(found, "headline")),
-        Line::of(format!(
-            "running tasks: {}; killed at the first implicit reconciliation: {}; killed later: {later}; kept: {}; others, listed \
-             in the table of tasks: {others}; restarted or scheduled: {}; unknown: {}",
-            number(found, "running"),
-            number(found, "kills"),
-            number(found, "kept"),
-            number(found, "starts"),
-            number(found, "unknown")
+        plain(text(found, "headline")),
+        plain(format!(
+            "running tasks: {running}; killed at the first implicit reconciliation: {kills}; killed later: {later}; kept: {kept}; \
+             others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; unknown: {unknown}"
         )),
     ];
-    lines.extend(
-        list(found, "warnings")
-            .iter()
-            .filter_map(Value::as_str)
-            .map(|note| Line::of(format!("note: {note}"))),
-    );
-    lines.extend(reverted(found, |change| change == "in-backup"));
+    lines.extend(texts(found, "warnings").map(|note| plain(format!("note: {note}"))));
+    lines.extend(reverted(found, true));
     lines
 }
 
-/// The wanted changes that are not about tasks.
-fn reverted(found: &Value, wanted: fn(&str) -> bool) -> Vec<Line> {
+/// The changes that are not about tasks: those that are only in the backup, or the others.
+fn reverted(found: &Value, in_backup: bool) -> Vec<Line> {
     let mut lines = Vec::new();
     for (section, of) in found
         .get("reverted")
@@ -663,75 +548,58 @@ fn reverted(found: &Value, wanted: fn(&str) -> bool) -> Vec<Line> {
         .flatten()
     {
         let section = section.replace('_', " ");
-        for item in list(of, "items")
+        let items = list(of, "items")
             .iter()
-            .filter(|item| wanted(text(item, "change")))
-            .take(JOBS_MAX)
-        {
+            .filter(|item| (text(item, "change") == "in-backup") == in_backup);
+        for item in items.take(JOBS_MAX) {
             let change = format!(
                 " {}: {}",
                 text(item, "change").replace('-', " "),
                 text(item, "words")
             );
             lines.push(
-                Line::of(format!("{section}: "))
+                plain(format!("{section}: "))
                     .code(text(item, "name"))
                     .plain(change),
             );
         }
         let more = known_count(of, "more");
-        if more > 0 && wanted("in-backup") {
-            lines.push(Line::of(format!("{section}: {more} more")));
+        if more > 0 && in_backup {
+            lines.push(plain(format!("{section}: {more} more")));
         }
     }
     lines
 }
 
 fn happened(found: &Value) -> Vec<Line> {
-    let mut lines = vec![Line::of(format!(
-        "{}; {} kept; {} predicted to be killed, but still alive; {} new, without a prediction",
-        gone(found),
-        number(found, "kept"),
-        number(found, "still_alive"),
-        number(found, "new")
+    let [kept, alive, new] =
+        ["kept", "still_alive", "new"].map(|name| or_unknown(count(found, name)));
+    let mut lines = vec![plain(format!(
+        "{}; {kept} kept; {alive} predicted to be killed, but still alive; {new} new, without a prediction",
+        gone(found)
     ))];
-    let gone = list(found, "lost")
-        .iter()
-        .filter_map(Value::as_str)
-        .take(TASKS_MAX);
-    lines.extend(gone.map(|task| Line::of("lost: ").code(task)));
+    lines.extend(
+        texts(found, "lost")
+            .take(TASKS_MAX)
+            .map(|task| plain("lost: ").code(task)),
+    );
     let later = known_count(found, "killed_later");
     if later > 0 {
-        lines.push(Line::of(format!(
+        lines.push(plain(format!(
             "{later} still alive, but killed at a later reconciliation: PENDING in the backup"
         )));
     }
     if text(found, "as_predicted") == "yes" {
-        lines.push(Line::of("nothing differs from the prediction"));
-        return lines;
+        lines.push(plain("nothing differs from the prediction"));
+    } else {
+        let owners = format!(
+            "; owners of the tasks that differ: {}",
+            text(found, "owners_text")
+        );
+        lines.push(strong("it differs from the prediction").plain(owners));
+        lines.extend(texts(found, "differences").take(DIFFERENCES_MAX).map(plain));
     }
-    let told = format!(
-        "; owners of the tasks that differ: {}",
-        text(found, "owners_text")
-    );
-    lines.push(
-        Line::default()
-            .strong("it differs from the prediction")
-            .plain(told),
-    );
-    let differences = list(found, "differences").iter().filter_map(Value::as_str);
-    lines.extend(differences.take(DIFFERENCES_MAX).map(Line::of));
     lines
-}
-
-/// The files next to the journal with the whole list.
-fn files(found: &Value) -> Vec<String> {
-    let kept = ["text", "tasks_csv", "jobs_csv", "evidence"]
-        .into_iter()
-        .filter_map(|member| found.get(member));
-    let kept = kept.filter(|kept| kept.is_object());
-    kept.map(|kept| format!("{}, SHA-256 {}", text(kept, "file"), text(kept, "sha256")))
-        .collect()
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Describes each event in a sentence, for the report's timeline and for the line mode.
 
+use crate::compose::{only_if, prefixed};
 use runbook::{
     model::{HostName, InputId, StepId},
     plan::describe,
 };
-use session::{Answer, Event, Finding, Opened, Outcome, State, StepCondition, UndoId};
+use session::{Answer, Event, Finding, Outcome, State, StepCondition, UndoId};
 
 /// How sentences name steps, hosts and checks. That depends on the text around them.
 pub trait Names {
@@ -22,188 +23,188 @@ pub trait Names {
 
 /// The sentence for an event.
 pub fn sentence(names: &impl Names, event: &Event) -> String {
+    about_step(names, event)
+        .or_else(|| about_row(names, event))
+        .unwrap_or_else(|| about_session(names, event))
+}
+
+/// The sentence for an event about a whole step.
+fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
     let by = names.operator();
-    match event {
-        Event::Opened(opened) => who_opened(opened),
-        Event::Acknowledged { item, .. } => format!("{by} accepted a consequence ({item})"),
-        Event::Answered { input, answer } => answered(names, input, answer.as_ref()),
-        Event::Began => format!("{by} started the procedure"),
-        Event::Ticked {
-            step: id,
-            item,
-            on: true,
-        } => format!("{by} ticked {item} of {}", quoted(names, id)),
-        Event::Ticked {
-            step: id,
-            item,
-            on: false,
-        } => format!("{by} unticked {item} of {}", quoted(names, id)),
-        Event::StepReady { step: id } => format!("{} is next", quoted(names, id)),
-        Event::StepNotNeeded { step: id, why } => {
-            format!("{} is not needed: {why}", quoted(names, id))
+    // The words before and after the title of the step.
+    let (before, step, after): (&str, _, &str) = match event {
+        Event::Ticked { step, item, on } => (
+            &format!("{by} {}ticked {item} of ", only_if(!on, "un")),
+            step,
+            "",
+        ),
+        Event::StepReady { step } => ("", step, " is next"),
+        Event::StepNotNeeded { step, why } => ("", step, &format!(" is not needed: {why}")),
+        Event::Confirmed { step, typed, .. } => {
+            let typed = typed.as_ref().map(|typed| format!("{typed:?}"));
+            (
+                &format!("{by} confirmed "),
+                step,
+                &prefixed(", typing ", typed),
+            )
         }
-        Event::Confirmed {
-            step: id,
-            typed: None,
-            ..
-        } => format!("{by} confirmed {}", quoted(names, id)),
-        Event::Confirmed {
-            step: id,
-            typed: Some(typed),
-            ..
-        } => {
-            format!("{by} confirmed {}, typing {typed:?}", quoted(names, id))
+        Event::StepStarted { step, .. } => ("", step, " started"),
+        Event::StepDone { step } => ("", step, " is done"),
+        Event::StepSkipped { step, reason } => {
+            (&format!("{by} skipped "), step, &format!(": {reason}"))
         }
-        Event::StepStarted { step: id, .. } => format!("{} started", quoted(names, id)),
+        Event::WentBack { step, reason } => {
+            (&format!("{by} went back to "), step, &format!(": {reason}"))
+        }
+        Event::StepReopened { step, why, .. } => ("", step, &format!(" has to run again: {why}")),
+        Event::UndoSettled { entry, by } => (
+            "permanent since ",
+            by,
+            &format!(": {}", undo(names.state(), *entry)),
+        ),
+        Event::EndedEarly { step, outcome } => {
+            ("", step, &format!(" ended the procedure: {outcome}"))
+        }
+        _ => return None,
+    };
+    Some(format!(
+        "{before}\u{201c}{}\u{201d}{after}",
+        title(names.state(), step)
+    ))
+}
+
+/// The sentence for an event about a step on one host.
+fn about_row(names: &dyn Names, event: &Event) -> Option<String> {
+    let by = names.operator();
+    Some(match event {
         Event::AttemptStarted {
             attempt,
-            step: id,
+            step,
             host,
             kind,
             undoes,
             ..
         } => {
-            let undo = if undoes.is_some() { "undo, " } else { "" };
+            let undo = only_if(undoes.is_some(), "undo, ");
             format!(
                 "{attempt}: {undo}{} ({})",
                 describe(kind),
-                names.row(id, host)
+                names.row(step, host)
             )
         }
-        Event::ActionNotNeeded {
-            step: id,
-            host,
-            action,
-        } => {
-            format!(
-                "action {} of {} is not needed",
-                action + 1,
-                names.row(id, host)
-            )
-        }
+        Event::ActionNotNeeded { step, host, action } => format!(
+            "action {} of {} is not needed",
+            action + 1,
+            names.row(step, host)
+        ),
         Event::AttemptFinished {
             attempt,
             outcome,
             took_ms,
         } => {
-            let (word, took) = (status_word(outcome_word(outcome)), names.took(*took_ms));
-            format!("{attempt}: {word} after {took}: {}", outcome_said(outcome))
+            let word = status_word(outcome_word(outcome));
+            format!(
+                "{attempt}: {word} after {}: {}",
+                names.took(*took_ms),
+                outcome_said(outcome)
+            )
         }
         Event::AttemptDoubted { attempt, why, .. } => {
             format!("{attempt}: unknown whether it happened: {why}")
         }
         Event::DoubtSettled {
             attempt,
-            happened: true,
+            happened,
             how,
             ..
-        } => format!("{attempt}: it had happened: {how}"),
-        Event::DoubtSettled {
-            attempt,
-            happened: false,
-            how,
-            ..
-        } => format!("{attempt}: counts as not done: {how}"),
-        other => of_a_row(names, other),
-    }
-}
-
-/// Events about a step or a host.
-fn of_a_row(names: &impl Names, event: &Event) -> String {
-    let by = names.operator();
-    match event {
-        Event::RowVerifying { step: id, host, .. } => format!("checking {}", names.row(id, host)),
+        } => {
+            let result = if *happened {
+                "it had happened"
+            } else {
+                "counts as not done"
+            };
+            format!("{attempt}: {result}: {how}")
+        }
+        Event::RowVerifying { step, host, .. } => format!("checking {}", names.row(step, host)),
         Event::Observed {
-            step: id,
+            step,
             host,
             gate,
             finding,
             seen,
             ..
-        } => {
-            let (row, gate) = (names.row(id, host), names.gate(id, host, *gate));
-            format!("{row}: {gate}: {}: {seen}", finding_word(*finding))
         }
-        Event::Refreshed { step: id, host, .. } => {
-            format!("{} was checked again", names.row(id, host))
-        }
+        | Event::LookedBack {
+            step,
+            host,
+            gate,
+            finding,
+            seen,
+        } => format!(
+            "{}{}: {}: {}: {seen}",
+            only_if(matches!(event, Event::LookedBack { .. }), "checked again: "),
+            names.row(step, host),
+            names.gate(step, host, *gate),
+            finding_word(*finding)
+        ),
+        Event::Refreshed { step, host, .. } => names.row(step, host) + " was checked again",
         Event::Overridden {
-            step: id,
+            step,
             host,
             gate,
             reason,
             ..
         } => {
-            let (row, gate) = (names.row(id, host), names.gate(id, host, *gate));
-            format!("{by} overrode \u{201c}{gate}\u{201d} of {row}: {reason}")
-        }
-        Event::RowByHand {
-            step: id,
-            host,
-            reason,
-        } => format!("{by} did {} by hand: {reason}", names.row(id, host)),
-        Event::RowRestarted { step: id, host } => format!("{by} ran {} again", names.row(id, host)),
-        Event::RowStopped {
-            step: id,
-            host,
-            why,
-        } => format!("{} cannot continue: {why}", names.row(id, host)),
-        Event::RowDone { step: id, host, .. } => format!("{} is done", names.row(id, host)),
-        Event::StepDone { step: id } => format!("{} is done", quoted(names, id)),
-        Event::StepSkipped { step: id, reason } => {
-            format!("{by} skipped {}: {reason}", quoted(names, id))
-        }
-        Event::WentBack { step: id, reason } => {
-            format!("{by} went back to {}: {reason}", quoted(names, id))
-        }
-        Event::StepReopened { step: id, why, .. } => {
-            format!("{} has to run again: {why}", quoted(names, id))
-        }
-        Event::LooksBack { step: id, host } => {
             format!(
-                "{}: a check does not pass, so Firstlight checks earlier results again",
-                names.row(id, host)
+                "{by} overrode \u{201c}{}\u{201d} of {}: {reason}",
+                names.gate(step, host, *gate),
+                names.row(step, host)
             )
         }
-        Event::LookedBack {
-            step: id,
-            host,
-            gate,
-            finding,
-            seen,
-        } => {
-            let (row, gate) = (names.row(id, host), names.gate(id, host, *gate));
-            format!(
-                "checked again: {row}: {gate}: {}: {seen}",
-                finding_word(*finding)
-            )
+        Event::RowByHand { step, host, reason } => {
+            format!("{by} did {} by hand: {reason}", names.row(step, host))
         }
-        Event::Noted { text } => format!("{by} noted: {text}"),
-        other => of_the_session(names, other),
-    }
+        Event::RowRestarted { step, host } => format!("{by} ran {} again", names.row(step, host)),
+        Event::RowStopped { step, host, why } => {
+            format!("{} cannot continue: {why}", names.row(step, host))
+        }
+        Event::RowDone { step, host, .. } => names.row(step, host) + " is done",
+        Event::LooksBack { step, host } => {
+            names.row(step, host)
+                + ": a check does not pass, so Firstlight checks earlier results again"
+        }
+        _ => return None,
+    })
 }
 
-/// Events about the whole session.
-fn of_the_session(names: &impl Names, event: &Event) -> String {
+/// The sentence for an event about the whole session.
+fn about_session(names: &dyn Names, event: &Event) -> String {
     let by = names.operator();
     match event {
-        Event::UndoSettled { entry, by } => {
-            format!(
-                "permanent since {}: {}",
-                quoted(names, by),
-                undo(names, *entry)
-            )
+        Event::Opened(opened) => format!(
+            "{} opened the session on {} with version {}",
+            opened.operator, opened.machine, opened.version
+        ),
+        Event::Acknowledged { item, .. } => format!("{by} accepted a consequence ({item})"),
+        Event::Answered { input, answer } => {
+            let question = question(names.state(), input);
+            match answer {
+                None => format!("{by} withdrew the answer to \u{201c}{question}\u{201d}"),
+                Some(Answer::Text(value) | Answer::Picked { value, .. }) => {
+                    format!("{by} answered \u{201c}{question}\u{201d}: {value}")
+                }
+                Some(Answer::Secret) => {
+                    format!("{by} entered a secret for \u{201c}{question}\u{201d}")
+                }
+            }
         }
-        Event::UndoByHand { entry, reason } => {
-            format!(
-                "{by} undid by hand, or left as it is: {}: {reason}",
-                undo(names, *entry)
-            )
-        }
+        Event::Began => format!("{by} started the procedure"),
+        Event::Noted { text } => format!("{by} noted: {text}"),
+        Event::UndoByHand { entry, reason } => format!(
+            "{by} undid by hand, or left as it is: {}: {reason}",
+            undo(names.state(), *entry)
+        ),
         Event::Abandoned { reason } => format!("{by} aborted the session: {reason}"),
-        Event::EndedEarly { step, outcome } => {
-            format!("{} ended the procedure: {outcome}", quoted(names, step))
-        }
         Event::Ended { outcome } => format!("the session ended: {outcome}"),
         Event::HostLeftOut { host, reason } => format!("{by} excluded {host}: {reason}"),
         Event::HostTakenIn { host, reason } => format!("{by} included {host} again: {reason}"),
@@ -211,9 +212,7 @@ fn of_the_session(names: &impl Names, event: &Event) -> String {
             host,
             finding: Finding::Unknown,
             seen,
-        } => {
-            format!("{host}, which is excluded, no longer answers: {seen}")
-        }
+        } => format!("{host}, which is excluded, no longer answers: {seen}"),
         Event::HostBack { host, seen, .. } => format!("{host}, which is excluded, is back: {seen}"),
         Event::HostSeenTo { host, how } => format!("{by} confirmed that {host} is repaired: {how}"),
         Event::Held => format!("{by} paused: nothing new is started"),
@@ -224,20 +223,16 @@ fn of_the_session(names: &impl Names, event: &Event) -> String {
             machine,
             version,
             pid,
-        } => {
-            format!("{operator} resumed on {machine} with version {version} (process {pid})")
-        }
+        } => format!("{operator} resumed on {machine} with version {version} (process {pid})"),
         Event::InventoryTaken {
             operator,
             name,
             differs,
             ..
-        } => {
-            format!(
-                "{operator} switched to the inventory {name}: {}",
-                differs.join("; ")
-            )
-        }
+        } => format!(
+            "{operator} switched to the inventory {name}: {}",
+            differs.join("; ")
+        ),
         Event::ClockJumped { by_ms } => {
             format!("the clock jumped by {by_ms} ms; all checks run again")
         }
@@ -245,41 +240,28 @@ fn of_the_session(names: &impl Names, event: &Event) -> String {
     }
 }
 
-fn answered(names: &impl Names, id: &InputId, answer: Option<&Answer>) -> String {
-    let (by, question) = (names.operator(), question(names.state(), id));
-    match answer {
-        None => format!("{by} withdrew the answer to \u{201c}{question}\u{201d}"),
-        Some(Answer::Text(text)) => format!("{by} answered \u{201c}{question}\u{201d}: {text}"),
-        Some(Answer::Picked { value, .. }) => {
-            format!("{by} answered \u{201c}{question}\u{201d}: {value}")
-        }
-        Some(Answer::Secret) => format!("{by} entered a secret for \u{201c}{question}\u{201d}"),
+fn undo(state: &State, id: UndoId) -> String {
+    match state.undo.iter().find(|entry| entry.id == id) {
+        Some(entry) => format!("{} on {}", describe(&entry.kind), entry.host),
+        None => format!("entry {}", id.0),
     }
-}
-
-fn undo(names: &impl Names, id: UndoId) -> String {
-    let found = names.state().undo.iter().find(|entry| entry.id == id);
-    found.map_or_else(
-        || format!("entry {}", id.0),
-        |entry| format!("{} on {}", describe(&entry.kind), entry.host),
-    )
-}
-
-fn quoted(names: &impl Names, id: &StepId) -> String {
-    format!("\u{201c}{}\u{201d}", title(names.state(), id))
 }
 
 /// The title of a step.
 pub fn title(state: &State, step: &StepId) -> String {
     state
-        .step_model(step)
-        .map_or_else(|| step.to_string(), |(_, step)| step.title.clone())
+        .model(step)
+        .map_or(&step.0, |model| &model.title)
+        .clone()
 }
 
 /// The title of a question.
-pub(super) fn question(state: &State, id: &InputId) -> String {
-    let found = state.runbook().input(id);
-    found.map_or_else(|| id.to_string(), |(_, input)| input.title.clone())
+pub fn question(state: &State, id: &InputId) -> String {
+    state
+        .runbook()
+        .input(id)
+        .map_or(&id.0, |(_, input)| &input.title)
+        .clone()
 }
 
 /// A finding in words.
@@ -310,10 +292,8 @@ pub(super) fn condition_word(condition: StepCondition) -> &'static str {
 /// The result of an action in the JSON report.
 pub(super) fn outcome_word(outcome: &Outcome) -> &'static str {
     match outcome {
-        Outcome::Done(report) => match report.finding {
-            Finding::Holds => "done",
-            Finding::Fails | Finding::Unknown => finding_word(report.finding),
-        },
+        Outcome::Done(report) if report.finding == Finding::Holds => "done",
+        Outcome::Done(report) => finding_word(report.finding),
         Outcome::Refused { .. } => "refused",
         Outcome::Failed { .. } => "failed",
         Outcome::InDoubt { .. } => "in doubt",
@@ -332,7 +312,7 @@ pub(super) fn status_word(status: &str) -> &str {
     }
 }
 
-fn outcome_said(outcome: &Outcome) -> &str {
+pub fn outcome_said(outcome: &Outcome) -> &str {
     match outcome {
         Outcome::Done(report) => &report.seen,
         Outcome::Refused { why }
@@ -340,9 +320,4 @@ fn outcome_said(outcome: &Outcome) -> &str {
         | Outcome::InDoubt { why }
         | Outcome::Cancelled { why } => why,
     }
-}
-
-fn who_opened(opened: &Opened) -> String {
-    let (operator, machine, version) = (&opened.operator, &opened.machine, &opened.version);
-    format!("{operator} opened the session on {machine} with version {version}")
 }

@@ -1,88 +1,85 @@
 //! The bottom line: the keys that do something now.
 
-use ratatui::{buffer::Buffer, layout::Rect};
+use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::Scene;
 use crate::{
-    act, decide,
-    dialog::{Content, DialogKind},
+    available_keys::is_useful,
+    canvas::{Canvas, GAP, right_of},
+    decide,
+    dialog::{Dialog, DialogKind, Form},
     hosts,
     keymap::{self, Binding, Context, Intent},
-    model::{self, Item},
-    on_step, select,
+    model::Item,
+    on_step,
     theme::Role,
-    touch::{Spot, Touched},
-    ui_state::Facts,
+    touch::Touched,
 };
 
-/// These keys are always at the end of the line.
-const LAST: [Intent; 2] = [Intent::Help, Intent::Leave];
-/// Spaces between two keys.
-const GAP: usize = 2;
-
-pub(super) fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer, facts: &mut Facts) {
-    if area.is_empty() {
-        return;
-    }
-    let context = scene.ui.context(scene.world.state);
-    let selected = select::selected(scene.world, scene.ui);
-    let selected = selected.as_ref();
-    let close = (context == Context::Table).then_some(Intent::Close);
-    let last = LAST
-        .iter()
-        .chain(&close)
-        .filter_map(|intent| keymap::binding(context, *intent));
-    let last: Vec<(String, &Binding)> = last
-        .map(|binding| (hint(scene, selected, binding), binding))
+pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    let keys = Keys {
+        scene,
+        context: scene.ui.context(scene.state()),
+        selected: scene.selected(),
+        form: scene
+            .ui
+            .dialog
+            .as_ref()
+            .map_or(Form::READ, Dialog::form),
+    };
+    // These keys are always at the end of the line.
+    let close = (keys.context == Context::Table).then_some(Intent::Close);
+    let last: Vec<_> = [Intent::Help, Intent::Leave]
+        .into_iter()
+        .chain(close)
+        .filter_map(|intent| keymap::binding(keys.context, intent))
+        .map(|binding| (keys.hint(binding), binding))
         .collect();
     let last_width = last.iter().map(|(hint, _)| hint.width() + GAP).sum();
     let mut room = usize::from(area.width).saturating_sub(last_width);
     let mut hints = Vec::new();
-    let mut said = Vec::new();
-    for binding in keymap::TABLE {
-        let here = binding.contexts.contains(&context) && !said.contains(&binding.intent);
-        if !here || !is_shown(scene, selected, context, binding) {
-            continue;
-        }
-        said.push(binding.intent);
-        let hint = hint(scene, selected, binding);
-        if hint.width() + GAP <= room {
-            room -= hint.width() + GAP;
+    for binding in keymap::bindings(keys.context).filter(|binding| keys.is_shown(binding.intent)) {
+        let hint = keys.hint(binding);
+        if let Some(left) = room.checked_sub(hint.width() + GAP) {
+            room = left;
             hints.push((hint, binding));
         }
     }
-    hints.extend(last);
-    let style = scene.theme.style(Role::Strong);
-    let mut x = area.x.saturating_add(1);
-    for (hint, binding) in hints {
-        if x >= area.right() {
-            break;
+    let mut rest = right_of(area, 1);
+    for (hint, binding) in hints.into_iter().chain(last) {
+        let after = canvas.write(rest, Role::Strong, &hint);
+        if !rest.is_empty()
+            && let Some(key) = binding.keys.first()
+        {
+            canvas.spot(
+                Rect {
+                    width: after.x - rest.x,
+                    ..rest
+                },
+                Touched::Key(key.event()),
+            );
         }
-        let (end, _) = buf.set_stringn(x, area.y, hint, usize::from(area.right() - x), style);
-        let spot = Rect {
-            x,
-            width: end - x,
-            ..area
-        };
-        let key = binding.keys.first().map(|key| Spot {
-            area: spot,
-            what: Touched::Key(key.event()),
-        });
-        facts.spots.extend(key);
-        x = end.saturating_add(GAP as u16);
+        rest = right_of(after, GAP);
     }
 }
 
-fn is_shown(
-    scene: Scene<'_>,
-    selected: Option<&Item>,
+/// Everything that decides which keys the line shows.
+struct Keys<'a> {
+    scene: Scene<'a>,
     context: Context,
-    binding: &Binding,
-) -> bool {
-    let silent = matches!(
-        binding.intent,
-        Intent::Redraw
+    selected: Option<Item>,
+    /// The form of the open dialog.
+    form: Form,
+}
+
+impl Keys<'_> {
+    fn is_shown(&self, intent: Intent) -> bool {
+        let Self { scene, context, .. } = *self;
+        let Scene { world, ui, .. } = scene;
+        let dialog = ui.dialog.as_ref().map(|dialog| &dialog.kind);
+        match intent {
+            Intent::Redraw
             | Intent::Mouse
             | Intent::Suspend
             | Intent::Interrupt
@@ -94,111 +91,67 @@ fn is_shown(
             | Intent::PreviousItem
             | Intent::PreviousRow
             | Intent::Number
-    );
-    let left = scene.ui.output.as_ref().map_or(0, |output| output.left);
-    let silent = match binding.intent {
-        Intent::ColumnsRight => {
-            context != Context::Output || left >= scene.ui.facts.output_left_max
-        }
-        Intent::ColumnsLeft => context != Context::Output || left == 0,
-        // On the page of a step, Enter opens the evidence.
-        Intent::Evidence => decide::pending_decision(scene.world, scene.ui).is_none(),
-        _ => silent,
-    };
-    let last = context == Context::Table && binding.intent == Intent::Close;
-    let twice = binding.intent == Intent::Run && on_step::act_runs(scene.world, scene.ui);
-    if silent || last || twice || LAST.contains(&binding.intent) {
-        return false;
-    }
-    let dialog = scene.ui.dialog.as_ref().map(|dialog| &dialog.kind);
-    let content = dialog.map(DialogKind::content);
-    match context {
-        Context::Plan | Context::Walk | Context::Over => {
-            act::is_useful(scene.world, scene.ui, selected, binding.intent)
-        }
-        Context::Output => {
-            !matches!(binding.intent, Intent::NextMatch | Intent::PreviousMatch)
-                || !scene.ui.query.is_empty()
-        }
-        Context::Read => match binding.intent {
+            | Intent::Help
+            | Intent::Leave => false,
+            // On the page of a step, Enter opens the evidence.
+            Intent::Evidence if scene.decision().is_none() => false,
+            Intent::Run if on_step::act_runs(world, ui) => false,
+            _ if context.is_page() => is_useful(world, ui, self.selected.as_ref(), intent),
+            Intent::Close => context != Context::Table,
+            Intent::ColumnsRight => {
+                context == Context::Output
+                    && ui.output.unwrap_or_default().left < ui.facts.output_left_max
+            }
+            Intent::ColumnsLeft => {
+                context == Context::Output && ui.output.unwrap_or_default().left > 0
+            }
+            Intent::NextMatch | Intent::PreviousMatch => !ui.query.is_empty(),
             Intent::DidByHand => matches!(dialog, Some(DialogKind::Manual(_))),
             Intent::Copy => {
-                content.is_some_and(|content| content.text_to_copy(scene.world).is_some())
+                dialog.is_none_or(|dialog| dialog.content().text_to_copy(world).is_some())
             }
+            Intent::Take => ui.open_table().is_some_and(|table| table.answers.is_some()),
+            Intent::NextField => self.form.has_fields,
+            Intent::Submit => self.form.can_submit,
             _ => true,
-        },
-        Context::Table => match binding.intent {
-            Intent::Take => scene
-                .ui
-                .table
-                .as_ref()
-                .is_some_and(|table| table.answers.is_some()),
-            _ => true,
-        },
-        Context::Type => {
-            binding.intent != Intent::NextField || content.is_some_and(Content::has_fields)
         }
-        Context::Confirm => {
-            binding.intent != Intent::Submit || content.is_none_or(Content::can_submit)
-        }
-        Context::Row | Context::Filter | Context::Choose => true,
     }
-}
 
-fn shows_only_checks(scene: Scene<'_>) -> bool {
-    let shown = model::shown_step(scene.world.state, scene.ui.viewing.as_ref());
-    shown.is_some_and(|(_, _, model)| model.actions.is_empty())
-}
-
-fn hint(scene: Scene<'_>, selected: Option<&Item>, binding: &Binding) -> String {
-    let key = binding
-        .keys
-        .first()
-        .map(|key| keymap::key_name(*key))
-        .unwrap_or_default();
-    let of_host = (binding.intent == Intent::LeaveOut)
-        .then(|| hosts::label(scene.world, scene.ui))
-        .flatten();
-    format!(
-        "{key} {}",
-        of_host
-            .as_deref()
-            .unwrap_or_else(|| label(scene, selected, binding))
-    )
-}
-
-/// The label of a key. Some depend on what the key does at this moment.
-fn label<'a>(scene: Scene<'_>, selected: Option<&Item>, binding: &'a Binding) -> &'a str {
-    let state = scene.world.state;
-    let context = scene.ui.context(state);
-    match binding.intent {
-        Intent::Run if context == Context::Plan => "start",
-        Intent::Acknowledge if context == Context::Plan => "accept",
-        Intent::Act if matches!(selected, Some(Item::Ask(_))) => "answer",
-        Intent::Act if context == Context::Plan => "start",
-        Intent::Act if let Some(pending) = decide::pending_decision(scene.world, scene.ui) => {
-            match decide::asked(state, pending.model) {
-                Some(_) => "choose",
-                None if pending.runs() => "run",
-                None => "continue",
+    /// A key with its label. Some labels depend on what the key does at this moment.
+    fn hint(&self, binding: &Binding) -> String {
+        let Self { scene, context, .. } = *self;
+        let Scene { world, ui, .. } = scene;
+        let label = match binding.intent {
+            Intent::LeaveOut if let Some(label) = hosts::label(world, ui) => {
+                return format!("{} {label}", binding.key_name());
             }
-        }
-        Intent::Act if on_step::act_runs(scene.world, scene.ui) => "run",
-        Intent::Hold if state.held => "continue",
-        // A question may have come up while the engineer was reading.
-        Intent::Close
-            if context == Context::Read
-                && decide::pending_decision(scene.world, scene.ui).is_some() =>
-        {
-            "back to the question"
-        }
-        Intent::Close if matches!(context, Context::Type | Context::Confirm) => "cancel",
-        Intent::Submit => scene
-            .ui
-            .dialog
-            .as_ref()
-            .map_or(binding.label, |dialog| dialog.kind.content().submit_label()),
-        Intent::Retry if shows_only_checks(scene) => "check again",
-        _ => binding.label,
+            Intent::Acknowledge if context == Context::Plan => "accept",
+            Intent::Act if matches!(self.selected, Some(Item::Ask(_))) => "answer",
+            Intent::Run | Intent::Act if context == Context::Plan => "start",
+            Intent::Act if let Some(pending) = scene.decision() => {
+                match decide::first_asked(world.state, pending.model) {
+                    Some(_) => "choose",
+                    None if pending.runs() => "run",
+                    None => "continue",
+                }
+            }
+            Intent::Act if on_step::act_runs(world, ui) => "run",
+            Intent::Hold if world.state.held => "continue",
+            // A question may have come up while the engineer was reading.
+            Intent::Close if context == Context::Read && scene.decision().is_some() => {
+                "back to the question"
+            }
+            Intent::Close if matches!(context, Context::Type | Context::Confirm) => "cancel",
+            Intent::Submit if ui.dialog.is_some() => self.form.submit_label,
+            Intent::Retry
+                if scene
+                    .shown_step()
+                    .is_some_and(|(_, model)| model.actions.is_empty()) =>
+            {
+                "check again"
+            }
+            _ => binding.label,
+        };
+        format!("{} {label}", binding.key_name())
     }
 }

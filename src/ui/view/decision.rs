@@ -2,17 +2,16 @@
 
 use super::{Scene, offers::offers, page};
 use crate::{
+    compose::only_if,
     correct,
     decide::{self, PendingDecision},
-    dialog::DialogKind,
     doc::Doc,
-    groups::add_to_group,
     model::{self, Item},
-    pick, select, text,
-    theme::{Role, Theme},
+    pick,
+    theme::Role,
 };
-use ::text::words;
-use runbook::model::{Confirm, Danger, Decision, HostName, InputKind, LOCAL, StepId};
+use ::text::words::duration;
+use runbook::model::{Confirm, Danger, Decision, InputKind, LOCAL, StepId};
 use session::{Context, State, StepState};
 
 /// Width of pages that are recorded, not drawn.
@@ -20,182 +19,140 @@ pub const RECORD_WIDTH: u16 = 120;
 /// Older findings show their age.
 const MINUTE_MS: u64 = 60_000;
 
-/// How much of a decision's page is shown.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Room {
-    /// Rows of the table.
-    rows: usize,
-    /// Lines of each step's findings.
-    hosts: usize,
-    /// Lines of the explanation.
-    means: usize,
-    /// Entries of a list of answers.
-    entries: usize,
-}
+/// For a part that is not shortened.
+const ALL: usize = usize::MAX;
+/// A shortened list of answers has at least this many entries.
+const ENTRIES_LEAST: usize = 5;
+/// The line mode shows this many.
+const ENTRIES_AS_TEXT: usize = 12;
 
-impl Room {
-    /// For a page that may be long.
-    const ENOUGH: Self = Self {
-        rows: 6,
-        hosts: 7,
-        means: usize::MAX,
-        entries: usize::MAX,
-    };
-    /// For the line mode.
-    const TEXT: Self = Self {
-        entries: 12,
-        ..Self::ENOUGH
-    };
-    /// Tried in this order until the answers are visible.
-    const LESS: [Self; 6] = [
-        Self::ENOUGH,
-        Self {
-            rows: 4,
-            hosts: 3,
-            ..Self::ENOUGH
-        },
-        Self {
-            rows: 3,
-            hosts: 1,
-            ..Self::ENOUGH
-        },
-        Self {
-            rows: 2,
-            hosts: 1,
-            means: 4,
-            ..Self::ENOUGH
-        },
-        Self {
-            rows: 3,
-            hosts: 0,
-            means: 4,
-            ..Self::ENOUGH
-        },
-        Self {
-            rows: 1,
-            hosts: 0,
-            means: 2,
-            ..Self::ENOUGH
-        },
-    ];
-    /// A shortened list has at least this many entries.
-    const ENTRIES_LEAST: usize = 5;
-}
+/// How much of a decision's findings is shown: rows of the table, lines of each step's findings, and lines of the
+/// explanation.
+type Room = (usize, usize, usize);
 
-/// The page of a decision. On a small screen the findings are shortened, so that the answers stay visible; the page
-/// says how to see the rest.
-pub(super) fn page(scene: Scene<'_>, pending: PendingDecision<'_>, width: u16, height: u16) -> Doc {
-    let height = usize::from(height);
-    let mut page = draft(scene, pending, width, Room::ENOUGH);
-    for room in Room::LESS {
+/// For a page that may be long.
+const ENOUGH: Room = (6, 7, ALL);
+/// Tried in this order until the answers are visible.
+const LESS: [Room; 6] = [
+    ENOUGH,
+    (4, 3, ALL),
+    (3, 1, ALL),
+    (2, 1, 4),
+    (3, 0, 4),
+    (1, 0, 2),
+];
+
+/// The page of a decision, in the form of an empty one. On a small screen the findings are shortened, so that the
+/// answers stay visible; the page says how to see the rest.
+pub fn page(scene: Scene<'_>, pending: PendingDecision<'_>, empty: &Doc, height: usize) -> Doc {
+    let mut page = draft(scene, pending, empty, ENOUGH, ALL);
+    for room in LESS {
         if page.len() <= height {
             break;
         }
-        page = draft(
-            scene,
-            pending,
-            width,
-            Room {
-                entries: Room::ENTRIES_LEAST,
-                ..room
-            },
-        );
+        page = draft(scene, pending, empty, room, ENTRIES_LEAST);
         if page.len() < height {
-            let entries = Room::ENTRIES_LEAST + height - page.len();
-            page = draft(scene, pending, width, Room { entries, ..room });
+            page = draft(
+                scene,
+                pending,
+                empty,
+                room,
+                ENTRIES_LEAST + height - page.len(),
+            );
         }
     }
     page
 }
 
-fn draft(scene: Scene<'_>, pending: PendingDecision<'_>, width: u16, room: Room) -> Doc {
-    let state = scene.world.state;
-    let mut doc = Doc::selecting(scene.theme, width, select::selected(scene.world, scene.ui));
-    body(state, pending, &mut doc, room);
+fn draft(
+    scene: Scene<'_>,
+    pending: PendingDecision<'_>,
+    empty: &Doc,
+    room: Room,
+    entries: usize,
+) -> Doc {
+    let (state, PendingDecision { step, model, .. }) = (scene.state(), pending);
+    let mut doc = Doc::selecting(empty.theme, empty.width, empty.selected.clone());
+    body(state, pending, &mut doc, room, entries);
     // While the phrase is being typed, its field says what to do.
-    let typing = scene
-        .ui
-        .dialog
-        .as_ref()
-        .is_some_and(|dialog| matches!(dialog.kind, DialogKind::Run(_)));
-    if let Confirm::Phrase(phrase) = &pending.model.confirm
-        && !typing
+    if let Confirm::Phrase(phrase) = &model.confirm
+        && !scene.ui.asks_to_run()
     {
         doc.gap();
-        let open = state
-            .checklist(pending.model)
-            .filter(|item| !pending.step.ticked.contains(&item.id));
-        match open.count() {
+        match state
+            .checklist(model)
+            .filter(|item| !step.ticked.contains(&item.id))
+            .count()
+        {
             0 => {}
             1 => doc.text(Role::Strong, "First tick the box: space"),
             _ => doc.text(Role::Strong, "First tick every box: space"),
         }
-        let phrase = Context::here(state).show(phrase);
-        doc.labelled("Enter, then type  ", Role::Strong, &phrase);
+        doc.labelled(
+            "Enter, then type  ",
+            Role::Strong,
+            &Context::here(state).show(phrase),
+        );
     }
-    doc.decisive();
-    if let Some(old) = findings_age(scene, pending) {
+    doc.decisive = doc.len();
+    let has_list = model
+        .inputs
+        .iter()
+        .any(|input| matches!(input.kind, InputKind::Pick { .. }));
+    let minutes = step
+        .ready
+        .map_or(0, |ready| scene.world.now.since(ready) / MINUTE_MS);
+    if minutes > 0 && (has_list || pending.has_evidence()) {
+        let age = duration(minutes * MINUTE_MS);
         doc.gap();
         doc.text(
             Role::Dim,
-            &format!("found {old} ago: all ages and numbers are from that time"),
+            &format!("found {age} ago: all ages and numbers are from that time"),
         );
     }
     doc
 }
 
-/// Age of the findings in whole minutes; `None` if they are new or if there are none.
-fn findings_age(scene: Scene<'_>, pending: PendingDecision<'_>) -> Option<String> {
-    let lists = pending
-        .model
-        .inputs
-        .iter()
-        .any(|input| matches!(input.kind, InputKind::Pick { .. }));
-    let open = scene.world.now.since(
-        pending
-            .step
-            .ready
-            .filter(|_| lists || pending.has_evidence())?,
-    );
-    (open >= MINUTE_MS).then(|| words::age(i64::try_from(open / MINUTE_MS * MINUTE_MS).ok()))
-}
-
 /// The question of a step as text of this width: its decision if the runbook has one, else the step itself.
 pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
-    let mut doc = Doc::new(Theme::RECORDED, width);
-    let found = state
-        .step(id)
-        .and_then(|step| Some((step, state.step_model(id)?.1)));
-    match found.and_then(|(step, model)| {
-        Some(PendingDecision {
-            step,
-            model,
-            decision: model.decision.as_ref()?,
-        })
-    }) {
-        Some(pending) if pending.step.reopened.is_none() => {
-            body(state, pending, &mut doc, Room::TEXT);
+    Doc::record(width, |doc| match model::step(state, id) {
+        Some((step, model))
+            if step.reopened.is_none()
+                && let Some(decision) = &model.decision =>
+        {
+            body(
+                state,
+                PendingDecision {
+                    step,
+                    model,
+                    decision,
+                },
+                doc,
+                ENOUGH,
+                ENTRIES_AS_TEXT,
+            );
             // A step without actions asks for work by hand: show the instructions.
-            if pending.model.actions.is_empty() && !pending.model.checklist.is_empty() {
+            if model.actions.is_empty() && !model.checklist.is_empty() {
                 doc.gap();
-                page::by_person(state, &mut doc, pending.model);
+                page::by_person(state, doc, model);
             }
         }
-        _ => page::confirm_body(state, id, &mut doc),
-    }
-    doc.plain()
+        _ => page::confirm_body(state, id, doc),
+    })
 }
 
 fn body(
     state: &State,
-    PendingDecision {
+    pending: PendingDecision<'_>,
+    doc: &mut Doc,
+    (rows, findings, explanation): Room,
+    entries: usize,
+) {
+    let PendingDecision {
         step,
         model,
         decision,
-    }: PendingDecision<'_>,
-    doc: &mut Doc,
-    room: Room,
-) {
+    } = pending;
     let context = Context::here(state);
     let role = if decision.warns || model.danger >= Danger::Destroys {
         Role::Bad
@@ -204,7 +161,7 @@ fn body(
     };
     doc.text(role, context.show(&decision.headline).trim_end());
     if let Some(means) = &decision.means {
-        doc.begin_of(Role::Plain, context.show(means).trim(), room.means);
+        doc.begin_of(context.show(means).trim(), explanation);
     }
     if let Some(costs) = context.known(decision.costs.as_ref()) {
         doc.text(Role::Bad, costs.trim_end());
@@ -213,7 +170,7 @@ fn body(
         doc.text(Role::Bad, &away);
     }
     doc.gap();
-    decision_table(state, decision, room.rows, doc);
+    decision_table(state, decision, rows, doc);
     let widest = decision
         .evidence
         .iter()
@@ -221,30 +178,23 @@ fn body(
         .max()
         .unwrap_or(0);
     for (word, id) in &decision.evidence {
-        evidence(state, doc, &format!("  {word:<widest$}  "), id, room.hosts);
+        if let Some(earlier) = state.step(id) {
+            evidence(doc, format!("  {word:<widest$}  "), earlier, findings);
+        }
     }
     doc.gap();
-    for item in state.checklist(model) {
-        let (mark, role) = if step.ticked.contains(&item.id) {
-            ("[x] ", Role::Good)
-        } else {
-            ("[ ] ", Role::Strong)
-        };
-        doc.put(
-            Some(&Item::Check(item.id.clone())),
-            (mark, role),
-            (context.show(&item.text).trim_end(), Role::Plain),
-        );
-    }
+    page::checklist(state, doc, step, model);
     if let Some((input, offered)) = decide::asked(state, model) {
         doc.text(Role::Dim, &input.title);
-        offers(state, doc, input, &offered, room.entries);
+        offers(state, doc, input, &offered, entries);
         if let Some(earlier) = correct::rests_on(state, decision) {
             let number = format!("{} ", offered.len() + 1);
-            doc.put(
-                Some(&Item::Correct(earlier.id.clone())),
-                (&number, Role::Dim),
-                (text::CORRECT, Role::Plain),
+            doc.item(
+                Item::Correct(earlier.id.clone()),
+                Role::Dim,
+                &number,
+                Role::Plain,
+                "correct a finding",
             );
         }
     }
@@ -262,73 +212,38 @@ pub fn decision_table(state: &State, decision: &Decision, most: usize, doc: &mut
     if entries.is_empty() {
         return;
     }
-    let laid = pick::lay_out(
-        doc.theme(),
-        &entries,
-        &table.show,
-        usize::from(doc.width()).saturating_sub(2),
-    );
-    doc.put(None, (&laid.heading, Role::Dim), ("", Role::Dim));
+    let laid = pick::lay_out(doc.theme, &entries, &table.show, doc.room(2));
+    doc.fact(&laid.heading, "");
     for ((line, fit), cut) in laid.lines.iter().zip(&laid.cut).take(most) {
-        doc.text(if *fit { Role::Plain } else { Role::Bad }, line);
-        for (name, text) in cut.iter().filter(|_| most == usize::MAX) {
-            doc.put(
-                None,
-                (&format!("    {name}  "), Role::Dim),
-                (text, Role::Plain),
-            );
+        doc.text(pick::role(*fit), line);
+        for (name, text) in cut.iter().filter(|_| most == ALL) {
+            doc.fact(&format!("    {name}  "), text);
         }
     }
-    if laid.lines.len() > most {
+    if entries.len() > most {
         doc.text(
             Role::Dim,
-            &format!("  and {} more: e shows all", laid.lines.len() - most),
+            &format!("  and {} more: e shows all", entries.len() - most),
         );
     }
     doc.gap();
 }
 
 /// Adds the findings of an earlier step. Hosts with the same findings share a line.
-fn evidence(state: &State, doc: &mut Doc, word: &str, id: &StepId, most: usize) {
-    let Some(step) = state.step(id) else { return };
-    let lines = found(step);
-    let hosts = lines
-        .iter()
-        .map(|(_, hosts)| hosts.len())
-        .max()
-        .unwrap_or(0);
-    for (at, (report, hosts)) in lines.iter().take(most).enumerate() {
+fn evidence(doc: &mut Doc, mut label: String, step: &StepState, most: usize) {
+    let reports = model::reports(step);
+    for (report, hosts) in reports.iter().take(most) {
         let named = hosts.iter().any(|host| host.as_str() != LOCAL);
-        let host = if named {
-            format!("{}  ", model::names(hosts))
-        } else {
-            String::new()
-        };
-        let word = if at == 0 {
-            word.to_owned()
-        } else {
-            " ".repeat(word.chars().count())
-        };
-        doc.put(
-            None,
-            (&word, Role::Dim),
-            (&format!("{host}{report}"), Role::Plain),
+        doc.fact(
+            &label,
+            &(only_if(named, model::names(hosts) + "  ") + report),
         );
+        label = " ".repeat(label.chars().count());
     }
-    let more = lines.len() > most || hosts == 0 && !step.rows.is_empty();
-    match more {
-        true if most == 0 => doc.put(None, (word, Role::Dim), ("e shows it", Role::Dim)),
-        true => doc.text(Role::Dim, "  and more: e shows all"),
-        false => {}
-    }
-}
-
-fn found(step: &StepState) -> Vec<(&str, Vec<&HostName>)> {
-    let mut lines = Vec::new();
-    for row in &step.rows {
-        if let Some(report) = row.report.as_deref() {
-            add_to_group(&mut lines, report, &row.host);
+    if reports.len() > most || reports.is_empty() && !step.rows.is_empty() {
+        match most {
+            0 => doc.labelled(&label, Role::Dim, "e shows it"),
+            _ => doc.text(Role::Dim, "  and more: e shows all"),
         }
     }
-    lines
 }

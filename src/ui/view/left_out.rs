@@ -1,55 +1,38 @@
 //! Shows the repairs for excluded hosts, and which of these hosts are back.
 
-use super::Scene;
 use crate::{doc::Doc, theme::Role};
-use session::{LeftOut, OpenEnd, State};
+use session::State;
 
-/// The work on hosts that answer again, and on those that do not.
-pub(super) fn open_ends(state: &State) -> (Vec<OpenEnd>, Vec<OpenEnd>) {
-    state.open_ends().into_iter().partition(|end| {
-        let left_out = state.is_left_out(&end.host);
-        left_out.is_some_and(LeftOut::answers_again)
-    })
-}
-
-pub(super) fn tell(scene: Scene<'_>, doc: &mut Doc, ends: &[OpenEnd]) {
-    for end in ends {
-        let back = scene
-            .world
-            .state
-            .is_left_out(&end.host)
-            .filter(|one| one.answers_again());
-        let when = match back.and_then(|one| one.back.as_ref()) {
-            Some((_, seen)) => format!("{} IS BACK: {seen}. Do this now", end.host),
-            None => format!(
-                "WHEN {} RETURNS (excluded: {}), do this",
-                end.host, end.reason
-            ),
-        };
-        doc.text(Role::Bad, &format!("{when}, then press x:"));
-        for (at, todo) in end.todo.iter().enumerate() {
-            doc.put(
-                None,
-                (&format!("  {} ", at + 1), Role::Bad),
-                (todo, Role::Plain),
-            );
+/// Adds the work on the hosts that answer again, or on those that do not. Returns whether there is any.
+pub fn repairs(state: &State, doc: &mut Doc, are_back: bool) -> bool {
+    let before = doc.len();
+    for end in state.open_ends() {
+        let host = &end.host;
+        let back = state.is_left_out(host).filter(|one| one.answers_again());
+        if back.is_some() != are_back {
+            continue;
         }
-        if let Some(directory) = scene
-            .world
-            .state
-            .inventory()
-            .practice_directory()
-            .filter(|_| back.is_none())
-        {
+        doc.text(
+            Role::Bad,
+            &match back.and_then(|one| one.back.as_ref()) {
+                Some((_, seen)) => format!("{host} IS BACK: {seen}. Do this now, then press x:"),
+                None => format!(
+                    "WHEN {host} RETURNS (excluded: {}), do this, then press x:",
+                    end.reason
+                ),
+            },
+        );
+        for (number, todo) in (1..).zip(&end.todo) {
+            doc.marked(Role::Bad, &format!("  {number} "), Role::Plain, todo);
+        }
+        if !are_back && let Some(directory) = state.inventory().practice_directory() {
             doc.text(Role::Dim, "  Practice: switch it on from another terminal:");
             doc.text(
                 Role::Plain,
-                &format!(
-                    "  firstlight practice machine on {} --dir {directory}",
-                    end.host
-                ),
+                &format!("  firstlight practice machine on {host} --dir {directory}"),
             );
         }
         doc.gap();
     }
+    doc.len() > before
 }

@@ -21,8 +21,8 @@ mod tree;
 
 pub use decision::{RECORD_WIDTH, decision_table, question_text};
 pub use offers::offers_text;
-pub use output::rule;
-pub use page::{answer_text, confirm_body, page_text, row_text, run_page};
+
+pub use page::{answer_text, by_hand_commands, confirm_body, page_text, row_text};
 pub use progress::waited_for;
-pub use screen::{Info, Scene, beside_marks, clear, draw, more_marks};
+pub use screen::{Info, Scene, draw};
 pub use spoken::{cluster_text, evidence_text, lists_text};

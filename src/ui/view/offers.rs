@@ -2,10 +2,11 @@
 //! one, so that the rest of the page stays visible.
 
 use crate::{
+    compose::only_if,
     decide::{self, Offer},
-    doc::Doc,
+    doc::{Doc, centred},
     pick,
-    theme::{Role, Theme},
+    theme::Role,
 };
 use runbook::model::{Input, InputKind};
 use session::{Context, State};
@@ -18,14 +19,14 @@ const VALUE_WIDEST: usize = 24;
 
 /// The answers as text of this width, with at most this many entries.
 pub fn offers_text(state: &State, input: &Input, width: u16, most: usize) -> String {
-    let mut doc = Doc::new(Theme::RECORDED, width);
-    offers(state, &mut doc, input, &decide::offers(state, input), most);
-    doc.plain()
+    Doc::record(width, |doc| {
+        offers(state, doc, input, &decide::offers(state, input), most);
+    })
 }
 
-pub(super) fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], most: usize) {
+pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], most: usize) {
     if let InputKind::Pick { show, .. } = &input.kind {
-        return listed(state, doc, (input, show), offered, most);
+        return listed(state, doc, input, show, offered, most);
     }
     let widest = offered
         .iter()
@@ -33,32 +34,24 @@ pub(super) fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Off
         .max()
         .unwrap_or(0)
         .min(VALUE_WIDEST);
-    for (at, offer) in offered.iter().enumerate() {
-        let advised = if offer.advised { "  (recommended)" } else { "" };
+    for (number, offer) in (1..).zip(offered) {
+        let shown = &offer.shown;
+        let advised = only_if(offer.advised, "  (recommended)");
         let means = offer.means.as_ref().map_or("", |means| means.trim_end());
         let role = if offer.advised {
             Role::Strong
         } else {
             Role::Plain
         };
-        let blanks = " ".repeat(widest.saturating_sub(offer.shown.width()));
-        // A longer answer has its meaning below it.
-        let (label, text) = if offer.shown.width() > VALUE_WIDEST {
-            (
-                format!("{} ", at + 1),
-                format!("{}  {means}{advised}", offer.shown),
-            )
-        } else {
-            (
-                format!("{} {}{blanks}  ", at + 1, offer.shown),
+        let (label, text) = match widest.checked_sub(shown.width()) {
+            Some(blanks) => (
+                format!("{number} {shown}{:blanks$}  ", ""),
                 format!("{means}{advised}"),
-            )
+            ),
+            // A longer answer has its meaning below it.
+            None => (format!("{number} "), format!("{shown}  {means}{advised}")),
         };
-        doc.put(
-            Some(&offer.item(input)),
-            (&label, role),
-            (text.trim_end(), role),
-        );
+        doc.item(offer.item(input), role, &label, role, text.trim_end());
     }
 }
 
@@ -66,25 +59,18 @@ pub(super) fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Off
 fn listed(
     state: &State,
     doc: &mut Doc,
-    (input, show): (&Input, &[String]),
+    input: &Input,
+    show: &[String],
     offered: &[Offer],
     most: usize,
 ) {
     let entries = Context::here(state).choices(input);
-    let laid = pick::lay_out(
-        doc.theme(),
-        &entries,
-        show,
-        usize::from(doc.width()).saturating_sub(5),
-    );
+    let laid = pick::lay_out(doc.theme, &entries, show, doc.room(5));
     let selected = offered
         .iter()
-        .position(|offer| doc.is_selected(&offer.item(input)));
-    let from = selected
-        .unwrap_or(0)
-        .saturating_sub(most / 2)
-        .min(offered.len().saturating_sub(most));
-    doc.put(None, ("   ", Role::Dim), (&laid.heading, Role::Dim));
+        .position(|offer| doc.selected == Some(offer.item(input)));
+    let from = centred(selected.unwrap_or(0), most, offered.len());
+    doc.labelled("   ", Role::Dim, &laid.heading);
     for (at, (offer, (line, fit))) in offered
         .iter()
         .zip(&laid.lines)
@@ -92,11 +78,12 @@ fn listed(
         .skip(from)
         .take(most)
     {
-        let number = format!("{:<3}", at + 1);
-        doc.put(
-            Some(&offer.item(input)),
-            (&number, Role::Dim),
-            (line, if *fit { Role::Plain } else { Role::Bad }),
+        doc.item(
+            offer.item(input),
+            Role::Dim,
+            &format!("{:<3}", at + 1),
+            pick::role(*fit),
+            line,
         );
     }
     if offered.len() > most {
@@ -112,10 +99,10 @@ fn listed(
     }
     if let Some(entry) = selected.and_then(|at| entries.get(at)) {
         for (line, role) in pick::details(entry, show, &laid.short)
-            .into_iter()
+            .iter()
             .take(DETAILS_MAX)
         {
-            doc.put(None, ("   ", Role::Dim), (&line, role));
+            doc.labelled("   ", *role, line);
         }
     }
 }

@@ -5,456 +5,352 @@ use std::collections::BTreeSet;
 
 use super::{Scene, left_out, now};
 use crate::{
+    compose::{Joined, grouped, non_empty, only_if, unique},
     doc::Doc,
-    groups::add_to_group,
-    model,
-    theme::{Role, finding_role},
+    model::{self, DONE, ms_between},
+    report::{
+        by_owner,
+        status::{ClusterStatus, Remains, Status, StepLoss, Summary},
+    },
+    theme::Role,
 };
 use ::text::words::{capitalized, duration};
-use runbook::{
-    model::{Danger, HostName},
-    plan,
-};
-use session::{
-    Closing, Finding, Life, Serves, Service, State, StepStatus, UndoStatus, kept_aside,
-    kept_copies, to_come,
-};
+use runbook::{model::Danger, plan};
+use session::{Closing, Finding, Life, Serves, Service, State, StepStatus, UndoStatus};
 
-pub(super) fn page(scene: Scene<'_>, width: u16) -> Doc {
-    let state = scene.world.state;
-    let mut doc = Doc::selecting(scene.theme, width, None);
-    let Life::Ended { outcome, at, why } = &state.life else {
-        return doc;
-    };
-    let service = state.service();
-    if let Some(service) = &service {
-        serves(scene, &mut doc, service);
+pub fn page(scene: Scene<'_>, doc: &mut Doc) {
+    let (state, now) = (scene.state(), scene.world.now);
+    let status = Status::of(state, now);
+    let summary = &status.summary;
+    if let Some(service) = &summary.service {
+        headline(doc, service);
     }
-    let (back, gone) = left_out::open_ends(state);
-    left_out::tell(scene, &mut doc, &back);
-    let down = service
-        .as_ref()
-        .filter(|service| service.serves != Serves::Yes);
-    // The first lines already say whether the cluster is up.
-    let besides = service
-        .as_ref()
-        .and_then(|service| service.besides(outcome));
-    let (ended, goes_on) = crate::report::apart(state, besides.unwrap_or(outcome));
+    left_out::repairs(state, doc, true);
     doc.text(
         Role::Strong,
-        &format!("The session is over. {}", capitalized(&ended)),
+        &format!("The session is over. {}", capitalized(&summary.ending)),
     );
-    if let Some(goes_on) = goes_on {
-        doc.put(None, ("watch    ", Role::Warn), (&goes_on, Role::Warn));
+    if let Some(watch) = &summary.watch {
+        doc.warning("watch    ", watch);
     }
-    now::found_out(state, &mut doc);
-    if let Some(stays) =
-        crate::report::stays(state).filter(|stays| why.is_some() && !outcome.contains(stays))
-    {
-        doc.put(
-            None,
-            ("stays    ", Role::Bad),
-            (&format!("{stays}; this cannot be undone"), Role::Warn),
-        );
-    }
-    // After a completed session the first diagnosis is out of date, and no other restore is needed.
-    if down.is_some() && why.is_some() {
-        let found = crate::report::found(state);
-        if !found.is_empty() {
-            doc.put(None, ("found    ", Role::Bad), (&found, Role::Strong));
-        }
-        next(state, &mut doc);
-    }
-    if down.is_some() && why.is_none() {
+    now::found_out(state, doc);
+    let is_early = matches!(state.life, Life::Ended { why: Some(_), .. });
+    if is_early {
+        ended_early(summary, doc);
+    } else if summary.next.is_some() {
+        // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
+        // cluster ends with the wizard.
         let opened = &state.session.opened;
-        // A practice cluster ends with the wizard.
         let then = format!(
             ", then check the cluster: firstlight doctor {}",
             opened.inventory_name
         );
-        let next = format!(
-            "fix this{}",
-            if opened.inventory.practice { "" } else { &then }
-        );
-        doc.put(None, ("next     ", Role::Bad), (&next, Role::Strong));
-    }
-    let comes_later = clocks(scene, &mut doc);
-    if why.is_some() && service.is_none() {
-        last_seen(state, &mut doc);
-    }
-    lost(scene, &mut doc);
-    let create = crate::report::to_create(state).join(", ");
-    if !create.is_empty() {
-        let say = format!("{create}: not in the backup; someone has to create it again");
-        doc.put(None, ("gone     ", Role::Dim), (&say, Role::Warn));
-    }
-    let told = crate::report::by_owner(&crate::report::to_tell(state));
-    if !told.is_empty() {
-        let then = if comes_later {
-            ": these tasks WILL BE KILLED"
-        } else {
-            ""
-        };
-        doc.put(
-            None,
-            ("to tell  ", Role::Dim),
-            (&format!("{told}{then}"), Role::Warn),
+        doc.marked(
+            Role::Bad,
+            "next     ",
+            Role::Strong,
+            &format!("fix this{}", only_if(!opened.inventory.practice, then)),
         );
     }
-    let spared = crate::report::by_owner(&crate::report::spared(state));
-    if !spared.is_empty() {
-        let say = format!("{spared}: these tasks will not be killed after all");
-        doc.put(None, ("to tell  ", Role::Dim), (&say, Role::Warn));
+    for clock in &summary.coming {
+        let say = format!(
+            "{} in {}",
+            clock.title,
+            duration(ms_between(now.utc_ms, clock.at_ms))
+        );
+        match &clock.means {
+            // The runbook's own text needs no colour.
+            Some(means) => doc.marked(
+                Role::Plain,
+                "to come  ",
+                Role::Plain,
+                &format!("{say}: {means}"),
+            ),
+            None => doc.warning("to come  ", &say),
+        }
     }
-    left_out::tell(scene, &mut doc, &gone);
-    still_changed(scene, &mut doc);
-    kept(state, &mut doc);
-    copied(state, &mut doc);
-    let outage = state
-        .outage()
-        .and_then(|(service, from, to)| Some((service, to?.since(from))));
-    let outage = outage.map_or_else(String::new, |(service, down)| {
-        format!("; {service} was stopped for {}", duration(down))
-    });
-    doc.labelled(
-        "took     ",
-        Role::Plain,
-        &format!("{}{outage}", duration(at.since(state.session.at))),
-    );
+    if is_early && summary.service.is_none() {
+        last_seen(state, doc);
+    }
+    losses(&status, doc);
+    left_out::repairs(state, doc, false);
+    still_changed(state, &status, doc);
+    directories(&status.remains, doc);
+    let mut took = duration(summary.took_ms);
+    if let Some((service, from, Some(to))) = state.outage() {
+        took = format!(
+            "{took}; {service} was stopped for {}",
+            duration(to.since(from))
+        );
+    }
+    doc.fact("took     ", &took);
     if let Some(report) = &scene.info.report {
-        doc.labelled("report   ", Role::Plain, report);
+        doc.fact("report   ", report);
     }
-    down.iter()
-        .for_each(|service| looks(scene, &mut doc, service));
-    not_done(scene, &mut doc);
+    if let Some(service) = &summary.service
+        && !service.is_up()
+    {
+        checks(doc, &service.checks);
+    }
+    // The report says why the other steps did not run.
+    for (step, model) in model::steps(state) {
+        if let StepStatus::Closed(Closing::Skipped { reason }) = &step.status {
+            let say = format!(
+                "step {} \u{201c}{}\u{201d}: {reason}",
+                model::number(state, &step.id),
+                model.title
+            );
+            doc.marked(Role::Warn, "skipped  ", Role::Plain, &say);
+        }
+    }
     for over in &state.overrides {
         let step = model::number(state, &over.step);
         let say = format!(
             "step {step}, {}: {}: {} (found: {})",
             over.host, over.gate, over.reason, over.seen
         );
-        doc.put(None, ("override ", Role::Warn), (&say, Role::Plain));
+        doc.marked(Role::Warn, "override ", Role::Plain, &say);
     }
     for note in &state.notes {
-        doc.labelled("note     ", Role::Plain, &note.text);
+        doc.fact("note     ", &note.text);
     }
-    doc
 }
 
-/// Lists the next steps, with each command on its own line.
-fn next(state: &State, doc: &mut Doc) {
-    let next = crate::report::next(state);
-    doc.put(
-        None,
-        ("next     ", Role::Bad),
-        (&format!("{}:", next.say), Role::Strong),
+/// Adds whether the cluster is up.
+fn headline(doc: &mut Doc, service: &ClusterStatus) {
+    let checks = &service.checks;
+    let (mark, role) = match checks.serves {
+        Serves::Yes => doc.theme.finding(Finding::Holds),
+        Serves::No => doc.theme.finding(Finding::Fails),
+        Serves::Unknown if !checks.is_seen_to_serve() => doc.theme.finding(Finding::Unknown),
+        Serves::InPart | Serves::Unknown => ('!', Role::Warn),
+    };
+    doc.marked(role, &format!("{mark} "), role, &service.headline);
+    // One line is enough if all checks passed.
+    let seen = if service.is_up() {
+        unique(service.seen_overall()).joined("; ")
+    } else {
+        checks.reasons()
+    };
+    doc.fact("  ", &seen);
+    doc.gap();
+}
+
+/// Adds what stays of a session that ended early, and the next commands if the cluster is down.
+fn ended_early(summary: &Summary, doc: &mut Doc) {
+    if let Some(stays) = &summary.permanent
+        && !summary.outcome.contains(stays)
+    {
+        doc.marked(
+            Role::Bad,
+            "stays    ",
+            Role::Warn,
+            &format!("{stays}; this cannot be undone"),
+        );
+    }
+    let Some(next) = &summary.next else { return };
+    if let Some(found) = non_empty(&summary.diagnosis) {
+        doc.marked(Role::Bad, "found    ", Role::Strong, found);
+    }
+    doc.marked(
+        Role::Bad,
+        "next     ",
+        Role::Strong,
+        &format!("{}:", next.say),
     );
     for command in &next.commands {
-        doc.put(None, ("         ", Role::Dim), (command, Role::Strong));
+        doc.labelled("         ", Role::Strong, command);
     }
-    let is_again = next.commands.contains(&crate::report::start_again(state));
-    if let Some(place) = crate::report::start_again_where(state).filter(|_| is_again) {
-        doc.put(None, ("         ", Role::Dim), (&place, Role::Dim));
+    if let Some(place) = &next.place {
+        doc.labelled("         ", Role::Dim, place);
     }
 }
 
-/// Adds the events that are still to come; true if there are any.
-fn clocks(scene: Scene<'_>, doc: &mut Doc) -> bool {
-    let clocks = to_come(scene.world.state, scene.world.now);
-    for clock in &clocks {
-        let left = duration(
-            u64::try_from(clock.at_ms.saturating_sub(scene.world.now.utc_ms)).unwrap_or_default(),
-        );
-        // The runbook's own text needs no colour.
-        let (means, role) = match &clock.means {
-            Some(means) => (format!(": {means}"), Role::Plain),
-            None => (String::new(), Role::Warn),
-        };
-        doc.put(
-            None,
-            ("to come  ", role),
-            (&format!("{} in {left}{means}", clock.title), role),
-        );
-    }
-    !clocks.is_empty()
-}
-
-/// Whether the cluster is up.
-fn serves(scene: Scene<'_>, doc: &mut Doc, service: &Service) {
-    let finding = match service.serves {
-        Serves::Yes => Finding::Holds,
-        Serves::No => Finding::Fails,
-        Serves::InPart | Serves::Unknown => Finding::Unknown,
-    };
-    let in_part = service.serves == Serves::InPart || service.is_seen_to_serve();
-    let mark = if finding == Finding::Unknown && in_part {
-        '!'
-    } else {
-        scene.theme.finding_symbol(finding)
-    };
-    doc.put(
-        None,
-        (&format!("{mark} "), finding_role(finding)),
-        (&service.headline(), finding_role(finding)),
-    );
-    if service.serves == Serves::Yes {
-        // One line is enough if all checks passed.
-        let mut seen: Vec<&str> = Vec::new();
-        for look in service.looks.iter().filter(|look| look.host.is_none()) {
-            if !seen.contains(&look.seen.as_str()) {
-                seen.push(&look.seen);
-            }
-        }
-        doc.labelled("  ", Role::Plain, &seen.join("; "));
-    } else {
-        doc.labelled("  ", Role::Plain, &service.reasons());
-    }
+/// Adds the result of each check; hosts with the same result share a line.
+fn checks(doc: &mut Doc, service: &Service) {
     doc.gap();
-}
-
-/// The result of each check; hosts with the same result share a line.
-fn looks(scene: Scene<'_>, doc: &mut Doc, service: &Service) {
-    doc.gap();
-    let mut said: Vec<(&str, Finding)> = Vec::new();
+    let mut said = Vec::new();
     for look in &service.looks {
-        let mut same: Vec<&HostName> = Vec::new();
-        if look.finding != Finding::Unknown {
-            let looks = service.looks.iter();
-            let alike =
-                looks.filter(|other| (&other.say, other.finding) == (&look.say, look.finding));
-            same.extend(alike.filter_map(|other| other.host.as_ref()));
-        }
-        let say = match &look.host {
-            Some(_) if said.contains(&(look.say.as_str(), look.finding)) && same.len() > 1 => {
-                continue;
-            }
-            Some(_) if look.finding == Finding::Holds => {
-                format!("{}: {}", model::names(&same), look.say)
-            }
-            Some(_) if same.len() > 1 => format!("{}: {}: failed", model::names(&same), look.say),
-            Some(host) => format!("{host}: {}: {}", look.say, look.seen),
-            None => format!("{}: {}", look.say, look.seen),
+        let (say, seen, finding) = (&look.say, &look.seen, look.finding);
+        let alike = service.looks.iter().filter(|other| {
+            other.say == *say && other.finding == finding && finding != Finding::Unknown
+        });
+        let same: Vec<_> = alike.filter_map(|other| other.host.as_ref()).collect();
+        let line = match &look.host {
+            None => format!("{say}: {seen}"),
+            _ if same.len() > 1 && said.contains(&(say, finding)) => continue,
+            _ if finding == Finding::Holds => format!("{}: {say}", model::names(&same)),
+            _ if same.len() > 1 => format!("{}: {say}: failed", model::names(&same)),
+            Some(host) => format!("{host}: {say}: {seen}"),
         };
-        said.push((&look.say, look.finding));
-        let symbol = format!("  {} ", scene.theme.finding_symbol(look.finding));
-        doc.put(
-            None,
-            (&symbol, finding_role(look.finding)),
-            (&say, Role::Plain),
-        );
+        said.push((say, finding));
+        doc.finding("  ", finding, &line);
     }
     doc.gap();
 }
 
-/// Shows the last results of the cleanup, for a session that ended early.
+/// Adds the last results of the cleanup, for a session that ended early.
 fn last_seen(state: &State, doc: &mut Doc) {
-    let checked = state.steps.iter().rev().find(|step| {
-        step.status == StepStatus::Closed(Closing::Done)
+    let checked = state.steps.iter().rfind(|step| {
+        step.status == DONE
             && state.step_model(&step.id).is_some_and(|(phase, model)| {
                 phase.always && model.danger == Danger::Reads && !model.actions.is_empty()
             })
     });
-    let rows = checked.into_iter().flat_map(|step| &step.rows);
-    for seen in rows.filter_map(|row| row.report.as_ref()) {
-        doc.put(None, ("now      ", Role::Dim), (seen, Role::Strong));
+    for seen in checked
+        .iter()
+        .flat_map(|step| &step.rows)
+        .filter_map(|row| row.report.as_ref())
+    {
+        doc.labelled("now      ", Role::Strong, seen);
     }
 }
 
-/// Directories that the session renamed and that stay: one by its path, more of them by their hosts.
-fn kept(state: &State, doc: &mut Doc) {
-    let aside = kept_aside(state);
-    let say = match aside.as_slice() {
-        [] => return,
-        [(host, path)] => format!("{path} on {host}, renamed by this session"),
+/// Adds the directories that stay.
+fn directories(remains: &Remains, doc: &mut Doc) {
+    match remains.kept_aside.as_slice() {
+        [] => {}
+        [(host, path)] => doc.fact(
+            "kept     ",
+            &format!("{path} on {host}, renamed by this session"),
+        ),
         several => {
-            let hosts: BTreeSet<&HostName> = several.iter().map(|(host, _)| host).collect();
-            let hosts = model::names(&hosts.into_iter().collect::<Vec<_>>());
-            format!(
-                "{} renamed directories on {hosts}; the report lists them",
-                several.len()
-            )
-        }
-    };
-    doc.labelled("kept     ", Role::Plain, &say);
-}
-
-/// The copies that were made before a start could damage the originals. Hosts with the same path share a line.
-fn copied(state: &State, doc: &mut Doc) {
-    let mut copies = Vec::new();
-    for (host, path) in kept_copies(state) {
-        add_to_group(&mut copies, path, host);
-    }
-    for (path, hosts) in copies {
-        let hosts = model::names(&hosts);
-        doc.labelled("copied   ", Role::Plain, &format!("{path} on {hosts}"));
-    }
-}
-
-/// Shows the losses that the steps reported.
-fn lost(scene: Scene<'_>, doc: &mut Doc) {
-    let state = scene.world.state;
-    let mut told_of = false;
-    for (_, step) in state.runbook().steps() {
-        let done = state
-            .step(&step.id)
-            .is_some_and(|step| step.status == StepStatus::Closed(Closing::Done));
-        let found: Vec<_> = step
-            .registers()
-            .filter_map(|register| state.outputs.get(register))
-            .flat_map(|hosts| hosts.values())
-            .collect();
-        for words in found
-            .iter()
-            .filter_map(|found| found.get("lost")?.as_str())
-            .filter(|words| !words.is_empty())
-        {
-            doc.put(None, ("lost     ", Role::Dim), (words, Role::Warn));
-            told_of = true;
-        }
-        let told = found.iter().find(|found| found.get("lost_text").is_some());
-        // Two checks of one step may report the same.
-        let all: Vec<_> = found
-            .iter()
-            .filter_map(|found| found.get("lost")?.as_array())
-            .collect();
-        let ids: BTreeSet<&str> = all
-            .iter()
-            .flat_map(|ids| ids.iter().filter_map(serde_json::Value::as_str))
-            .collect();
-        told_of |= !all.is_empty();
-        if !all.is_empty() && !done {
-            let say = format!("unknown: \u{201c}{}\u{201d} was not completed", step.title);
-            doc.put(None, ("lost     ", Role::Dim), (&say, Role::Warn));
-        } else if let Some(told) = told.filter(|_| !ids.is_empty()) {
-            let back = crate::report::back(told)
-                .map(|back| format!("; {back}"))
-                .unwrap_or_default();
-            doc.put(
-                None,
-                ("lost     ", Role::Dim),
-                (&format!("{}{back}", crate::report::gone(told)), Role::Warn),
-            );
-        } else if !all.is_empty() {
-            let role = if ids.is_empty() {
-                Role::Good
-            } else {
-                Role::Warn
-            };
-            let more = if ids.is_empty() {
-                ""
-            } else {
-                "; the report lists them"
-            };
-            let count = if ids.is_empty() {
-                "nothing".to_owned()
-            } else {
-                ids.len().to_string()
-            };
-            doc.put(
-                None,
-                ("lost     ", Role::Dim),
-                (&format!("{count} ({}){more}", step.title), role),
+            let hosts: BTreeSet<_> = several.iter().map(|(host, _)| host).collect();
+            let hosts = model::names(&Vec::from_iter(hosts));
+            doc.fact(
+                "kept     ",
+                &format!(
+                    "{} renamed directories on {hosts}; the report lists them",
+                    several.len()
+                ),
             );
         }
     }
-    if let Some(step) = state.past_return().filter(|_| !told_of) {
-        let say = format!(
-            "unknown: nobody has checked since \u{201c}{}\u{201d}; the report has the prediction",
-            step.title
-        );
-        doc.put(None, ("lost     ", Role::Dim), (&say, Role::Warn));
-    } else if !told_of && state.outage().is_some() {
-        doc.labelled("lost     ", Role::Plain, "no check found a loss");
+    // The copies that were made before a start could damage the originals.
+    for (path, hosts) in grouped(remains.copied.iter().map(|(host, path)| (path, host))) {
+        doc.fact("copied   ", &format!("{path} on {}", model::names(&hosts)));
     }
 }
 
-fn still_changed(scene: Scene<'_>, doc: &mut Doc) {
-    let mut open = scene.world.state.still_changed().peekable();
-    let mut left = scene.world.state.left_as_found().peekable();
-    if left.peek().is_some() {
-        doc.text(
-            Role::Bad,
-            "NOT UNDONE, because someone else put something in its place",
-        );
-        for entry in left {
-            let seen = if let UndoStatus::Left { seen, .. } = &entry.status {
-                seen.as_str()
-            } else {
-                ""
-            };
-            doc.put(
-                None,
-                ("  - ", Role::Bad),
-                (&format!("{}: {seen}", entry.host), Role::Plain),
-            );
+/// Adds what was lost, and whom to tell.
+fn losses(
+    Status {
+        summary, losses, ..
+    }: &Status,
+    doc: &mut Doc,
+) {
+    const LOST: &str = "lost     ";
+    for (step, loss) in &losses.by_step {
+        let (role, say) = match loss {
+            StepLoss::Described(words) => (Role::Warn, words.clone()),
+            StepLoss::Counted(0) => (Role::Good, format!("nothing ({step})")),
+            StepLoss::Counted(count) => (
+                Role::Warn,
+                format!("{count} ({step}); the report lists them"),
+            ),
+            StepLoss::Unknown => (
+                Role::Warn,
+                format!("unknown: \u{201c}{step}\u{201d} was not completed"),
+            ),
+        };
+        doc.labelled(LOST, role, &say);
+    }
+    if losses.by_step.is_empty() {
+        if let Some(step) = &summary.no_way_back {
+            doc.labelled(LOST, Role::Warn, &format!("unknown: nobody has checked since \u{201c}{step}\u{201d}; the report has the prediction"));
+        } else if summary.outage.is_some() {
+            doc.fact(LOST, "no check found a loss");
         }
+    }
+    for (label, who, what) in [
+        (
+            "gone     ",
+            &losses.to_create,
+            ": not in the backup; someone has to create it again",
+        ),
+        (
+            "to tell  ",
+            &by_owner(&losses.to_tell),
+            only_if(!summary.coming.is_empty(), ": these tasks WILL BE KILLED"),
+        ),
+        (
+            "to tell  ",
+            &by_owner(&losses.spared),
+            ": these tasks will not be killed after all",
+        ),
+    ] {
+        if !who.is_empty() {
+            doc.labelled(label, Role::Warn, &format!("{who}{what}"));
+        }
+    }
+}
+
+fn still_changed(
+    state: &State,
+    Status {
+        summary, remains, ..
+    }: &Status,
+    doc: &mut Doc,
+) {
+    let open = state.still_changed().map(|entry| {
+        format!(
+            "{}, step {}; to undo it: {}",
+            entry.host,
+            model::number(state, &entry.step),
+            plan::describe(&entry.kind)
+        )
+    });
+    let open: Vec<_> = open.collect();
+    let left = state
+        .left_as_found()
+        .filter_map(|entry| match &entry.status {
+            UndoStatus::Left { seen, .. } => Some(format!("{}: {seen}", entry.host)),
+            _ => None,
+        });
+    if problems(
+        doc,
+        "NOT UNDONE, because someone else put something in its place",
+        &left.collect::<Vec<_>>(),
+    ) {
         doc.gap();
-        if open.peek().is_none() {
+        if open.is_empty() {
             return;
         }
     }
-    if let Some(step) = scene.world.state.left_stopped() {
-        let say = format!(
-            "the services that \u{201c}{}\u{201d} stopped are still stopped",
-            step.title
+    if let Some(step) = &remains.left_stopped {
+        doc.marked(
+            Role::Bad,
+            "stopped  ",
+            Role::Strong,
+            &format!("the services that \u{201c}{step}\u{201d} stopped are still stopped"),
         );
-        doc.put(None, ("stopped  ", Role::Bad), (&say, Role::Strong));
     }
-    let held = scene.world.state.stays_held();
-    if !held.is_empty() {
-        let say = format!(
-            "{}: the service cannot start until the next session unblocks it; to do that by hand, read the .held file next to its log",
-            model::names(&held)
-        );
-        doc.put(None, ("blocked  ", Role::Bad), (&say, Role::Strong));
+    if !summary.held_down.is_empty() {
+        let say = model::names(&summary.held_down)
+            + ": the service cannot start until the next session unblocks it; to do that by hand, read the .held file next to its log";
+        doc.marked(Role::Bad, "blocked  ", Role::Strong, &say);
     }
-    let stays = scene.world.state.stays();
-    if !stays.is_empty() {
-        doc.text(Role::Bad, "STILL IN PLACE, not undone by Firstlight");
-        stays.iter().for_each(|stays| {
-            doc.put(None, ("  - ", Role::Bad), (&stays.to_string(), Role::Plain));
-        });
+    let stays = problems(
+        doc,
+        "STILL IN PLACE, not undone by Firstlight",
+        &remains.stays,
+    );
+    if problems(doc, "STILL CHANGED on the cluster", &open) {
+        doc.gap();
+    } else if stays || remains.left_stopped.is_some() {
+        doc.labelled("changed  ", Role::Good, "nothing else is left to undo");
+    } else {
+        doc.labelled("changed  ", Role::Good, "nothing is left to undo");
     }
-    if open.peek().is_none() {
-        let say = match scene.world.state.left_stopped() {
-            None if stays.is_empty() => "nothing is left to undo",
-            Some(_) | None => "nothing else is left to undo",
-        };
-        doc.put(None, ("changed  ", Role::Dim), (say, Role::Good));
-        return;
-    }
-    doc.text(Role::Bad, "STILL CHANGED on the cluster");
-    for entry in open {
-        let step = model::number(scene.world.state, &entry.step);
-        let say = format!(
-            "{}, step {step}; to undo it: {}",
-            entry.host,
-            plan::describe(&entry.kind)
-        );
-        doc.put(None, ("  - ", Role::Bad), (&say, Role::Plain));
-    }
-    doc.gap();
 }
 
-fn not_done(scene: Scene<'_>, doc: &mut Doc) {
-    let state = scene.world.state;
-    for step in &state.steps {
-        match &step.status {
-            StepStatus::Closed(Closing::Skipped { reason }) => {
-                let title = state
-                    .step_model(&step.id)
-                    .map_or("", |(_, model)| model.title.as_str());
-                let say = format!(
-                    "step {} \u{201c}{title}\u{201d}: {reason}",
-                    model::number(state, &step.id)
-                );
-                doc.put(None, ("skipped  ", Role::Warn), (&say, Role::Plain));
-            }
-            // The report says why the others did not run.
-            StepStatus::Closed(Closing::Done | Closing::NotNeeded { .. })
-            | StepStatus::Locked
-            | StepStatus::Ready
-            | StepStatus::Active => {}
-        }
+/// Adds a list with its heading, unless it is empty. Returns whether it did.
+fn problems(doc: &mut Doc, heading: &str, list: &[String]) -> bool {
+    if !list.is_empty() {
+        doc.text(Role::Bad, heading);
     }
+    for problem in list {
+        doc.marked(Role::Bad, "  - ", Role::Plain, problem);
+    }
+    !list.is_empty()
 }

@@ -3,147 +3,141 @@
 use super::Scene;
 use crate::{
     back::failed_choice,
+    compose::{only_if, prefixed},
     doc::Doc,
-    evidence_files,
-    model::{self, Item, ago},
-    select,
-    theme::{Role, Theme, condition_role, condition_word, finding_role},
+    evidence_files, hosts,
+    model::{self, FEW, Item, ago},
+    theme::Role,
 };
 use ::text::words::duration;
 use runbook::model::{Confirm, Danger, HostName, Input, LOCAL, Step, StepId, Undo};
 use session::{
-    Answer, Closing, Context, Row, RowStatus, State, StepCondition as Condition, StepState,
-    StepStatus, gate_view, step_condition,
+    Answer, Closing, Context, Finding, Row, RowStatus, State, StepCondition, StepState, StepStatus,
+    gate_view, step_condition,
 };
 
-pub(super) fn page(scene: Scene<'_>, width: u16) -> Doc {
-    let state = scene.world.state;
-    let selected = select::selected(scene.world, scene.ui);
-    let host = selected.as_ref().and_then(Item::host).cloned();
-    let mut doc = Doc::selecting(scene.theme, width, selected);
-    let Some((step, _, model)) = model::shown_step(state, scene.ui.viewing.as_ref()) else {
-        return doc;
+pub fn page(scene: Scene<'_>, doc: &mut Doc) {
+    let state = scene.state();
+    let Some((step, model)) = scene.shown_step() else {
+        return;
     };
-    heading(scene, &mut doc, step);
-    if matches!(step.status, StepStatus::Closed(Closing::NotNeeded { .. })) {
-        // Its texts describe a situation that did not come.
-        notes(scene, &mut doc, step);
-        return doc;
-    }
-    if model::rows_first(step) {
-        rows(scene, &mut doc, step, model);
-        doc.gap();
-        explain(scene, &mut doc, model);
-        asks(scene, &mut doc, step, model);
-        own_commands(state, &mut doc, step, model, host);
-    } else {
-        explain(scene, &mut doc, model);
-        asks(scene, &mut doc, step, model);
-        own_commands(state, &mut doc, step, model, host);
-        // A question is not asked for each host.
-        if !model.only_asks() {
-            rows(scene, &mut doc, step, model);
+    remarks(state, doc, step);
+    // The texts of a step that is not needed describe a situation that did not come.
+    if !model::is_not_needed(step) {
+        if model::rows_first(step) {
+            rows(scene, doc, step, model);
+            doc.gap();
+            explain(state, doc, step, model);
+        } else {
+            explain(state, doc, step, model);
+            // A question is not asked for each host.
+            if !model.only_asks() {
+                rows(scene, doc, step, model);
+            }
+            wanted_checks(state, doc, model);
         }
-        evidence_wanted(state, &mut doc, model);
+        if !model::only_looks(model) {
+            doc.gap();
+            match &model.undo {
+                Undo::Inverse => {
+                    doc.fact("undo   ", "Firstlight records each change and can undo it");
+                }
+                Undo::Actions(_) => doc.fact("undo   ", "Firstlight can undo it once it is done"),
+                other => no_undo(doc, "undo   ", other),
+            }
+        }
+        let files = evidence_files::of_step(state, &step.id);
+        if !files.is_empty() {
+            doc.gap();
+        }
+        for file in files {
+            let opens = only_if(file.is_table(), ", t opens it");
+            doc.fact("file   ", &format!("{}{opens}: {}", file.name, file.path));
+        }
     }
-    undo_text(&mut doc, model);
-    files(scene, &mut doc, step);
-    notes(scene, &mut doc, step);
-    doc
-}
-
-/// Shows the step that is about to run.
-pub fn run_page(state: &State, id: &StepId) -> Doc {
-    let mut doc = Doc::new(Theme::RECORDED, super::RECORD_WIDTH);
-    confirm_body(state, id, &mut doc);
-    doc
+    for note in &state.notes {
+        if note.step.as_ref() == Some(&step.id) {
+            doc.fact(
+                "note   ",
+                &format!("{} ({})", note.text, ago(scene.world.now, note.at)),
+            );
+        }
+    }
 }
 
 /// A whole step as text of this width: why, what to expect, and every command.
 pub fn page_text(state: &State, id: &StepId, width: u16) -> String {
-    let mut doc = Doc::new(Theme::RECORDED, width);
-    let context_host = HostName::from(LOCAL);
-    if let Some((_, model)) = state.step_model(id) {
-        doc.labelled(
-            "why     ",
-            Role::Plain,
-            Context::new(state, &context_host)
-                .show(&model.why)
-                .trim_end(),
-        );
-    }
-    confirm_body(state, id, &mut doc);
-    doc.plain()
+    Doc::record(width, |doc| {
+        if let Some(model) = state.model(id) {
+            doc.fact(
+                "why     ",
+                Context::new(state, &LOCAL.into())
+                    .show(&model.why)
+                    .trim_end(),
+            );
+        }
+        confirm_body(state, id, doc);
+    })
 }
 
 /// Lists the actions that are about to run. The dialog shows the list, and the record keeps it.
 pub fn confirm_body(state: &State, id: &StepId, doc: &mut Doc) {
-    let (Some(step), Some((_, model))) = (state.step(id), state.step_model(id)) else {
+    let Some((step, model)) = model::step(state, id) else {
         return;
     };
-    let title = format!("{} {}", model::number(state, id), model.title);
-    doc.text(Role::Strong, &title);
-    doc.put(
-        None,
-        ("danger  ", Role::Dim),
-        (model.danger_label(), danger_role(model.danger)),
+    doc.text(
+        Role::Strong,
+        &format!("{} {}", model::number(state, id), model.title),
     );
+    doc.labelled("danger  ", danger_role(model.danger), model.danger_label());
     // The page of a decision has said it already.
-    if let Some(away) = state
-        .says_who_is_away(model)
-        .filter(|_| model.decision.is_none())
+    if model.decision.is_none()
+        && let Some(away) = state.says_who_is_away(model)
     {
         doc.text(Role::Bad, &away);
     }
-    let context = Context::here(state);
-    doc.labelled("expect  ", Role::Plain, &context.show(&model.expect));
-    match &model.undo {
-        _ if model.danger == Danger::Reads && model.actions.is_empty() => doc.labelled(
-            "undo    ",
-            Role::Plain,
-            "not needed: this only records your answer",
-        ),
-        Undo::None(why) => doc.put(
-            None,
-            ("undo    ", Role::Dim),
-            (&format!("none: {why}"), Role::Warn),
-        ),
-        Undo::Unneeded(why) => doc.labelled("undo    ", Role::Plain, &format!("not needed: {why}")),
-        Undo::Inverse | Undo::Actions(_) => {}
+    doc.fact("expect  ", &Context::here(state).show(&model.expect));
+    if model.danger == Danger::Reads && model.actions.is_empty() {
+        doc.fact("undo    ", "not needed: this only records your answer");
+    } else {
+        no_undo(doc, "undo    ", &model.undo);
     }
-    answers(state, doc, model);
+    for input in model.inputs.iter().filter(|input| state.is_asked(input)) {
+        let answer = proposed_text(state, input);
+        doc.fact(
+            "answer  ",
+            &with_answer(input, answer.as_deref().unwrap_or("no answer")),
+        );
+    }
     commands(state, doc, step, model);
 }
 
-fn answers(state: &State, doc: &mut Doc, model: &Step) {
-    let context = Context::here(state);
-    for input in model.inputs.iter().filter(|input| state.is_asked(input)) {
-        let answer = proposed_text(&context, input).unwrap_or_else(|| "no answer".to_owned());
-        let colon = if input.title.ends_with(['?', ':', '.', '!']) {
-            ""
-        } else {
-            ":"
-        };
-        doc.labelled(
-            "answer  ",
-            Role::Plain,
-            &format!("{}{colon} {answer}", input.title),
-        );
+/// Adds why a step has no undo, if it has none.
+fn no_undo(doc: &mut Doc, label: &str, undo: &Undo) {
+    match undo {
+        Undo::None(why) => doc.labelled(label, Role::Warn, &format!("none: {why}")),
+        Undo::Unneeded(why) => doc.fact(label, &format!("not needed: {why}")),
+        Undo::Inverse | Undo::Actions(_) => {}
     }
 }
 
-/// An answer for the screen. Secrets are not shown.
-pub fn answer_text(answer: Option<&Answer>) -> Option<String> {
-    Some(match answer? {
-        Answer::Text(text) => text.clone(),
-        Answer::Picked { value, .. } => value.clone(),
+fn with_answer(input: &Input, answer: &str) -> String {
+    // A question that ends with a question mark needs no colon.
+    let colon = only_if(!input.title.ends_with(['?', ':', '.', '!']), ":");
+    format!("{}{colon} {answer}", input.title)
+}
+
+/// The answer that counts if nobody chooses another one. Secrets are not shown.
+pub fn answer_text(state: &State, input: &Input) -> Option<String> {
+    Some(match Context::here(state).proposed(input)? {
+        Answer::Text(value) | Answer::Picked { value, .. } => value,
         Answer::Secret => "(entered, not shown)".to_owned(),
     })
 }
 
-/// The name of the answer that counts if nobody chooses another one.
-fn proposed_text(context: &Context<'_>, input: &Input) -> Option<String> {
-    let answer = answer_text(context.proposed(input).as_ref())?;
+/// The name under which that answer is offered.
+fn proposed_text(state: &State, input: &Input) -> Option<String> {
+    let (context, answer) = (Context::here(state), answer_text(state, input)?);
     let choice = context
         .offered(input)
         .into_iter()
@@ -151,114 +145,104 @@ fn proposed_text(context: &Context<'_>, input: &Input) -> Option<String> {
     Some(choice.map_or(answer, |choice| context.shown(choice)))
 }
 
-/// The question, its answer, and whether a person gave it.
-pub(super) fn ask_line(state: &State, doc: &mut Doc, input: &Input) {
+/// Adds a question, its answer, whether a person gave it, and its explanation if that is wanted.
+pub fn question(state: &State, doc: &mut Doc, input: &Input, with_help: bool) {
     let context = Context::here(state);
-    let from = if context.advised(input).is_some() {
-        "recommended"
-    } else {
-        "default"
+    let (answer, role) = match proposed_text(state, input) {
+        Some(answer) if state.answers.contains_key(&input.id) => (answer, Role::Plain),
+        Some(answer) if context.advised(input).is_some() => {
+            (answer + "  (recommended)", Role::Plain)
+        }
+        Some(answer) => (answer + "  (default)", Role::Plain),
+        None if input.optional => ("(none)".to_owned(), Role::Dim),
+        None => ("not answered".to_owned(), Role::Warn),
     };
-    let (answer, role) = match (
-        proposed_text(&context, input),
-        state.answers.contains_key(&input.id),
-    ) {
-        (Some(answer), true) => (answer, Role::Plain),
-        (Some(answer), false) => (format!("{answer}  ({from})"), Role::Plain),
-        (None, _) if input.optional => ("(none)".to_owned(), Role::Dim),
-        (None, _) => ("not answered".to_owned(), Role::Warn),
-    };
-    let item = Item::Ask(input.id.clone());
-    // A question that ends with a question mark needs no colon.
-    let colon = if input.title.ends_with(['?', ':', '.', '!']) {
-        ""
-    } else {
-        ":"
-    };
-    doc.put(
-        Some(&item),
-        ("? ", Role::Strong),
-        (&format!("{}{colon} {answer}", input.title), role),
+    doc.item(
+        Item::Ask(input.id.clone()),
+        Role::Strong,
+        "? ",
+        role,
+        &with_answer(input, &answer),
     );
+    if with_help && let Some(help) = &input.help {
+        doc.labelled("    ", Role::Dim, &context.show(help));
+    }
 }
 
-/// Adds the explanation of a question.
-pub(super) fn help_line(state: &State, doc: &mut Doc, input: &Input) {
-    if let Some(help) = &input.help {
-        let help = Context::here(state).show(help);
-        doc.put(None, ("    ", Role::Dim), (&help, Role::Dim));
+pub fn checklist(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
+    for item in state.checklist(model) {
+        doc.checkbox(
+            Item::Check(item.id.clone()),
+            step.ticked.contains(&item.id),
+            &Context::here(state).show(&item.text),
+        );
     }
 }
 
 /// The step's title, status and danger. This stays visible while the page is scrolled.
-pub(super) fn head(scene: Scene<'_>, width: u16) -> Doc {
-    let state = scene.world.state;
+pub fn head(scene: Scene<'_>, width: u16) -> Doc {
+    let (state, now) = (scene.state(), scene.world.now);
     let mut doc = Doc::new(scene.theme, width);
-    let Some((step, _, model)) = model::shown_step(state, scene.ui.viewing.as_ref()) else {
+    let Some((step, model)) = scene.shown_step() else {
         return doc;
     };
-    let condition = step_condition(state, step, scene.world.now);
-    let symbol = scene.theme.step_symbol(condition);
-    let role = condition_role(condition);
     doc.text(
         Role::Strong,
         &format!("{} {}", model::number(state, &step.id), model.title),
     );
-    let word = format!("{symbol} {}", condition_word(condition));
+    let (symbol, word, role) = scene.theme.condition(step_condition(state, step, now));
     let confirm = match model.confirm {
         Confirm::None => "",
         Confirm::Key if !model::asks_first(state, model) => ", waits for r",
         Confirm::Key => ", asks first",
         Confirm::Phrase(_) => ", asks for a phrase",
     };
-    doc.put(
-        None,
-        (&word, role),
-        (
-            &format!("   {}{confirm}", model.danger_label()),
-            danger_role(model.danger),
-        ),
+    let danger = format!("   {}{confirm}", model.danger_label());
+    doc.marked(
+        role,
+        &format!("{symbol} {word}"),
+        danger_role(model.danger),
+        &danger,
     );
-    if let Some(tally) = model::tally(step, model, scene.world.now).filter(|_| !step.is_closed()) {
+    if !step.is_closed()
+        && let Some(tally) = model::tally(step, model, now)
+    {
         doc.text(Role::Strong, &tally);
     }
     doc
 }
 
-fn heading(scene: Scene<'_>, doc: &mut Doc, step: &StepState) {
-    let state = scene.world.state;
+/// Adds everything unusual that has happened to a step.
+fn remarks(state: &State, doc: &mut Doc, step: &StepState) {
     match &step.status {
-        StepStatus::Closed(Closing::NotNeeded { why }) => {
-            doc.labelled("not needed: ", Role::Plain, why);
-        }
+        StepStatus::Closed(Closing::NotNeeded { why }) => doc.fact("not needed: ", why),
         StepStatus::Closed(Closing::Skipped { reason }) => {
             doc.labelled("skipped: ", Role::Warn, reason);
         }
-        StepStatus::Closed(Closing::Done)
-        | StepStatus::Locked
-        | StepStatus::Ready
-        | StepStatus::Active => {}
+        _ => {}
     }
     if let Some(why) = &step.reopened {
-        doc.put(None, ("again   ", Role::Warn), (why, Role::Warn));
+        doc.warning("again   ", why);
     }
     for over in state.overrides.iter().filter(|over| over.step == step.id) {
-        let say = format!(
-            "{} on {}: {} (found: {})",
-            over.gate, over.host, over.reason, over.seen
+        doc.warning(
+            "override ",
+            &format!(
+                "{} on {}: {} (found: {})",
+                over.gate, over.host, over.reason, over.seen
+            ),
         );
-        doc.put(None, ("override ", Role::Warn), (&say, Role::Warn));
     }
     for drift in state
         .drift_that_counts()
         .filter(|drift| drift.step == step.id)
     {
-        let say = format!("{} on {}: {}", drift.say, drift.host, drift.seen);
-        doc.put(None, ("changed ", Role::Warn), (&say, Role::Warn));
+        doc.warning(
+            "changed ",
+            &format!("{} on {}: {}", drift.say, drift.host, drift.seen),
+        );
     }
-    if !doc.is_empty() {
-        doc.gap();
-    }
+    doc.gap();
 }
 
 /// Only destructive steps are red.
@@ -270,98 +254,53 @@ fn danger_role(danger: Danger) -> Role {
     }
 }
 
-fn explain(scene: Scene<'_>, doc: &mut Doc, model: &Step) {
-    let context = Context::here(scene.world.state);
-    doc.labelled("why    ", Role::Plain, context.show(&model.why).trim_end());
-    doc.labelled(
-        "expect ",
-        Role::Plain,
-        context.show(&model.expect).trim_end(),
-    );
-    doc.gap();
-}
-
-fn asks(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    let state = scene.world.state;
+/// Adds the purpose of a step, its questions and its commands.
+fn explain(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
     let context = Context::here(state);
-    for item in state.checklist(model) {
-        let ticked = step.ticked.contains(&item.id);
-        let (mark, role) = if ticked {
-            ("[x] ", Role::Good)
-        } else {
-            ("[ ] ", Role::Strong)
-        };
-        let key = Item::Check(item.id.clone());
-        doc.put(
-            Some(&key),
-            (mark, role),
-            (context.show(&item.text).trim_end(), Role::Plain),
-        );
-    }
+    doc.fact("why    ", context.show(&model.why).trim_end());
+    doc.fact("expect ", context.show(&model.expect).trim_end());
+    doc.gap();
+    checklist(state, doc, step, model);
     for input in state.asked_by(model) {
-        ask_line(state, doc, input);
-        help_line(state, doc, input);
+        question(state, doc, input, true);
     }
     doc.gap();
-}
-
-/// The commands of a step. With many hosts only those of the selected one: the question before the start lists all.
-fn own_commands(
-    state: &State,
-    doc: &mut Doc,
-    step: &StepState,
-    model: &Step,
-    selected: Option<HostName>,
-) {
+    // With many hosts only the commands of the selected one: the question before the start lists all.
     let hosts = model::hosts(state, step, model);
-    let count = hosts.len();
-    let many = count > model::FEW && !model.actions.is_empty();
-    let Some(host) = selected
-        .or_else(|| hosts.into_iter().next())
-        .filter(|_| many)
-    else {
+    let host = doc.selected.as_ref().and_then(Item::host).or(hosts.first());
+    let Some(host) = host.filter(|_| hosts.len() > FEW && !model.actions.is_empty()) else {
         return commands(state, doc, step, model);
     };
-    let lines = model::host_commands(state, model, &host);
+    let lines = model::host_commands(state, model, host);
     if !lines.is_empty() {
         doc.text(
             Role::Dim,
-            &format!("{} on {count} hosts; on {host}", when(step)),
+            &format!(
+                "{} on {} hosts; on {host}",
+                commands_heading(step),
+                hosts.len()
+            ),
         );
-        lines
-            .iter()
-            .for_each(|line| doc.put(None, ("  - ", Role::Dim), (line, Role::Plain)));
+        lines.iter().for_each(|line| doc.fact("  - ", line));
         doc.gap();
     }
 }
 
-fn when(step: &StepState) -> &'static str {
-    if step.started.is_some() {
-        "commands"
-    } else {
-        "will run"
-    }
+fn commands_heading(step: &StepState) -> &'static str {
+    step.started.map_or("will run", |_| "commands")
 }
 
-/// The commands of a step for each host.
+/// Adds the commands of a step for each host.
 fn commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
     if model.actions.is_empty() {
         return by_person(state, doc, model);
     }
     let all = model::commands(state, step, model);
     let hosts: usize = all.iter().map(|(_, hosts)| hosts.len()).sum();
-    let many = if hosts > model::FEW {
-        format!(" on {hosts} hosts")
-    } else {
-        String::new()
-    };
-    doc.text(Role::Dim, &format!("{}{many}", when(step)));
+    let many = only_if(hosts > FEW, format!(" on {hosts} hosts"));
+    doc.text(Role::Dim, &format!("{}{many}", commands_heading(step)));
     for (lines, on) in &all {
-        let each = if on.len() == hosts && hosts > 1 {
-            "each of "
-        } else {
-            ""
-        };
+        let each = only_if(on.len() == hosts && hosts > 1, "each of ");
         doc.text(Role::Dim, &format!("  on {each}{}", model::names(on)));
         if lines.is_empty() {
             doc.text(
@@ -369,93 +308,75 @@ fn commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
                 "  nothing: not needed there; only the checks run",
             );
         }
-        for line in lines {
-            doc.put(None, ("  - ", Role::Dim), (line, Role::Plain));
-        }
+        lines.iter().for_each(|line| doc.fact("  - ", line));
     }
     doc.gap();
 }
 
 /// Lists the tasks of the engineer in a step without actions.
-pub(super) fn by_person(state: &State, doc: &mut Doc, model: &Step) {
-    if model.only_asks() || model.confirm == Confirm::None {
-        return;
+pub fn by_person(state: &State, doc: &mut Doc, model: &Step) {
+    if !model.only_asks() && model.confirm != Confirm::None {
+        doc.text(Role::Dim, "do this yourself");
+        by_hand_commands(doc, "  ", &model::typed_by_hand(state, &model.id, None));
+        doc.gap();
     }
-    doc.text(Role::Dim, "do this yourself");
-    for (lines, hosts) in model::typed_by_hand(state, &model.id, None) {
+}
+
+/// Adds commands to type, each group below the names of its hosts.
+pub fn by_hand_commands(doc: &mut Doc, indent: &str, groups: &[(String, Vec<HostName>)]) {
+    for (lines, hosts) in groups {
         if hosts.iter().any(|host| host.as_str() != LOCAL) {
-            doc.text(Role::Dim, &format!("  on {}", model::names(&hosts)));
+            doc.text(Role::Dim, &format!("{indent}on {}", model::names(hosts)));
         }
         lines
             .lines()
-            .for_each(|line| doc.put(None, ("  ", Role::Dim), (line, Role::Strong)));
+            .for_each(|line| doc.labelled("  ", Role::Strong, line));
     }
-    doc.gap();
 }
 
 fn rows(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    let hosts = model::listed(scene.world.state, step, model, scene.world.now);
+    let hosts = model::listed(scene.state(), step, model, scene.world.now);
     let longest = hosts
         .iter()
-        .map(|host| host.as_str().chars().count())
+        .map(|host| host.0.chars().count())
         .max()
         .unwrap_or(0)
         .min(16);
     for host in hosts {
-        let label = format!("{:<longest$}  ", host.as_str());
-        let item = Item::Row(host.clone());
-        match step.row(&host) {
-            Some(row) => {
-                let (text, role) = row_text(scene, step, model, row);
-                doc.put(Some(&item), (&label, Role::Strong), (&text, role));
-                gates(scene, doc, model, row);
-            }
-            None => doc.put(
-                Some(&item),
-                (&label, Role::Strong),
-                ("not started", Role::Dim),
-            ),
+        let (label, row) = (format!("{:<longest$}  ", host.0), step.row(&host));
+        let (text, role) = row.map_or(("not started".to_owned(), Role::Dim), |row| {
+            row_text(scene, step, model, row)
+        });
+        doc.item(Item::Row(host), Role::Strong, &label, role, &text);
+        if let Some(row) = row {
+            gates(scene, doc, model, row);
         }
     }
 }
 
 /// The status of a host in one line, with its duration and report.
 pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> (String, Role) {
-    let (state, now) = (scene.world.state, scene.world.now);
-    let theme = scene.theme;
-    let actions = model.actions.len();
-    let report = row
-        .report
-        .as_ref()
-        .map(|report| format!(": {report}"))
-        .unwrap_or_default();
-    let by_hand = row
-        .by_hand
-        .as_ref()
-        .map(|how| format!(", by hand: {how}"))
-        .unwrap_or_default();
-    match &row.status {
-        RowStatus::Waiting => (
-            format!("{} waiting{report}", theme.step_symbol(Condition::Locked)),
-            Role::Dim,
-        ),
+    let (state, now) = (scene.state(), scene.world.now);
+    let report = prefixed(": ", row.report.as_ref());
+    let by_hand = prefixed(", by hand: ", row.by_hand.as_ref());
+    let (condition, text) = match &row.status {
+        RowStatus::Waiting => (StepCondition::Locked, format!("waiting{report}")),
         RowStatus::Running { since, .. } => {
-            let of = if actions > 1 {
-                format!(" action {} of {actions}", row.next + 1)
-            } else {
-                String::new()
-            };
-            let mark = theme.step_symbol(Condition::Running);
+            let actions = model.actions.len();
+            let of = only_if(
+                actions > 1,
+                format!(" action {} of {actions}", row.next + 1),
+            );
             (
-                format!("{mark} running{of} for {}", duration(now.since(*since))),
-                Role::Busy,
+                StepCondition::Running,
+                format!("running{of} for {}", duration(now.since(*since))),
             )
         }
         RowStatus::Stopped { why, again } => {
             let then = match again {
                 true => "Firstlight runs it again",
                 false if step.asks_again() => "r asks for its phrase, then runs it again",
-                false if crate::hosts::seems_dead(row) && state.keeps_in(&row.host).is_none() => {
+                false if hosts::seems_dead(row) && state.keeps_in(&row.host).is_none() => {
                     "R runs it again, x excludes this host"
                 }
                 false if failed_choice(state, step, model).is_some() => {
@@ -466,128 +387,84 @@ pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> 
                 }
                 false => "R runs it again",
             };
-            (
-                format!(
-                    "{} FAILED: {why}; {then}",
-                    theme.step_symbol(Condition::Failed)
-                ),
-                Role::Bad,
-            )
+            (StepCondition::Failed, format!("FAILED: {why}; {then}"))
         }
         RowStatus::InDoubt { why, .. } => (
-            format!(
-                "{} RESULT UNKNOWN: {why}; d says whether it happened",
-                theme.step_symbol(Condition::InDoubt)
-            ),
-            Role::Bad,
+            StepCondition::InDoubt,
+            format!("RESULT UNKNOWN: {why}; d says whether it happened"),
         ),
         RowStatus::Verifying { .. } => {
             let views = session::row_gates(model, row, now);
             let open = views.iter().filter(|view| view.open).count();
-            let overdue = views.iter().any(|view| view.overdue && !view.open);
-            let (mark, word, role) = if overdue {
-                (theme.step_symbol(Condition::Blocked), "BLOCKED", Role::Bad)
+            let passed = format!("{open} of {} checks passed{by_hand}{report}", views.len());
+            if views.iter().any(|view| view.overdue && !view.open) {
+                (StepCondition::Blocked, format!("BLOCKED, {passed}"))
             } else {
-                (
-                    theme.step_symbol(Condition::Verifying),
-                    "checking",
-                    Role::Busy,
-                )
-            };
-            (
-                format!(
-                    "{mark} {word}, {open} of {} checks passed{by_hand}{report}",
-                    views.len()
-                ),
-                role,
-            )
+                (StepCondition::Verifying, format!("checking, {passed}"))
+            }
         }
-        RowStatus::LeftOut { reason } => (format!("- excluded: {reason}"), Role::Warn),
+        RowStatus::LeftOut { reason } => return (format!("- excluded: {reason}"), Role::Warn),
         RowStatus::Done { .. }
             if step.is_closed()
-                && step_condition(state, step, now) == Condition::Failed
-                && session::worst_of(model, row) != session::Finding::Holds =>
+                && step_condition(state, step, now) == StepCondition::Failed
+                && session::worst_of(model, row) != Finding::Holds =>
         {
-            (
-                format!(
-                    "{} not all checks passed",
-                    theme.step_symbol(Condition::Failed)
-                ),
-                Role::Bad,
-            )
+            (StepCondition::Failed, "not all checks passed".to_owned())
         }
         RowStatus::Done { at } => {
-            let when = if step.is_closed() {
-                String::new()
-            } else {
-                format!(" {}", ago(now, *at))
-            };
-            (
-                format!(
-                    "{} done{when}{by_hand}{report}",
-                    theme.step_symbol(Condition::Done)
-                ),
-                Role::Good,
-            )
+            let when = only_if(!step.is_closed(), format!(" {}", ago(now, *at)));
+            (StepCondition::Done, format!("done{when}{by_hand}{report}"))
         }
-    }
+    };
+    let (symbol, _, role) = scene.theme.condition(condition);
+    (format!("{symbol} {text}"), role)
 }
 
 fn gates(scene: Scene<'_>, doc: &mut Doc, model: &Step, row: &Row) {
-    let now = scene.world.now;
+    let (theme, now) = (scene.theme, scene.world.now);
     let done = matches!(row.status, RowStatus::Done { .. });
-    let chosen = scene.ui.selected.as_ref().and_then(Item::host) == Some(&row.host);
-    let since = match row.status {
-        RowStatus::Verifying { since } => since,
-        _ => now,
-    };
-    for (at, (gate, state)) in model.gates.iter().zip(&row.gates).enumerate() {
-        let view = gate_view(gate, state, since, now);
+    let chosen = scene.ui.chosen_host() == Some(&row.host);
+    let since = model::checks_since(row).unwrap_or(now);
+    for (at, (gate, result)) in model.gates.iter().zip(&row.gates).enumerate() {
+        let seen = result.seen.as_ref();
+        let (overridden, not_needed) = (
+            result.overridden.is_some(),
+            result.order.not_needed.is_some(),
+        );
         // A completed host takes one line until it is selected.
-        let well = state
-            .seen
-            .as_ref()
-            .is_none_or(|seen| seen.finding == session::Finding::Holds);
-        if done && well && !chosen && state.overridden.is_none() {
+        let well = seen.is_none_or(|seen| seen.finding == Finding::Holds);
+        if done && well && !chosen && !overridden {
             continue;
         }
-        let open = view.open || (done && state.seen.is_some());
-        let (mark, role) = match (&state.overridden, &state.order.not_needed, &state.seen) {
-            (Some(_), _, _) => ('!', Role::Warn),
-            (None, Some(_), _) => ('-', Role::Dim),
-            (None, None, Some(seen)) if open || seen.finding != session::Finding::Holds => (
-                scene.theme.finding_symbol(seen.finding),
-                finding_role(seen.finding),
-            ),
-            (None, None, Some(_)) => (scene.theme.sign('○', 'o'), Role::Busy),
-            (None, None, None) => (scene.theme.sign('○', 'o'), Role::Dim),
+        let view = gate_view(gate, result, since, now);
+        let open = view.open || done && seen.is_some();
+        let (mark, role) = match seen {
+            _ if overridden => ('!', Role::Warn),
+            _ if not_needed => ('-', Role::Dim),
+            Some(seen) if open || !well => theme.finding(seen.finding),
+            Some(_) => (theme.sign('○', 'o'), Role::Busy),
+            None => (theme.sign('○', 'o'), Role::Dim),
         };
-        let reason = if done && state.overridden.is_none() && state.order.not_needed.is_none() {
-            state
-                .seen
-                .as_ref()
-                .map_or("not checked".to_owned(), |seen| seen.text.clone())
+        let reason = if done && !overridden && !not_needed {
+            seen.map_or("not checked", |seen| &seen.text)
         } else {
-            view.reason.clone()
+            &view.reason
         };
-        let age = state
-            .seen
-            .as_ref()
-            .map(|seen| format!(" (checked {})", ago(now, seen.last)))
-            .unwrap_or_default();
-        let item = Item::Gate(row.host.clone(), at);
-        let label = format!("    {mark} ");
-        let say = format!("{}: {reason}{age}", state.order.say);
-        doc.put(
-            Some(&item),
-            (&label, role),
-            (&say, if open { Role::Plain } else { role }),
+        let age = prefixed(" (checked ", seen.map(|seen| ago(now, seen.last) + ")"));
+        let say = format!("{}: {reason}{age}", result.order.say);
+        let text_role = if open { Role::Plain } else { role };
+        doc.item(
+            Item::Gate(row.host.clone(), at),
+            role,
+            &format!("    {mark} "),
+            text_role,
+            &say,
         );
     }
 }
 
-/// The checks that the step will have to pass.
-fn evidence_wanted(state: &State, doc: &mut Doc, model: &Step) {
+/// Adds the checks that the step will have to pass.
+fn wanted_checks(state: &State, doc: &mut Doc, model: &Step) {
     if model.gates.is_empty() {
         return;
     }
@@ -595,64 +472,12 @@ fn evidence_wanted(state: &State, doc: &mut Doc, model: &Step) {
     doc.text(Role::Dim, "done when");
     let context = Context::here(state);
     for gate in &model.gates {
-        let say = gate.say.as_ref().map_or_else(
-            || runbook::plan::describe(&model::shown_kind(&context, &gate.kind)),
-            |say| context.show(say),
+        doc.fact(
+            "  - ",
+            &match &gate.say {
+                Some(say) => context.show(say),
+                None => runbook::plan::describe(&model::shown_kind(&context, &gate.kind)),
+            },
         );
-        doc.put(None, ("  - ", Role::Dim), (&say, Role::Plain));
-    }
-}
-
-fn undo_text(doc: &mut Doc, model: &Step) {
-    if model.actions.iter().all(|action| action.kind.looks()) {
-        return;
-    }
-    doc.gap();
-    match &model.undo {
-        Undo::Inverse => doc.labelled(
-            "undo   ",
-            Role::Plain,
-            "Firstlight records each change and can undo it",
-        ),
-        Undo::Actions(_) => doc.labelled(
-            "undo   ",
-            Role::Plain,
-            "Firstlight can undo it once it is done",
-        ),
-        Undo::None(why) => doc.put(
-            None,
-            ("undo   ", Role::Dim),
-            (&format!("none: {why}"), Role::Warn),
-        ),
-        Undo::Unneeded(why) => doc.labelled("undo   ", Role::Plain, &format!("not needed: {why}")),
-    }
-}
-
-/// The files with the step's findings.
-fn files(scene: Scene<'_>, doc: &mut Doc, step: &StepState) {
-    let kept = evidence_files::of_step(scene.world.state, &step.id);
-    if kept.is_empty() {
-        return;
-    }
-    doc.gap();
-    for file in kept {
-        let opens = if file.is_table() { ", t opens it" } else { "" };
-        doc.labelled(
-            "file   ",
-            Role::Plain,
-            &format!("{}{opens}: {}", file.name, file.path),
-        );
-    }
-}
-
-fn notes(scene: Scene<'_>, doc: &mut Doc, step: &StepState) {
-    let state = scene.world.state;
-    for note in state
-        .notes
-        .iter()
-        .filter(|note| note.step.as_ref() == Some(&step.id))
-    {
-        let say = format!("{} ({})", note.text, ago(scene.world.now, note.at));
-        doc.labelled("note   ", Role::Plain, &say);
     }
 }

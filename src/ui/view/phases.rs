@@ -1,78 +1,85 @@
 //! The progress of all phases in one line. It replaces the list of steps on narrow screens.
 
-use ratatui::{buffer::Buffer, layout::Rect};
+use std::sync::Arc;
+
+use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr as _;
 
-use super::{Scene, tree::was_cut_off};
-use crate::{model, theme::Role};
-use session::{Closing, StepStatus};
+use super::Scene;
+use crate::{
+    canvas::{Canvas, right_of},
+    model::DONE,
+    theme::Role,
+};
+use runbook::model::Phase;
+use session::{Closing, Finding, State, StepState, StepStatus};
 
-pub(super) fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) {
-    if area.is_empty() {
-        return;
-    }
-    let state = scene.world.state;
-    let shown = model::shown_step(state, scene.ui.viewing.as_ref());
-    let mut first = 0;
+/// Spaces between two phases.
+const GAP: usize = 3;
+
+/// How far a phase is.
+pub enum Progress {
+    /// So many of its steps are over.
+    Open(usize),
+    NotNeeded,
+    /// The session ended after so many of its steps were done.
+    CutOff(usize),
+    Done,
+}
+
+/// Each phase with its steps and its progress.
+pub fn phases(state: &State) -> impl Iterator<Item = (&Phase, &[Arc<StepState>], Progress)> {
+    let mut rest = state.steps.as_slice();
+    state.runbook().phases.iter().filter_map(move |phase| {
+        let steps = rest.split_off(..phase.steps.len())?;
+        let closed = steps.iter().filter(|step| step.is_closed()).count();
+        let progress = match steps.iter().filter(|step| step.status == DONE).count() {
+            _ if closed < steps.len() => Progress::Open(closed),
+            0 => Progress::NotNeeded,
+            done if steps.iter().any(|step| was_cut_off(state, step)) => Progress::CutOff(done),
+            _ => Progress::Done,
+        };
+        Some((phase, steps, progress))
+    })
+}
+
+/// True if the session ended before this step could run.
+fn was_cut_off(state: &State, step: &StepState) -> bool {
+    matches!((&step.status, state.ending()), (StepStatus::Closed(Closing::NotNeeded { why }), Some(ending)) if ending.is_reason(why))
+}
+
+pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    let theme = scene.theme;
+    let shown = scene.shown_step().map(|(step, _)| &step.id);
     let mut parts = Vec::new();
-    for phase in &state.runbook().phases {
-        let steps = state.steps.iter().skip(first).take(phase.steps.len());
-        first += phase.steps.len();
-        let closed = steps.clone().filter(|step| step.is_closed()).count();
-        let cut_off = steps.clone().any(|step| was_cut_off(scene, step));
-        let done = steps
-            .clone()
-            .filter(|step| step.status == StepStatus::Closed(Closing::Done))
-            .count();
-        let title = scene.theme.clean_line(&phase.title);
-        // The position of the step in its phase, as in its number.
-        let here = shown
-            .as_ref()
-            .and_then(|(step, ..)| phase.steps.iter().position(|one| one.id == step.id));
-        let (sign, role) = match (closed, here) {
-            (_, Some(at)) => (
-                format!("{} {}/{}", scene.theme.cursor(), at + 1, phase.steps.len()),
+    for (phase, steps, progress) in phases(scene.state()) {
+        let (title, all) = (theme.clean_line(&phase.title), steps.len());
+        parts.push(match progress {
+            _ if let Some(at) = steps.iter().position(|step| Some(&step.id) == shown) => (
+                format!("{} {}/{all} {title}", theme.cursor(), at + 1),
                 Role::Strong,
             ),
-            // Steps after an early end did not run.
-            (all, None) if all == phase.steps.len() && done > 0 && cut_off => {
-                (format!("{done}/{all}"), Role::Plain)
-            }
-            (all, None) if all == phase.steps.len() && done > 0 => (
-                scene
-                    .theme
-                    .finding_symbol(session::Finding::Holds)
-                    .to_string(),
+            Progress::Open(_) => (title, Role::Dim),
+            Progress::NotNeeded => (format!("- {title}"), Role::Dim),
+            Progress::CutOff(done) => (format!("{done}/{all} {title}"), Role::Plain),
+            Progress::Done => (
+                format!("{} {title}", theme.finding(Finding::Holds).0),
                 Role::Good,
             ),
-            (all, None) if all == phase.steps.len() => ("-".to_owned(), Role::Dim),
-            (_, None) => (String::new(), Role::Dim),
-        };
-        let blank = if sign.is_empty() { "" } else { " " };
-        parts.push((format!("{sign}{blank}{title}"), role));
+        });
     }
     // If there is not enough room, completed phases are left out first.
     while parts
         .iter()
-        .map(|(text, _)| text.width() + 3)
+        .map(|(text, _)| text.width() + GAP)
         .sum::<usize>()
         > usize::from(area.width)
         && parts.first().is_some_and(|(_, role)| *role != Role::Strong)
     {
         parts.remove(0);
     }
-    let mut x = area.x + 1.min(area.width);
+    let mut rest = right_of(area, 1);
     for (text, role) in parts {
-        if x >= area.right() {
-            break;
-        }
-        let (next, _) = buf.set_stringn(
-            x,
-            area.y,
-            &text,
-            usize::from(area.right() - x),
-            scene.theme.style(role),
-        );
-        x = next.saturating_add(3);
+        rest = right_of(canvas.write(rest, role, &text), GAP);
     }
 }

@@ -1,111 +1,79 @@
 //! The first page: what the runbook does, its consequences, its questions and all steps.
 
 use super::{Scene, page};
-use crate::{doc::Doc, model::Item, select, text, theme::Role};
+use crate::{
+    compose::{only_if, prefixed},
+    doc::Doc,
+    model::Item,
+    text,
+    theme::Role,
+};
+use runbook::model::Danger;
 use session::Context;
 
-pub(super) fn page(scene: Scene<'_>, width: u16) -> Doc {
-    let state = scene.world.state;
+pub fn page(scene: Scene<'_>, doc: &mut Doc) {
+    let state = scene.state();
     let runbook = state.runbook();
-    let opened = &state.session.opened;
-    let mut doc = Doc::selecting(scene.theme, width, select::selected(scene.world, scene.ui));
     doc.text(Role::Strong, &runbook.title);
     doc.text(Role::Plain, runbook.summary.trim_end());
     doc.gap();
-    let mode = text::mode_sentence(opened.mode, opened.inventory.practice);
-    let mode = match &scene.info.practice {
-        Some(remark) => format!("{mode} {remark}"),
-        None => mode.to_owned(),
-    };
-    doc.labelled("mode     ", Role::Strong, &mode);
+    let mode = text::mode_sentence(state.session.opened.mode, state.inventory().practice);
+    doc.labelled(
+        "mode     ",
+        Role::Strong,
+        &format!("{mode}{}", prefixed(" ", scene.info.practice.as_ref())),
+    );
     if let Some(outage) = &scene.info.outage {
-        doc.labelled("outage   ", Role::Plain, outage);
-        doc.labelled("stop     ", Role::Plain, text::STOP_EXERCISE);
-    }
-    doc.gap();
-    consequences(scene, &mut doc);
-    doc.decisive();
-    inputs(scene, &mut doc);
-    steps(scene, &mut doc);
-    doc
-}
-
-fn consequences(scene: Scene<'_>, doc: &mut Doc) {
-    let state = scene.world.state;
-    let context = Context::here(state);
-    if state.runbook().consequences.is_empty() {
-        return;
-    }
-    doc.text(Role::Dim, "consequences");
-    for item in &state.runbook().consequences {
-        let (mark, role) = if state.acknowledged.contains(&item.id) {
-            ("[x] ", Role::Good)
-        } else {
-            ("[ ] ", Role::Strong)
-        };
-        let key = Item::Consequence(item.id.clone());
-        doc.put(
-            Some(&key),
-            (mark, role),
-            (context.show(&item.text).trim_end(), Role::Plain),
+        doc.fact("outage   ", outage);
+        doc.fact(
+            "stop     ",
+            "A aborts the exercise and undoes its changes, until a step marked NO UNDO has begun. After that step, continue to the end.",
         );
     }
     doc.gap();
-}
-
-fn inputs(scene: Scene<'_>, doc: &mut Doc) {
-    let state = scene.world.state;
-    let asked: Vec<_> = state
-        .runbook()
+    if !runbook.consequences.is_empty() {
+        doc.text(Role::Dim, "consequences");
+    }
+    for item in &runbook.consequences {
+        doc.checkbox(
+            Item::Consequence(item.id.clone()),
+            state.acknowledged.contains(&item.id),
+            &Context::here(state).show(&item.text),
+        );
+    }
+    doc.gap();
+    doc.decisive = doc.len();
+    let mut asked = runbook
         .inputs
         .iter()
         .filter(|input| state.is_asked(input))
-        .collect();
-    if asked.is_empty() {
-        return;
+        .peekable();
+    if asked.peek().is_some() {
+        doc.text(Role::Dim, "questions (Tab selects one, Enter answers it)");
     }
-    doc.text(Role::Dim, "questions (Tab selects one, Enter answers it)");
     for input in asked {
-        page::ask_line(state, doc, input);
-        if doc.is_selected(&Item::Ask(input.id.clone())) {
-            page::help_line(state, doc, input);
-        }
+        let is_selected = doc.selected == Some(Item::Ask(input.id.clone()));
+        page::question(state, doc, input, is_selected);
     }
     doc.gap();
-}
-
-fn steps(scene: Scene<'_>, doc: &mut Doc) {
     doc.text(
         Role::Dim,
         "the plan (until you start, Firstlight writes only its lock on the hosts)",
     );
-    for (phase_at, phase) in scene.world.state.runbook().phases.iter().enumerate() {
-        let always = if phase.always {
-            "  (always runs, also after an abort)"
-        } else {
-            ""
-        };
-        doc.text(
-            Role::Strong,
-            &format!("{} {}{always}", phase_at + 1, phase.title),
-        );
-        for (step_at, step) in phase.steps.iter().enumerate() {
-            let number = format!("  {}.{} ", phase_at + 1, step_at + 1);
-            let danger = step.danger_label();
-            let role = if step.danger > runbook::model::Danger::Changes {
+    for (number, phase) in (1..).zip(&runbook.phases) {
+        let always = only_if(phase.always, "  (always runs, also after an abort)");
+        doc.text(Role::Strong, &format!("{number} {}{always}", phase.title));
+        for (place, step) in (1..).zip(&phase.steps) {
+            let role = if step.danger > Danger::Changes {
                 Role::Bad
             } else {
                 Role::Plain
             };
-            let sometimes = if step.when.is_some() {
-                ", only if needed"
-            } else {
-                ""
-            };
-            doc.put(
-                None,
-                (&number, Role::Dim),
-                (&format!("{}  [{danger}{sometimes}]", step.title), role),
+            let sometimes = only_if(step.when.is_some(), ", only if needed");
+            doc.labelled(
+                &format!("  {number}.{place} "),
+                role,
+                &format!("{}  [{}{sometimes}]", step.title, step.danger_label()),
             );
         }
     }

@@ -2,15 +2,15 @@
 
 use super::{Scene, left_out};
 use crate::{
-    doc::Doc,
-    model::{self, HostProgress},
-    theme::{Role, condition_role},
+    compose::only_if,
+    doc::{Doc, centred},
+    model,
+    theme::Role,
 };
-use ::text::units::Stamp;
-use ::text::{cut, words::duration};
+use ::text::{units::Stamp, words::duration};
 use engine::LeaderTone;
 use runbook::model::{Confirm, Step};
-use session::{Closing, Context, StepCondition, StepState, StepStatus, row_gates, step_condition};
+use session::{Context, StepCondition, StepState, StepStatus, row_gates, step_condition};
 use unicode_width::UnicodeWidthStr as _;
 
 /// The signs of the spinner.
@@ -23,157 +23,127 @@ const AHEAD: usize = 2;
 /// After this time a step says what it is waiting for, in milliseconds.
 const SLOW_MS: u64 = 3_000;
 
-pub(super) fn page(scene: Scene<'_>, width: u16, height: u16) -> Doc {
-    let state = scene.world.state;
-    let mut doc = Doc::selecting(scene.theme, width, None);
-    let Some(at) = state.current().and_then(|step| state.position(&step.id)) else {
-        return doc;
+pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
+    let state = scene.state();
+    let steps: Vec<_> = model::steps(state).collect();
+    let Some(at) = steps.iter().position(|(step, _)| !step.is_closed()) else {
+        return;
     };
-    let steps: Vec<(&StepState, &Step)> = state
-        .steps
-        .iter()
-        .filter_map(|step| Some((step.as_ref(), state.step_model(&step.id)?.1)))
-        .collect();
-    let from = steps.iter().take(at + 1).rposition(|(step, model)| {
-        asks(model) && !matches!(step.status, StepStatus::Closed(Closing::NotNeeded { .. }))
-    });
-    let from = from.unwrap_or(0);
-    let context = Context::here(state);
-    // A step may still come if that is not known yet.
-    let next = steps
-        .iter()
-        .skip(at + 1)
-        .position(|(_, model)| asks(model) && context.comes(model.when.as_ref()) != Some(false));
-    let next = next.map(|by| at + 1 + by);
-    let shown: Vec<(usize, &(&StepState, &Step))> = steps
-        .iter()
-        .enumerate()
-        .take(next.unwrap_or(steps.len()))
-        .skip(from)
-        .filter(|(place, (step, model))| match &step.status {
-            StepStatus::Closed(Closing::NotNeeded { .. }) => false,
-            StepStatus::Locked => *place > at && context.comes(model.when.as_ref()) == Some(true),
-            _ => true,
-        })
-        .collect();
-    let (back, _) = left_out::open_ends(state);
-    left_out::tell(scene, &mut doc, &back);
-    if let Some(say) = state.says_who_runs_again().filter(|_| back.is_empty()) {
+    let (so_far, later) = steps.split_at(at + 1);
+    // The steps from the last decision to the next one.
+    let mut shown = so_far.to_vec();
+    shown.retain(|(step, _)| step.status != StepStatus::Locked && !model::is_not_needed(step));
+    shown.drain(
+        ..shown
+            .iter()
+            .rposition(|(_, model)| asks(model))
+            .unwrap_or(0),
+    );
+    let current = shown.len().saturating_sub(1);
+    let mut say = "Please wait".to_owned();
+    for &(step, model) in later {
+        // A step may still come if that is not known yet.
+        let comes = Context::here(state).comes(model.when.as_ref());
+        if asks(model) && comes != Some(false) {
+            if comes.is_some() {
+                say = format!("Next decision: {}", model.title);
+            }
+            break;
+        }
+        if !model::is_not_needed(step) && (step.status != StepStatus::Locked || comes == Some(true))
+        {
+            shown.push((step, model));
+        }
+    }
+    if !left_out::repairs(state, doc, true)
+        && let Some(say) = state.says_who_runs_again()
+    {
         doc.text(Role::Bad, &say);
         doc.gap();
     }
-    if let Some((_, phase, _)) = model::shown_step(state, None) {
+    if let Some((phase, _)) = state.current().and_then(|step| state.step_model(&step.id)) {
         doc.text(Role::Strong, &phase.title);
         doc.gap();
     }
-    let current = shown
-        .iter()
-        .position(|(place, _)| *place == at)
-        .unwrap_or(0);
-    let room = usize::from(height).saturating_sub(6 + doc.len()).max(3);
-    let first = current
-        .saturating_sub(room / 2)
-        .min(shown.len().saturating_sub(room));
+    let room = height.saturating_sub(6 + doc.len()).max(3);
+    let first = centred(current, room, shown.len());
     if first > 0 {
         doc.text(Role::Dim, &format!("{first} earlier steps are done"));
     }
     // Later steps are listed when they come nearer.
-    let room = room.min(current.saturating_sub(first) + 1 + AHEAD);
-    for (place, (step, model)) in shown.iter().skip(first).take(room) {
-        line(scene, &mut doc, step, model);
-        if *place == at {
-            waits_for(scene, &mut doc, step, model);
+    for (step, model) in shown
+        .into_iter()
+        .take(current + 1 + AHEAD)
+        .skip(first)
+        .take(room)
+    {
+        line(scene, doc, step, model);
+        if state.has_its_turn(&step.id)
+            && let Some(say) = waited_for(step, model, scene.world.now)
+        {
+            doc.labelled("    ", Role::Dim, &say);
         }
     }
     doc.gap();
-    let next = next.and_then(|next| steps.get(next));
-    let say = match next {
-        Some((_, model)) if context.comes(model.when.as_ref()) == Some(true) => {
-            format!("Next decision: {}", model.title)
-        }
-        _ => "Please wait".to_owned(),
-    };
     // The remaining waits concern only the engineer.
     let leads = scene
         .world
         .leader
         .is_some_and(|seen| seen.tone == LeaderTone::Leads);
-    if leads && state.down().is_some_and(|(_, still)| !still) {
+    if leads && matches!(state.down(), Some((_, false))) {
         doc.text(
             Role::Good,
             &format!("{} is up again: users can work", state.inventory().cluster),
         );
     }
     doc.text(Role::Dim, &say);
-    doc
 }
 
 fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    let condition = step_condition(scene.world.state, step, scene.world.now);
-    let busy = matches!(
-        condition,
-        StepCondition::Running | StepCondition::Verifying | StepCondition::Ready
-    );
-    let turn = scene.world.now.utc_ms.div_euclid(TURN_MS).rem_euclid(4) as usize;
-    let turns = scene.theme.sign(TURNS, TURNS_ASCII);
-    let sign = if busy {
-        turns.get(turn).copied().unwrap_or('*')
-    } else {
-        scene.theme.step_symbol(condition)
-    };
-    let role = if busy {
-        Role::Busy
-    } else {
-        condition_role(condition)
-    };
-    let done = step
-        .rows
-        .iter()
-        .filter(|row| HostProgress::of(model, row, scene.world.now) == HostProgress::Done)
-        .count();
-    let mut right = String::new();
-    if busy && step.rows.len() > 1 {
-        right = format!("{done} of {} hosts", step.rows.len());
-    }
-    let since = model::waits_since(scene.world.state, step);
-    if let Some(since) = since.filter(|_| busy && step.started.is_some()) {
-        right = format!(
-            "{right}  {:>6}",
-            duration(scene.world.now.since(since) / 1_000 * 1_000)
+    let (state, theme, now) = (scene.state(), scene.theme, scene.world.now);
+    let condition = step_condition(state, step, now);
+    let (mut sign, _, mut role) = theme.condition(condition);
+    let (mut right, mut text_role) = (String::new(), Role::Plain);
+    if let StepCondition::Running | StepCondition::Verifying | StepCondition::Ready = condition {
+        let turn = now.utc_ms.div_euclid(TURN_MS).rem_euclid(4) as usize;
+        sign = *theme.sign(TURNS, TURNS_ASCII).get(turn).unwrap_or(&'*');
+        (role, text_role) = (Role::Busy, Role::Strong);
+        let done = step
+            .rows
+            .iter()
+            .filter(|row| matches!(row.status, session::RowStatus::Done { .. }));
+        right = only_if(
+            step.rows.len() > 1,
+            format!("{} of {} hosts", done.count(), step.rows.len()),
         );
+        if let Some(since) = step.started.and(model::waits_since(state, step)) {
+            right = format!("{right}  {:>6}", model::whole_seconds(now.since(since)));
+        }
     }
-    let room = usize::from(doc.width()).saturating_sub(right.width() + 5);
-    let title = cut(
-        &scene.theme.clean_line(&model.title),
-        room,
-        scene.theme.cut(),
-    );
+    let room = doc.room(right.width() + 5);
+    let title = theme.fit(&model.title, room);
     let blanks = " ".repeat(room.saturating_sub(title.width()));
-    let text_role = if busy { Role::Strong } else { Role::Plain };
-    doc.put(
-        None,
-        (&format!("{sign} "), role),
-        (&format!("{title}{blanks}{right}"), text_role),
+    doc.marked(
+        role,
+        &format!("{sign} "),
+        text_role,
+        &format!("{title}{blanks}{right}"),
     );
-}
-
-/// Adds what a slow step is waiting for.
-fn waits_for(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    if let Some(say) = waited_for(step, model, scene.world.now) {
-        doc.put(None, ("    ", Role::Dim), (&say, Role::Dim));
-    }
 }
 
 /// The check that a slow step is waiting for, and how long that may take.
 pub fn waited_for(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
     step.started.filter(|since| now.since(*since) >= SLOW_MS)?;
-    let shut = step.rows.iter().find_map(|row| {
-        let views = row_gates(model, row, now);
-        let mut gates = views.into_iter().zip(&row.gates).zip(&model.gates);
-        let ((_, known), gate) = gates.find(|((view, _), _)| !view.open)?;
-        Some((known.order.say.clone(), gate.within_ms))
-    });
-    shut.map(|(say, within_ms)| format!("waits for: {say} (at most {})", duration(within_ms)))
+    step.rows.iter().find_map(|row| {
+        let at = row_gates(model, row, now)
+            .iter()
+            .position(|view| !view.open)?;
+        Some(format!(
+            "waits for: {} (at most {})",
+            row.gates.get(at)?.order.say,
+            duration(model.gates.get(at)?.within_ms)
+        ))
+    })
 }
 
 /// True if the engineer has to confirm or answer something.

@@ -2,7 +2,14 @@
 
 use super::{Info, Scene};
 use crate::{
-    act::World, decide, dialog, doc::Doc, evidence_files, model::Item, text, theme::Theme,
+    act::World,
+    compose::{Joined, non_empty, only_if, prefixed},
+    dialog,
+    doc::Doc,
+    evidence_files,
+    model::Item,
+    text,
+    theme::Theme,
     ui_state::UiState,
 };
 use ::text::units::Stamp;
@@ -30,21 +37,17 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
         theme: Theme::RECORDED,
         info: &info,
     };
-    let mut doc = Doc::new(scene.theme, width);
-    if decide::pending_decision(world, &ui)
-        .is_some_and(|pending| pending.step.id == *id && pending.has_evidence())
-    {
-        dialog::findings(scene, &mut doc, id);
-    } else {
-        for row in state
-            .step(id)
-            .map(|step| step.rows.as_slice())
-            .unwrap_or_default()
+    let found = Doc::record(width, |doc| {
+        if scene
+            .decision()
+            .is_some_and(|pending| pending.step.id == *id && pending.has_evidence())
         {
-            dialog::found_on(scene, &mut doc, id, &Item::Row(row.host.clone()));
+            return dialog::findings(scene, doc, id);
         }
-    }
-    let found = doc.plain();
+        for row in state.step(id).iter().flat_map(|step| &step.rows) {
+            dialog::found_on(scene, doc, id, &Item::Row(row.host.clone()));
+        }
+    });
     if found.trim().is_empty() {
         text::ALL_SHOWN.to_owned()
     } else {
@@ -54,36 +57,21 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
 
 /// The saved tables, each with its file.
 pub fn lists_text(state: &State) -> String {
-    let lists = evidence_files::all(state, None)
+    let tables = evidence_files::all(state)
         .into_iter()
         .filter(evidence_files::SavedFile::is_table);
-    let lines: Vec<String> = lists
-        .map(|kept| format!("{}, {}: {}", kept.name, bytes(kept.bytes), kept.path))
-        .collect();
-    if lines.is_empty() {
-        "no step has saved a list yet".to_owned()
-    } else {
-        lines.join("\n")
-    }
+    let lines = tables.map(|file| format!("{}, {}: {}", file.name, bytes(file.bytes), file.path));
+    non_empty(&lines.joined("\n"))
+        .unwrap_or("no step has saved a list yet")
+        .to_owned()
 }
 
 /// Describes the leader, and how much of the cluster is up.
 pub fn cluster_text(seen: &LeaderSeen) -> String {
-    if seen.tone == LeaderTone::Unwatched {
-        return Theme::RECORDED.clean(&format!(
-            "cluster: {}",
-            seen.beside.as_deref().unwrap_or("not counted yet")
-        ));
-    }
-    let sign = if seen.tone == LeaderTone::Unknown {
-        "? "
-    } else {
-        ""
-    };
-    let beside = seen
-        .beside
-        .as_ref()
-        .map(|words| format!("; {words}"))
-        .unwrap_or_default();
-    Theme::RECORDED.clean(&format!("leader: {sign}{}{beside}", seen.words))
+    let counted = seen.beside.as_deref();
+    let sign = only_if(seen.tone == LeaderTone::Unknown, "? ");
+    Theme::RECORDED.clean(&match seen.tone {
+        LeaderTone::Unwatched => format!("cluster: {}", counted.unwrap_or("not counted yet")),
+        _ => format!("leader: {sign}{}{}", seen.words, prefixed("; ", counted)),
+    })
 }

@@ -1,521 +1,409 @@
 //! Draws the open table. Only visible rows are laid out, so large tables are as fast as small ones.
 
-use std::fmt::Write as _;
-
-use ratatui::{buffer::Buffer, layout::Rect};
+use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::{
-    Scene,
-    output::rule,
-    screen::{beside_marks, more_marks},
-};
+use super::Scene;
 use crate::{
+    canvas::{
+        Canvas, GAP, below, beside_marks, last_columns, right_of, split_bottom, width_with_gaps,
+    },
+    compose::{non_empty, only_if},
     doc::{Doc, scroll_to},
     rows::{Load, Loaded, TableUi},
     text,
-    theme::Role,
-    touch::{Spot, Touched},
-    ui_state::Facts,
+    theme::{Role, Theme},
+    touch::Touched,
 };
-use ::text::table::{ColumnKind, Place};
-use ::text::{cut, words};
+use ::text::{
+    table::{Browse, ColumnKind, Place, Table},
+    words,
+};
 
 /// Width of the cursor and the mark.
 const MARGIN: usize = 4;
-/// Spaces between two columns.
-const GAP: usize = 2;
 /// Text columns are not made narrower than this. Numbers and times are shown in full or not at all.
 const NARROWEST: usize = 10;
 /// Text columns start with at most this width.
 const WIDEST: usize = 48;
 
-pub(super) fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer, facts: &mut Facts) {
-    let Some(open) = &scene.ui.table else { return };
+pub fn draw(scene: Scene<'_>, open: &TableUi, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
-    match &open.load {
-        Load::Ready(found) if open.row.is_some() => draw_row(scene, open, found, area, buf, facts),
-        Load::Ready(found) => draw_list(scene, open, found, area, buf, facts),
-        Load::Waiting(_) => draw_word(scene, open, (text::LOADING, Role::Busy), area, buf),
-        Load::Failed(why) => draw_word(scene, open, (why, Role::Bad), area, buf),
-    }
-}
-
-/// Draws why a table is not shown, and its name.
-fn draw_word(
-    scene: Scene<'_>,
-    open: &TableUi,
-    (why, role): (&str, Role),
-    area: Rect,
-    buf: &mut Buffer,
-) {
-    rule(
-        scene.theme,
-        Rect { height: 1, ..area },
-        &format!(" {} ", scene.theme.clean(&open.kept.name)),
-        buf,
-    );
+    let (role, why) = match &open.load {
+        Load::Ready(loaded) => {
+            let view = View {
+                theme: scene.theme,
+                message: scene.ui.message.as_deref(),
+                open,
+                browse: &open.browse,
+                table: &loaded.table,
+            };
+            return match open.row {
+                Some(row) => view.draw_row(row, area, canvas),
+                None => view.draw_list(loaded, area, canvas),
+            };
+        }
+        Load::Waiting(_) => (Role::Busy, "reading the table…"),
+        Load::Failed(why) => (Role::Bad, why.as_str()),
+    };
+    let inner = canvas.rule(area, &format!(" {} ", scene.theme.clean(&open.kept.name)));
     let mut doc = Doc::new(scene.theme, area.width);
-    doc.put(None, ("file  ", Role::Dim), (&open.kept.path, Role::Plain));
+    doc.fact("file  ", &open.kept.path);
     doc.text(role, why);
-    let inner = Rect {
-        y: area.y + 1,
-        height: area.height - 1,
-        ..area
-    };
-    doc.draw(inner, buf, 0);
+    doc.draw(inner, canvas.buf, 0);
 }
 
-fn draw_list(
-    scene: Scene<'_>,
-    open: &TableUi,
-    found: &Loaded,
-    area: Rect,
-    buf: &mut Buffer,
-    facts: &mut Facts,
-) {
-    rule(
-        scene.theme,
-        Rect { height: 1, ..area },
-        &title(scene, open, found),
-        buf,
-    );
-    let mut rest = Rect {
-        y: area.y + 1,
-        height: area.height - 1,
-        ..area
-    };
-    if open.typing.is_some() || !open.browse.typed().is_empty() {
-        draw_filter(scene, open, rest, buf, facts);
-        rest = below(rest);
-    }
-    let foot = foot(scene, open);
-    if !foot.is_empty() && rest.height > 3 {
-        let line = Rect {
-            y: rest.bottom() - 1,
-            height: 1,
-            ..rest
-        };
-        let width = usize::from(line.width);
-        let foot = format!(
-            " {}",
-            cut(&foot, width.saturating_sub(1), scene.theme.cut())
-        );
-        let role = if scene.ui.message.is_some() {
-            Role::Strong
+/// A loaded table, and how it is shown.
+#[derive(Clone, Copy)]
+struct View<'a> {
+    theme: Theme,
+    message: Option<&'a str>,
+    open: &'a TableUi,
+    browse: &'a Browse,
+    table: &'a Table,
+}
+
+/// A visible column.
+struct Column {
+    at: usize,
+    width: usize,
+    /// The width of its widest cell.
+    whole: usize,
+    is_text: bool,
+}
+
+impl Column {
+    /// Fills a text to the width of the column. Numbers and times are on the right.
+    fn aligned(&self, text: String) -> String {
+        let blanks = " ".repeat(self.width.saturating_sub(text.width()));
+        if self.is_text {
+            text + &blanks
         } else {
-            Role::Dim
-        };
-        buf.set_stringn(line.x, line.y, foot, width, scene.theme.style(role));
-        rest.height -= 1;
-    }
-    if rest.height > 1 {
-        draw_heading(scene, open, found, rest, buf, facts);
-        rest = below(rest);
-    }
-    let height = usize::from(rest.height);
-    let cursor = open.browse.cursor();
-    let last = open.browse.places().saturating_sub(height);
-    let top =
-        scroll_to(open.top.min(last), height.max(1), (cursor, cursor)).min(open.browse.places());
-    facts.table_height = height;
-    facts.table_top = top;
-    let (seen, _) = columns(open, found, rest.width);
-    for (place, y) in (top..open.browse.places()).zip(rest.y..rest.bottom()) {
-        let line = Rect {
-            y,
-            height: 1,
-            ..rest
-        };
-        draw_place(
-            scene,
-            (open, found, &seen),
-            (place, place == cursor),
-            line,
-            buf,
-        );
-        facts.spots.push(Spot {
-            area: line,
-            what: Touched::Place(place),
-        });
-    }
-    if open.browse.places() == 0 && height > 0 {
-        let none = if found.table.is_empty() {
-            text::EMPTY_TABLE
-        } else {
-            text::NONE_SHOWN
-        };
-        buf.set_stringn(
-            rest.x + 1.min(rest.width),
-            rest.y,
-            none,
-            usize::from(rest.width).saturating_sub(1),
-            scene.theme.style(Role::Warn),
-        );
-    }
-}
-
-/// The title: name, number of visible and marked rows, and order.
-fn title(scene: Scene<'_>, open: &TableUi, found: &Loaded) -> String {
-    let (table, browse) = (&found.table, &open.browse);
-    let name = if table.title().is_empty() {
-        &open.kept.name
-    } else {
-        table.title()
-    };
-    let heading = |column: usize| {
-        table
-            .columns()
-            .get(column)
-            .map(|column| scene.theme.clean(&column.title))
-            .unwrap_or_default()
-    };
-    let mut title = format!(" {}: ", scene.theme.clean_line(name));
-    if browse.shown().len() < table.len() {
-        let _ = write!(title, "{} of ", count(browse.shown().len()));
-    }
-    let _ = write!(title, "{} rows", count(table.len()));
-    if browse.marked() > 0 {
-        let _ = write!(title, ", {} MARKED", count(browse.marked()));
-        let hidden = browse.marked() - browse.marked_shown();
-        if hidden > 0 {
-            let _ = write!(title, " ({} not shown)", count(hidden));
+            blanks + &text
         }
     }
-    if let Some(column) = browse.group() {
-        let _ = write!(
-            title,
-            ", {} groups by {}",
-            count(browse.groups().len()),
-            heading(column)
-        );
-    } else if let Some((column, descending)) = browse.sort() {
-        let order = if descending { ", descending" } else { "" };
-        let _ = write!(title, ", sorted by {}{order}", heading(column));
-    }
-    title.push(' ');
-    title
 }
 
-fn draw_filter(scene: Scene<'_>, open: &TableUi, area: Rect, buf: &mut Buffer, facts: &mut Facts) {
-    if area.is_empty() {
-        return;
-    }
-    let width = usize::from(area.width);
-    let label = " filter > ";
-    let (shown, before) = match &open.typing {
-        Some(typing) => (typing.editor.text(), typing.editor.before()),
-        None => (open.browse.typed().to_owned(), ""),
-    };
-    let (shown, before) = (
-        scene.theme.clean_line(&shown),
-        scene.theme.clean_line(before).width(),
-    );
-    let room = width.saturating_sub(label.width() + 1).max(1);
-    let skip = before.saturating_sub(room);
-    let tail: String = shown.chars().skip(skip).collect();
-    let (x, _) = buf.set_stringn(
-        area.x,
-        area.y,
-        label,
-        width,
-        scene.theme.style(Role::Strong),
-    );
-    buf.set_stringn(
-        x,
-        area.y,
-        tail,
-        usize::from(area.right() - x),
-        scene.theme.style(Role::Plain),
-    );
-    if open.typing.is_some() {
-        let at = area
-            .x
-            .saturating_add((label.width() + before - skip) as u16);
-        facts.cursor = Some((at.min(area.right() - 1), area.y));
-    }
+fn width_of(columns: &[Column]) -> usize {
+    width_with_gaps(columns.iter().map(|column| column.width))
 }
 
-/// The last line: a message, the purpose of the rows, or the path of the file.
-fn foot(scene: Scene<'_>, open: &TableUi) -> String {
-    let text = match (&scene.ui.message, &open.answers) {
-        (Some(message), _) => message.clone(),
-        (None, Some(_)) if open.typing.is_none() => text::TAKES_ROWS.to_owned(),
-        (None, _) if open.typing.is_some() => text::FILTER_HELP.to_owned(),
-        (None, _) => format!("file {}", open.kept.path),
-    };
-    scene.theme.clean_line(&text)
-}
-
-/// The width of a line with these columns.
-fn width_of(columns: &[(usize, usize)]) -> usize {
-    let widths = columns.iter().map(|(_, width)| width + GAP);
-    widths.sum::<usize>().saturating_sub(GAP)
-}
-
-/// The visible columns with their widths, and how many more are hidden on the right.
-fn columns(open: &TableUi, found: &Loaded, width: u16) -> (Vec<(usize, usize)>, usize) {
-    let room = usize::from(width).saturating_sub(MARGIN);
-    let all = found.widths.len();
-    let mut seen: Vec<(usize, usize)> = (0..all)
-        .filter(|column| *column == 0 || *column > open.left)
-        .map(|column| {
-            (
-                column,
-                found
-                    .widths
-                    .get(column)
-                    .copied()
-                    .unwrap_or(0)
-                    .clamp(1, WIDEST),
-            )
-        })
-        .collect();
-    // Make the widest columns narrower first, down to a useful minimum.
-    while width_of(&seen) > room {
-        let words = seen
-            .iter_mut()
-            .filter(|(column, width)| is_words(found, *column) && *width > NARROWEST);
-        match words.max_by_key(|(_, width)| *width) {
-            Some((_, width)) => *width -= 1,
-            None => break,
-        }
-    }
-    // Keep room for the mark of hidden columns.
-    let more = if width_of(&seen) > room { GAP } else { 0 };
-    let room = room.saturating_sub(more);
-    let mut cut_off = 0;
-    while seen.len() > 1 && width_of(&seen) > room {
-        seen.pop();
-        cut_off += 1;
-    }
-    // Give the remaining room back to the widest narrowed columns.
-    while width_of(&seen) < room {
-        match seen.iter_mut().find(|(column, width)| {
-            let whole = found.widths.get(*column);
-            *width < WIDEST * 2 && whole.is_some_and(|whole| width < whole)
-        }) {
-            Some((_, width)) => *width += 1,
-            None => break,
-        }
-    }
-    (seen, cut_off)
-}
-
-fn draw_heading(
-    scene: Scene<'_>,
-    open: &TableUi,
-    found: &Loaded,
-    area: Rect,
-    buf: &mut Buffer,
-    facts: &mut Facts,
-) {
-    let style = scene.theme.style(Role::Strong);
-    if let Some(column) = open.browse.group() {
-        let name = found
-            .table
-            .columns()
-            .get(column)
-            .map(|column| scene.theme.clean(&column.title))
-            .unwrap_or_default();
-        let line = format!("    {:>9}  {:>9}  {name}", "rows", "marked");
-        buf.set_stringn(area.x, area.y, line, usize::from(area.width), style);
-        return;
-    }
-    let (seen, cut_off) = columns(open, found, area.width);
-    facts.table_right = cut_off;
-    let mut x = area.x.saturating_add(MARGIN as u16);
-    for (column, width) in seen {
-        if x >= area.right() {
-            break;
-        }
-        let Some(known) = found.table.columns().get(column) else {
-            continue;
-        };
-        let mark = match open.browse.sort() {
-            Some((by, descending)) if by == column => {
-                if descending {
-                    scene.theme.sign("↓", "v")
-                } else {
-                    scene.theme.sign("↑", "^")
-                }
-            }
-            _ => "",
-        };
-        let title = scene.theme.clean_line(&known.title);
-        let title = cut(
-            &title,
-            width.saturating_sub(mark.width()),
-            scene.theme.cut(),
-        );
-        let title = aligned(
-            &format!("{mark}{title}"),
-            width,
-            known.kind != ColumnKind::Text,
-        );
-        buf.set_stringn(x, area.y, title, usize::from(area.right() - x), style);
-        x = x.saturating_add((width + GAP) as u16);
-    }
-    let (left, right) = scene.theme.sign(("‹", "›"), ("<", ">"));
-    if open.left > 0 && area.width > 8 {
-        buf.set_stringn(area.x, area.y, left, 1, style);
-    }
-    if cut_off > 0 && area.width > 8 {
-        buf.set_stringn(area.right() - 1, area.y, right, 1, style);
-    }
-}
-
-fn is_words(found: &Loaded, column: usize) -> bool {
-    found
+/// The visible columns, and how many more are hidden on the right. `left` are hidden after the first one.
+fn columns(loaded: &Loaded, left: usize, width: u16) -> (Vec<Column>, usize) {
+    let mut room = usize::from(width).saturating_sub(MARGIN);
+    let mut seen = Vec::new();
+    for (at, (column, &whole)) in loaded
         .table
         .columns()
-        .get(column)
-        .is_none_or(|column| column.kind == ColumnKind::Text)
-}
-
-fn aligned(text: &str, width: usize, right: bool) -> String {
-    let blanks = " ".repeat(width.saturating_sub(text.width()));
-    if right {
-        format!("{blanks}{text}")
-    } else {
-        format!("{text}{blanks}")
-    }
-}
-
-fn draw_place(
-    scene: Scene<'_>,
-    (open, found, seen): (&TableUi, &Loaded, &[(usize, usize)]),
-    (place, under): (usize, bool),
-    area: Rect,
-    buf: &mut Buffer,
-) {
-    let theme = scene.theme;
-    let cursor = if under { theme.cursor() } else { ' ' };
-    let (mark, line) = match open.browse.place(place) {
-        Some(Place::Row(row)) => {
-            let mut line = String::new();
-            for (column, width) in seen.iter().copied() {
-                let kind = found
-                    .table
-                    .columns()
-                    .get(column)
-                    .map(|column| column.kind)
-                    .unwrap_or_default();
-                let cell = theme.clean_line(&found.table.shown(row, column));
-                line.push_str(&aligned(
-                    &cut(&cell, width, theme.cut()),
-                    width,
-                    kind != ColumnKind::Text,
-                ));
-                line.push_str("  ");
-            }
-            (if open.browse.is_marked(row) { '*' } else { ' ' }, line)
-        }
-        Some(Place::Group(at)) => {
-            let (Some(group), Some(column)) = (open.browse.groups().get(at), open.browse.group())
-            else {
-                return;
-            };
-            let value = theme.clean_line(&found.table.shown(group.row, column));
-            let value = if value.is_empty() {
-                "(none)".to_owned()
-            } else {
-                value
-            };
-            let marked = if group.marked > 0 {
-                count(group.marked)
-            } else {
-                String::new()
-            };
-            let mark = match group.marked {
-                0 => ' ',
-                all if all == group.shown => '*',
-                _ => '+',
-            };
-            (
-                mark,
-                format!("{:>9}  {marked:>9}  {value}", count(group.shown)),
-            )
-        }
-        None => return,
-    };
-    let width = usize::from(area.width);
-    let role = if mark == ' ' {
-        Role::Plain
-    } else {
-        Role::Strong
-    };
-    let text = format!("{cursor} {mark} {}", line.trim_end());
-    buf.set_stringn(
-        area.x,
-        area.y,
-        cut(&text, width, theme.cut()),
-        width,
-        theme.style(role),
-    );
-    if under {
-        buf.set_style(area, theme.style(Role::Selected));
-    }
-}
-
-/// Draws one row in full: each cell with its heading, then the details.
-fn draw_row(
-    scene: Scene<'_>,
-    open: &TableUi,
-    found: &Loaded,
-    area: Rect,
-    buf: &mut Buffer,
-    facts: &mut Facts,
-) {
-    let Some(row) = open.row else { return };
-    let table = &found.table;
-    let place = format!(
-        " row {} of {}: ",
-        count(open.browse.cursor() + 1),
-        count(open.browse.shown().len())
-    );
-    let mark = if open.browse.is_marked(row) {
-        "MARKED "
-    } else {
-        ""
-    };
-    let title = format!("{place}{} {mark}", scene.theme.clean_line(table.key(row)));
-    rule(scene.theme, Rect { height: 1, ..area }, &title, buf);
-    let mut doc = Doc::new(scene.theme, beside_marks(area));
-    let longest = table
-        .columns()
         .iter()
-        .map(|column| column.title.chars().count())
-        .max()
-        .unwrap_or(0)
-        .min(24);
-    for (at, column) in table.columns().iter().enumerate() {
-        let value = table.shown(row, at);
-        let label = format!(" {:<longest$}  ", column.title);
-        doc.labelled(&label, Role::Plain, &value);
+        .zip(&loaded.widths)
+        .enumerate()
+    {
+        if at == 0 || at > left {
+            seen.push(Column {
+                at,
+                width: whole.clamp(1, WIDEST),
+                whole,
+                is_text: column.kind == ColumnKind::Text,
+            });
+        }
     }
-    doc.gap();
-    for line in table.detail(row) {
-        doc.labelled(" ", Role::Plain, line);
+    // Make the widest columns narrower first, down to a useful minimum.
+    while width_of(&seen) > room
+        && let Some(widest) = seen
+            .iter_mut()
+            .filter(|column| column.is_text && column.width > NARROWEST)
+            .max_by_key(|column| column.width)
+    {
+        widest.width -= 1;
     }
-    if let Some(message) = &scene.ui.message {
-        doc.gap();
-        doc.text(Role::Strong, message);
+    // Keep room for the mark of hidden columns.
+    if width_of(&seen) > room {
+        room = room.saturating_sub(GAP);
     }
-    let inner = below(area);
-    facts.table_height = usize::from(inner.height);
-    facts.row_scroll = doc.draw(inner, buf, open.row_scroll);
-    more_marks(scene, &doc, inner, facts.row_scroll, buf);
+    let mut hidden = 0;
+    while seen.len() > 1 && width_of(&seen) > room {
+        seen.pop();
+        hidden += 1;
+    }
+    // Give the remaining room back to the narrowed columns.
+    let mut spare = room.saturating_sub(width_of(&seen));
+    for column in &mut seen {
+        let more = column
+            .whole
+            .min(WIDEST * 2)
+            .saturating_sub(column.width)
+            .min(spare);
+        column.width += more;
+        spare -= more;
+    }
+    (seen, hidden)
 }
 
-fn below(area: Rect) -> Rect {
-    let rows = 1.min(area.height);
-    Rect {
-        y: area.y + rows,
-        height: area.height - rows,
-        ..area
+impl<'a> View<'a> {
+    fn draw_list(self, loaded: &Loaded, area: Rect, canvas: &mut Canvas<'_>) {
+        let Self {
+            theme,
+            open,
+            browse,
+            ..
+        } = self;
+        let mut rest = canvas.rule(area, &self.title());
+        if open.typing.is_some() || !browse.typed().is_empty() {
+            self.draw_filter(rest, canvas);
+            rest = below(rest, 1);
+        }
+        if rest.height > 3 {
+            let (role, foot) = match self.message {
+                Some(message) => (Role::Strong, message),
+                None if open.typing.is_some() => (
+                    Role::Dim,
+                    "word, column:text, column=exact or !word; Enter keeps the filter, Esc drops it",
+                ),
+                None if open.answers.is_some() => (
+                    Role::Dim,
+                    "space marks a row; t answers the question with the marked rows, and asks first",
+                ),
+                None => (Role::Dim, &*format!("file {}", open.kept.path)),
+            };
+            let line;
+            (rest, line) = split_bottom(rest, 1);
+            canvas.write(
+                line,
+                role,
+                &format!(" {}", theme.fit(foot, usize::from(line.width - 1))),
+            );
+        }
+        let (columns, hidden) = columns(loaded, open.left, rest.width);
+        if rest.height > 1 {
+            self.draw_heading(&columns, hidden, rest, canvas);
+            rest = below(rest, 1);
+        }
+        let (height, cursor, places) = (usize::from(rest.height), browse.cursor(), browse.places());
+        let top = scroll_to(
+            open.top.min(places.saturating_sub(height)),
+            height.max(1),
+            (cursor, cursor),
+        )
+        .min(places);
+        canvas.facts.table_height = height;
+        canvas.facts.table_top = top;
+        for (place, line) in (top..places).zip(rest.rows()) {
+            canvas.spot(line, Touched::Place(place));
+            let Some((mark, text)) = self.line(&columns, place) else {
+                continue;
+            };
+            let role = if mark == ' ' {
+                Role::Plain
+            } else {
+                Role::Strong
+            };
+            let pointer = if place == cursor { theme.cursor() } else { ' ' };
+            canvas.write(
+                line,
+                role,
+                &theme.cut(
+                    &format!("{pointer} {mark} {}", text.trim_end()),
+                    line.width.into(),
+                ),
+            );
+            if place == cursor {
+                canvas.buf.set_style(line, theme.style(Role::Selected));
+            }
+        }
+        if places == 0 {
+            let none = if self.table.is_empty() {
+                "the table is empty"
+            } else {
+                text::NONE_SHOWN
+            };
+            canvas.write(right_of(rest, 1), Role::Warn, none);
+        }
+    }
+
+    fn heading(self, column: usize) -> &'a str {
+        self.table
+            .columns()
+            .get(column)
+            .map_or("", |column| &column.title)
+    }
+
+    /// The title: name, number of visible and marked rows, and order.
+    fn title(self) -> String {
+        let Self {
+            theme,
+            browse,
+            table,
+            ..
+        } = self;
+        let name = theme.clean_line(non_empty(table.title()).unwrap_or(&self.open.kept.name));
+        let (shown, marked) = (browse.shown().len(), browse.marked());
+        let hidden = marked - browse.marked_shown();
+        let order = match (browse.group(), browse.sort()) {
+            (Some(column), _) => format!(
+                ", {} groups by {}",
+                count(browse.groups().len()),
+                theme.clean(self.heading(column))
+            ),
+            (_, Some((column, descending))) => format!(
+                ", sorted by {}{}",
+                theme.clean(self.heading(column)),
+                only_if(descending, ", descending")
+            ),
+            _ => String::new(),
+        };
+        format!(
+            " {name}: {}{} rows{}{}{order} ",
+            only_if(shown < table.len(), count(shown) + " of "),
+            count(table.len()),
+            only_if(marked > 0, format!(", {} MARKED", count(marked))),
+            only_if(hidden > 0, format!(" ({} not shown)", count(hidden)))
+        )
+    }
+
+    fn draw_filter(self, area: Rect, canvas: &mut Canvas<'_>) {
+        const LABEL: &str = " filter > ";
+        let (shown, before) = match &self.open.typing {
+            Some(typing) => (typing.editor.text(), typing.editor.before()),
+            None => (self.browse.typed().to_owned(), ""),
+        };
+        let before = self.theme.clean_line(before).width();
+        let room = usize::from(area.width)
+            .saturating_sub(LABEL.len() + 1)
+            .max(1);
+        let skip = before.saturating_sub(room);
+        let tail: String = self.theme.clean_line(&shown).chars().skip(skip).collect();
+        let rest = canvas.write(area, Role::Strong, LABEL);
+        canvas.write(rest, Role::Plain, &tail);
+        if self.open.typing.is_some() && !area.is_empty() {
+            canvas.facts.cursor = Some((
+                right_of(rest, before - skip).x.min(area.right() - 1),
+                area.y,
+            ));
+        }
+    }
+
+    fn draw_heading(self, columns: &[Column], hidden: usize, area: Rect, canvas: &mut Canvas<'_>) {
+        let theme = self.theme;
+        if let Some(column) = self.browse.group() {
+            canvas.write(
+                area,
+                Role::Strong,
+                &format!(
+                    "         rows     marked  {}",
+                    theme.clean(self.heading(column))
+                ),
+            );
+            return;
+        }
+        canvas.facts.table_right = hidden;
+        let mut rest = right_of(area, MARGIN);
+        for column in columns {
+            let mark = match self.browse.sort() {
+                Some((by, true)) if by == column.at => theme.sign("↓", "v"),
+                Some((by, false)) if by == column.at => theme.sign("↑", "^"),
+                _ => "",
+            };
+            let title = theme.fit(
+                self.heading(column.at),
+                column.width.saturating_sub(mark.width()),
+            );
+            canvas.write(
+                rest,
+                Role::Strong,
+                &column.aligned(format!("{mark}{title}")),
+            );
+            rest = right_of(rest, column.width + GAP);
+        }
+        if self.open.left > 0 && area.width > 8 {
+            canvas.write(area, Role::Strong, theme.sign("‹", "<"));
+        }
+        if hidden > 0 && area.width > 8 {
+            canvas.write(last_columns(area, 1), Role::Strong, theme.sign("›", ">"));
+        }
+    }
+
+    /// The mark and the text of a row or a group.
+    fn line(self, columns: &[Column], place: usize) -> Option<(char, String)> {
+        let Self {
+            theme,
+            browse,
+            table,
+            ..
+        } = self;
+        Some(match browse.place(place)? {
+            Place::Row(row) => {
+                let cells = columns.iter().map(|column| {
+                    column.aligned(theme.fit(&table.shown(row, column.at), column.width)) + "  "
+                });
+                (
+                    if browse.is_marked(row) { '*' } else { ' ' },
+                    cells.collect(),
+                )
+            }
+            Place::Group(at) => {
+                let group = browse.groups().get(at)?;
+                let value = theme.clean_line(&table.shown(group.row, browse.group()?));
+                let marked = only_if(group.marked > 0, count(group.marked));
+                let mark = match group.marked {
+                    0 => ' ',
+                    all if all == group.shown => '*',
+                    _ => '+',
+                };
+                (
+                    mark,
+                    format!(
+                        "{:>9}  {marked:>9}  {}",
+                        count(group.shown),
+                        non_empty(&value).unwrap_or("(none)")
+                    ),
+                )
+            }
+        })
+    }
+
+    /// Draws one row in full: each cell with its heading, then the details.
+    fn draw_row(self, row: usize, area: Rect, canvas: &mut Canvas<'_>) {
+        let Self {
+            theme,
+            browse,
+            table,
+            ..
+        } = self;
+        let title = format!(
+            " row {} of {}: {} {}",
+            count(browse.cursor() + 1),
+            count(browse.shown().len()),
+            theme.clean_line(table.key(row)),
+            only_if(browse.is_marked(row), "MARKED ")
+        );
+        let inner = canvas.rule(area, &title);
+        let mut doc = Doc::new(theme, beside_marks(area));
+        let longest = table
+            .columns()
+            .iter()
+            .map(|column| column.title.chars().count())
+            .max()
+            .unwrap_or(0)
+            .min(24);
+        for (at, column) in table.columns().iter().enumerate() {
+            doc.fact(
+                &format!(" {:<longest$}  ", column.title),
+                &table.shown(row, at),
+            );
+        }
+        doc.gap();
+        for line in table.detail(row) {
+            doc.fact(" ", line);
+        }
+        if let Some(message) = self.message {
+            doc.gap();
+            doc.text(Role::Strong, message);
+        }
+        canvas.facts.table_height = inner.height.into();
+        canvas.facts.row_scroll = canvas.scrolled(&doc, inner, self.open.row_scroll);
     }
 }
 

@@ -1,106 +1,67 @@
 //! The top line: cluster, mode, clocks, and the time until the next event. On narrow screens the mode stays longest.
 
-use ratatui::{buffer::Buffer, layout::Rect};
+use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::Scene;
-use crate::{model, text, theme::Role};
-use ::text::{cut, words::clock};
-use engine::Health;
+use crate::{
+    canvas::{Canvas, GAP, last_columns, right_of, width_with_gaps},
+    compose::only_if,
+    model, text,
+    theme::Role,
+};
+use ::text::words::clock;
 use runbook::Mode;
-use session::{Clock, Life, clocks};
+use session::{Clock, clocks};
 
-/// Spaces between two clocks.
-const GAP: usize = 2;
 /// With little room, the title of a clock is cut to this width.
 const TITLE_SHORT: usize = 16;
 /// An event is near if there is hardly time for another step.
 const NEAR_MS: u64 = 5 * 60 * 1_000;
 
-pub(super) fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) {
-    if area.is_empty() {
-        return;
-    }
-    let opened = &scene.world.state.session.opened;
-    let practice = opened.inventory.practice;
+pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    let opened = &scene.state().session.opened;
+    let (practice, width) = (opened.inventory.practice, usize::from(area.width));
     let role = if practice || opened.mode == Mode::Training {
         Role::Drill
     } else {
         Role::Recovery
     };
-    let mut mode = text::mode(opened.mode, practice).to_owned();
-    if matches!(scene.world.health, Health::ReadOnly(_)) {
-        mode.push_str("  READ ONLY");
+    let mut mode = text::mode(opened.mode, practice).to_owned()
+        + only_if(!scene.world.is_writing(), "  READ ONLY");
+    if width > mode.len() + 2 {
+        mode = format!(" {mode} ");
     }
-    let width = usize::from(area.width);
-    let mode = if width > mode.width() + 2 {
-        format!(" {mode} ")
-    } else {
-        mode
-    };
+    let mut rest = area;
+    if let room @ 6.. = width.saturating_sub(mode.len()) {
+        let cluster = scene
+            .theme
+            .fit(&opened.inventory.cluster, (room - 2).min(24));
+        rest = canvas.write(rest, Role::Strong, &format!(" {cluster} "));
+    }
     // Cut without a mark: on a very narrow screen, only the mark would remain.
-    let mode: String = mode.chars().take(width).collect();
-    let cluster = scene.theme.clean_line(&opened.inventory.cluster);
-    let room = width.saturating_sub(mode.width());
-    let cluster = if room >= 6 {
-        format!(" {} ", cut(&cluster, (room - 2).min(24), scene.theme.cut()))
-    } else {
-        String::new()
-    };
-    let mut x = area.x;
-    for (piece, role) in [(&cluster, Role::Strong), (&mode, role)] {
-        let (next, _) = buf.set_stringn(
-            x,
-            area.y,
-            piece,
-            usize::from(area.right() - x),
-            scene.theme.style(role),
-        );
-        x = next;
-    }
-    let room = usize::from(area.right() - x).saturating_sub(2);
-    let parts = parts(scene, room);
-    let mut x = area
-        .right()
-        .saturating_sub(width_of(&parts) as u16 + 1)
-        .max(x);
-    for (at, (text, role)) in parts.iter().enumerate() {
-        x = x.saturating_add(if at > 0 { GAP as u16 } else { 0 });
-        if x >= area.right() {
-            break;
-        }
-        let (next, _) = buf.set_stringn(
-            x,
-            area.y,
-            text,
-            usize::from(area.right() - x),
-            scene.theme.style(*role),
-        );
-        x = next;
+    rest = canvas.write(rest, role, &mode);
+    let parts = parts(scene, usize::from(rest.width).saturating_sub(2));
+    rest = last_columns(rest, width_of(&parts) + 1);
+    for (text, role) in parts {
+        rest = right_of(canvas.write(rest, role, &text), GAP);
     }
 }
 
 type Part = (String, Role);
 
 fn width_of(parts: &[Part]) -> usize {
-    parts
-        .iter()
-        .map(|(text, _)| text.width() + GAP)
-        .sum::<usize>()
-        .saturating_sub(GAP)
+    width_with_gaps(parts.iter().map(|(text, _)| text.width()))
 }
 
 /// As many clocks as fit. Titles are shortened first, and the time until the next event is removed last.
 fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
-    let state = scene.world.state;
-    let end = match &state.life {
-        Life::Ended { at, .. } => *at,
-        Life::Opening | Life::Walking | Life::Ending { .. } => scene.world.now,
-    };
+    let state = scene.state();
+    let end = model::ended(state).unwrap_or(scene.world.now);
     let mut coming = clocks(state);
     coming.sort_by_key(|clock| clock.at_ms);
     let incident = clock(end.since(state.session.at));
-    let step = model::shown_step(state, scene.ui.viewing.as_ref()).and_then(|(step, _, _)| {
+    let step = scene.shown_step().and_then(|(step, _)| {
         let from = model::waits_since(state, step)?;
         Some((
             format!("step {}", clock(step.closed.unwrap_or(end).since(from))),
@@ -128,20 +89,16 @@ fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
             return parts;
         }
     }
-    let mut parts = vec![(incident, Role::Plain)];
-    parts.retain(|(text, _)| text.width() <= room);
-    parts
+    only_if(incident.width() <= room, vec![(incident, Role::Plain)])
 }
 
 /// The time until an event. An exclamation mark shows that it is near, also without colours.
 fn coming_part(scene: Scene<'_>, coming: &Clock, longest: usize) -> Part {
-    let left = coming.at_ms.saturating_sub(scene.world.now.utc_ms);
-    let title = scene.theme.clean_line(&coming.title);
-    let title = cut(&title, longest, scene.theme.cut());
-    let blank = if title.is_empty() { "" } else { " " };
-    match u64::try_from(left) {
-        Ok(left) if left > NEAR_MS => (format!("{title}{blank}{}", clock(left)), Role::Plain),
-        Ok(left) if left > 0 => (format!("! {title}{blank}{}", clock(left)), Role::Bad),
-        _ => (format!("! {title}{blank}due"), Role::Bad),
+    let title = scene.theme.fit(&coming.title, longest);
+    let blank = only_if(!title.is_empty(), " ");
+    match model::ms_between(scene.world.now.utc_ms, coming.at_ms) {
+        0 => (format!("! {title}{blank}due"), Role::Bad),
+        left @ ..=NEAR_MS => (format!("! {title}{blank}{}", clock(left)), Role::Bad),
+        left => (format!("{title}{blank}{}", clock(left)), Role::Plain),
     }
 }

@@ -1,209 +1,94 @@
 //! The list of steps on the left: all phases, and the steps of the phases that matter now.
 
 use ratatui::{
-    buffer::Buffer,
     layout::Rect,
     style::{Color, Style},
 };
 use unicode_width::UnicodeWidthStr;
 
-use super::Scene;
-use crate::{
-    model,
-    theme::{Role, condition_role, condition_word},
-    touch::{Spot, Touched},
-    ui_state::Facts,
+use super::{
+    Scene,
+    phases::{Progress, phases},
 };
-use ::text::cut;
-use runbook::model::{Phase, StepId};
-use session::{Closing, StepCondition, StepState, StepStatus, step_condition};
+use crate::{
+    canvas::{Canvas, last_columns},
+    doc::centred,
+    model,
+    theme::Role,
+    touch::Touched,
+};
+use session::{StepCondition, step_condition};
 
-enum Entry<'a> {
-    Phase(&'a Phase, usize),
-    Step(&'a StepState, usize, usize),
-}
-
-pub(super) fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer, facts: &mut Facts) {
-    if area.is_empty() {
-        return;
-    }
-    let state = scene.world.state;
-    let shown =
-        model::shown_step(state, scene.ui.viewing.as_ref()).map(|(step, _, _)| step.id.clone());
-    let entries = entries(scene, shown.as_ref(), usize::from(area.height));
-    let at = entries
-        .iter()
-        .position(
-            |entry| matches!(entry, Entry::Step(step, ..) if Some(&step.id) == shown.as_ref()),
-        )
-        .unwrap_or(0);
-    let height = usize::from(area.height);
-    let from = at
-        .saturating_sub(height / 2)
-        .min(entries.len().saturating_sub(height));
-    for (entry, y) in entries.iter().skip(from).zip(area.y..area.bottom()) {
-        let line = Rect {
-            y,
-            height: 1,
-            ..area
+pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    let (state, theme, height) = (scene.state(), scene.theme, usize::from(area.height));
+    let shown = scene.shown_step().map(|(step, _)| &step.id);
+    let all_fit = state.runbook().phases.len() + state.steps.len() <= height;
+    // The step of each line, its left and its right text, and their role.
+    let mut lines = Vec::new();
+    for (number, (phase, steps, progress)) in (1..).zip(phases(state)) {
+        let all = steps.len();
+        let count = match progress {
+            Progress::Open(closed) => format!("{closed}/{all}"),
+            Progress::NotNeeded => "not needed".to_owned(),
+            Progress::CutOff(done) => format!("{done}/{all}, ended"),
+            Progress::Done => format!("{all}/{all} done"),
         };
-        match entry {
-            Entry::Phase(phase, first) => draw_phase(scene, phase, *first, line, buf),
-            Entry::Step(step, phase, place) => {
-                let chosen = Some(&step.id) == shown.as_ref();
-                draw_step(scene, step, (*phase, *place), chosen, line, buf);
-                facts.spots.push(Spot {
-                    area: line,
-                    what: Touched::Step(step.id.clone()),
-                });
-            }
-        }
-    }
-}
-
-fn entries<'a>(scene: Scene<'a>, shown: Option<&StepId>, height: usize) -> Vec<Entry<'a>> {
-    let state = scene.world.state;
-    let runbook = state.runbook();
-    let all_fit = runbook.phases.len() + state.steps.len() <= height;
-    let current = state.current().map(|step| &step.id);
-    let mut entries = Vec::new();
-    let mut first = 0;
-    for (phase_at, phase) in runbook.phases.iter().enumerate() {
-        entries.push(Entry::Phase(phase, first));
-        let matters = phase
-            .steps
-            .iter()
-            .any(|step| Some(&step.id) == shown || Some(&step.id) == current);
-        if all_fit || matters {
-            let steps = state
-                .steps
+        lines.push((None, theme.clean_line(&phase.title), count, Role::Strong));
+        if !all_fit
+            && !steps
                 .iter()
-                .skip(first)
-                .take(phase.steps.len())
-                .enumerate();
-            entries.extend(steps.map(|(place, step)| Entry::Step(step, phase_at + 1, place + 1)));
+                .any(|step| Some(&step.id) == shown || state.has_its_turn(&step.id))
+        {
+            continue;
         }
-        first += phase.steps.len();
+        for (place, step) in (1..).zip(steps) {
+            let condition = step_condition(state, step, scene.world.now);
+            let (symbol, word, role) = theme.condition(condition);
+            // Usual conditions need no word: the symbol shows them.
+            let word = match condition {
+                StepCondition::Locked => "",
+                _ if state.overrides.iter().any(|over| over.step == step.id) => "override",
+                StepCondition::Done => "",
+                _ => word,
+            };
+            let title = theme.clean_line(model::title(state, &step.id));
+            lines.push((
+                Some(&step.id),
+                format!(" {symbol} {number}.{place} {title}"),
+                word.to_owned(),
+                role,
+            ));
+        }
     }
-    entries
-}
-
-fn draw_phase(scene: Scene<'_>, phase: &Phase, first: usize, area: Rect, buf: &mut Buffer) {
-    let steps = scene
-        .world
-        .state
-        .steps
+    let at = lines
         .iter()
-        .skip(first)
-        .take(phase.steps.len());
-    let closed = steps.clone().filter(|step| step.is_closed()).count();
-    let count = match (closed, phase.steps.len()) {
-        (closed, all) if closed < all => format!("{closed}/{all}"),
-        (_, all) => {
-            let done = steps
-                .clone()
-                .filter(|step| step.status == StepStatus::Closed(Closing::Done))
-                .count();
-            match done {
-                0 => "not needed".to_owned(),
-                // Steps after an early end did not run.
-                _ if steps.clone().any(|step| was_cut_off(scene, step)) => {
-                    format!("{done}/{all}, ended")
-                }
-                _ => format!("{all}/{all} done"),
+        .position(|(step, ..)| *step == shown)
+        .unwrap_or(0);
+    let from = centred(at, height, lines.len());
+    for ((step, left, right, role), line) in lines.into_iter().skip(from).zip(area.rows()) {
+        let mut room = usize::from(area.width);
+        if !right.is_empty() && right.width() + 8 <= room {
+            room -= right.width() + 1;
+            canvas.write(last_columns(line, right.width()), role, &right);
+        }
+        canvas.write(
+            Rect {
+                width: room as u16,
+                ..line
+            },
+            role,
+            &theme.cut(&left, room),
+        );
+        if let Some(id) = step {
+            canvas.spot(line, Touched::Step(id.clone()));
+            if step == shown {
+                canvas.buf.set_style(
+                    line,
+                    Style::default()
+                        .fg(Color::Reset)
+                        .patch(theme.style(Role::Selected)),
+                );
             }
         }
-    };
-    let title = scene.theme.clean_line(&phase.title);
-    two_sides(scene, &title, &count, Role::Strong, area, buf);
-}
-
-/// True if the session ended before this step could run.
-pub(super) fn was_cut_off(scene: Scene<'_>, step: &StepState) -> bool {
-    let StepStatus::Closed(Closing::NotNeeded { why }) = &step.status else {
-        return false;
-    };
-    scene
-        .world
-        .state
-        .ending()
-        .is_some_and(|ending| ending.is_reason(why))
-}
-
-fn draw_step(
-    scene: Scene<'_>,
-    step: &StepState,
-    number: (usize, usize),
-    chosen: bool,
-    area: Rect,
-    buf: &mut Buffer,
-) {
-    let condition = step_condition(scene.world.state, step, scene.world.now);
-    let title = scene
-        .world
-        .state
-        .step_model(&step.id)
-        .map_or("", |(_, model)| model.title.as_str());
-    let title = scene.theme.clean_line(title);
-    let symbol = scene.theme.step_symbol(condition);
-    let left = format!(" {symbol} {}.{} {title}", number.0, number.1);
-    // Usual conditions need no word: the symbol shows them.
-    let word = match condition {
-        StepCondition::Locked | StepCondition::Done => "",
-        _ if overridden(scene, &step.id) => "override",
-        StepCondition::Ready
-        | StepCondition::Running
-        | StepCondition::Verifying
-        | StepCondition::Blocked
-        | StepCondition::InDoubt
-        | StepCondition::Failed
-        | StepCondition::NotNeeded
-        | StepCondition::Skipped => condition_word(condition),
-    };
-    let word = if condition == StepCondition::Done && overridden(scene, &step.id) {
-        "override"
-    } else {
-        word
-    };
-    let role = condition_role(condition);
-    two_sides(scene, &left, word, role, area, buf);
-    if chosen {
-        buf.set_style(
-            area,
-            Style::default()
-                .fg(Color::Reset)
-                .patch(scene.theme.style(Role::Selected)),
-        );
-    }
-}
-
-fn overridden(scene: Scene<'_>, step: &StepId) -> bool {
-    scene
-        .world
-        .state
-        .overrides
-        .iter()
-        .any(|over| &over.step == step)
-}
-
-fn two_sides(scene: Scene<'_>, left: &str, right: &str, role: Role, area: Rect, buf: &mut Buffer) {
-    let width = usize::from(area.width);
-    let keeps = if right.is_empty() || right.width() + 8 > width {
-        0
-    } else {
-        right.width() + 1
-    };
-    let style = scene.theme.style(role);
-    let room = width.saturating_sub(keeps);
-    buf.set_stringn(
-        area.x,
-        area.y,
-        cut(left, room, scene.theme.cut()),
-        room,
-        style,
-    );
-    if keeps > 0 {
-        let x = area.right().saturating_sub(right.width() as u16);
-        buf.set_stringn(x, area.y, right, right.width(), style);
     }
 }

@@ -1,0 +1,126 @@
+//! The frame that is being drawn, and functions that divide its area.
+
+use ratatui::{buffer::Buffer, layout::Rect};
+
+use crate::{
+    doc::Doc,
+    theme::{Role, Theme},
+    touch::Touched,
+    ui_state::Facts,
+};
+
+/// Narrower areas have no marks for more text.
+const MARKS_FROM: u16 = 12;
+
+pub struct Canvas<'a> {
+    pub theme: Theme,
+    pub buf: &'a mut Buffer,
+    /// The sizes and places of everything that was drawn so far.
+    pub facts: Facts,
+}
+
+impl Canvas<'_> {
+    /// Writes as much of a clean text as fits into the first line of an area. Returns the area to the right of it.
+    pub fn write(&mut self, area: Rect, role: Role, text: &str) -> Rect {
+        if area.is_empty() {
+            return area;
+        }
+        let (end, _) = self.buf.set_stringn(
+            area.x,
+            area.y,
+            text,
+            area.width.into(),
+            self.theme.style(role),
+        );
+        right_of(area, (end - area.x).into())
+    }
+
+    /// Draws a horizontal line with a title at the top of an area. Returns the area below it.
+    pub fn rule(&mut self, area: Rect, title: &str) -> Rect {
+        let width = usize::from(area.width);
+        self.write(area, Role::Dim, &self.theme.level().repeat(width));
+        self.write(
+            right_of(area, 1),
+            Role::Dim,
+            &self.theme.cut(title, width.saturating_sub(2)),
+        );
+        below(area, 1)
+    }
+
+    /// Draws a page like [`Doc::draw`], with marks at the right edge if there is more text above or below.
+    pub fn scrolled(&mut self, doc: &Doc, area: Rect, from: usize) -> usize {
+        let from = doc.draw(area, self.buf, from);
+        if area.width >= MARKS_FROM && area.height >= 2 {
+            let edge = last_columns(area, 1);
+            if from > 0 {
+                self.write(edge, Role::Strong, self.theme.sign("↑", "^"));
+            }
+            if from + usize::from(area.height) < doc.len() {
+                self.write(
+                    split_bottom(edge, 1).1,
+                    Role::Strong,
+                    self.theme.sign("↓", "v"),
+                );
+            }
+        }
+        from
+    }
+
+    /// Lets an area react to a click.
+    pub fn spot(&mut self, area: Rect, what: Touched) {
+        self.facts.spots.push((area, what));
+    }
+}
+
+/// Width of the text in this area. The last column is for the marks of [`Canvas::scrolled`].
+pub fn beside_marks(area: Rect) -> u16 {
+    area.width - u16::from(area.width >= MARKS_FROM)
+}
+
+/// An area without its first rows.
+pub fn below(area: Rect, rows: u16) -> Rect {
+    split_top(area, rows).1
+}
+
+/// An area without its first columns.
+pub fn right_of(area: Rect, columns: usize) -> Rect {
+    last_columns(area, usize::from(area.width).saturating_sub(columns))
+}
+
+pub fn last_columns(area: Rect, columns: usize) -> Rect {
+    let width = columns.min(area.width.into()) as u16;
+    Rect {
+        x: area.right() - width,
+        width,
+        ..area
+    }
+}
+
+/// The first rows of an area, and the rest.
+pub fn split_top(area: Rect, rows: u16) -> (Rect, Rect) {
+    let height = rows.min(area.height);
+    (
+        Rect { height, ..area },
+        Rect {
+            y: area.y + height,
+            height: area.height - height,
+            ..area
+        },
+    )
+}
+
+/// The rest of an area, and its last rows.
+pub fn split_bottom(area: Rect, rows: u16) -> (Rect, Rect) {
+    split_top(area, area.height.saturating_sub(rows))
+}
+
+/// The width of a line with parts of these widths, and two spaces between them.
+pub fn width_with_gaps(widths: impl Iterator<Item = usize>) -> usize {
+    widths
+        .map(|width| width + GAP)
+        .sum::<usize>()
+        .saturating_sub(GAP)
+}
+
+/// Spaces between two columns, clocks or keys.
+pub const GAP: usize = 2;

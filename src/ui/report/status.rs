@@ -1,0 +1,484 @@
+//! The status of a session. The last page of the wizard, the first page of the report and the brief all take their
+//! facts from here, and only choose the words. Lists that the session keeps ready, such as its notes, are not repeated.
+//!
+//! The three parts are members of the JSON report, except for the fields with `serde(skip)`.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::{
+    Moment,
+    next::{Next, next},
+    radius::{self, HAPPENED, PREDICTED, Radius, ToTell},
+    sentence::title,
+};
+use crate::{
+    compose::{Joined, non_empty, unique},
+    model::{self, is_done},
+};
+use runbook::{
+    model::{Danger, Decision, HostName, Step},
+    plan::describe_on,
+};
+use session::{
+    Clock, Context, Ending, Finding, Life, Serves, Service, State, StepState, StepStatus,
+    UndoEntry, UndoStatus,
+};
+use text::units::Stamp;
+
+/// The status of a change that is still in place.
+pub const STILL_CHANGED: &str = "still changed";
+
+pub struct Status {
+    pub summary: Summary,
+    pub remains: Remains,
+    pub losses: Losses,
+}
+
+impl Status {
+    pub fn of(state: &State, now: Stamp) -> Self {
+        let losses = Losses::of(state);
+        Self {
+            summary: Summary::of(state, now, &losses),
+            remains: Remains::of(state),
+            losses,
+        }
+    }
+}
+
+/// How far the session is, and whether the cluster is up.
+#[derive(Serialize)]
+pub struct Summary {
+    pub over: bool,
+    /// When it ended. Notes may be newer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended: Option<Moment>,
+    /// The outcome, or the current step.
+    pub outcome: String,
+    /// Why it was aborted. Only the report has this: it comes from the journal.
+    pub abandoned: Option<String>,
+    /// Whether the cluster is up, if the runbook has checks for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<ClusterStatus>,
+    /// The step that cannot be undone, once it has changed something.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub no_way_back: Option<String>,
+    /// The step that cannot be undone, while it is unknown whether it has happened.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undecided: Option<String>,
+    /// The titles and times of `coming`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    to_come: Vec<(String, i64)>,
+    /// The consequences of the first of them, if they are known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub means: Option<String>,
+    /// Hosts on which a service stays blocked after the end.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub held_down: Vec<HostName>,
+    /// The service that the session stopped, since when, and until when.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<(String, Moment, Option<Moment>)>,
+    /// Events that are still to come, because nobody waited for them.
+    #[serde(skip)]
+    pub coming: Vec<Clock>,
+    /// Time from the beginning to the end, or until now.
+    #[serde(skip)]
+    pub took_ms: u64,
+    /// The outcome without the state of the cluster and without `watch`.
+    #[serde(skip)]
+    pub ending: String,
+    /// The outcome's warning about updates and drains that can still kill tasks.
+    #[serde(skip)]
+    pub watch: Option<String>,
+    /// What the step that cannot be undone has done, once the session is ending or over.
+    #[serde(skip)]
+    pub permanent: Option<String>,
+    /// The last diagnosis, in the words that the engineer read; empty if there is none.
+    #[serde(skip)]
+    pub diagnosis: String,
+    /// The recommendation, if the session is over and the cluster is not up.
+    #[serde(skip)]
+    pub next: Option<Next>,
+}
+
+impl Summary {
+    fn of(state: &State, now: Stamp, losses: &Losses) -> Self {
+        let ended = model::ended(state);
+        let over = ended.is_some();
+        let outcome = outcome(state);
+        let diagnosis = diagnosis_text(state).unwrap_or_default();
+        let service = state.service().map(|checks| ClusterStatus {
+            serves: match checks.serves {
+                Serves::Yes => "yes",
+                Serves::InPart => "in_part",
+                Serves::No => "no",
+                Serves::Unknown => "unknown",
+            },
+            headline: checks.headline(),
+            seen: findings(state, &checks, &diagnosis),
+            besides: checks.besides(&outcome).filter(|_| over).map(str::to_owned),
+            checks,
+        });
+        let besides = service
+            .as_ref()
+            .and_then(|service| service.besides.as_ref());
+        let (ending, watch) = radius::apart_of(&losses.radius, besides.unwrap_or(&outcome));
+        let is_down = service.as_ref().is_some_and(|service| !service.is_up());
+        let past_return = state.past_return();
+        let permanent = past_return
+            .filter(|_| over || state.ending().is_some())
+            .map(|model| match &model.outcome {
+                Some(text) => Context::here(state).show(text),
+                None => format!("\u{201c}{}\u{201d} was done", model.title),
+            });
+        let coming = session::to_come(state, now);
+        Self {
+            over,
+            ended: ended.map(Moment::from),
+            outcome,
+            abandoned: None,
+            service,
+            no_way_back: past_return.map(|model| model.title.clone()),
+            undecided: state
+                .undecided()
+                .map(|(model, host)| format!("\u{201c}{}\u{201d} on {host}", model.title)),
+            to_come: coming
+                .iter()
+                .map(|clock| (clock.title.clone(), clock.at_ms))
+                .collect(),
+            means: coming.first().and_then(|clock| clock.means.clone()),
+            held_down: state.stays_held().into_iter().cloned().collect(),
+            outage: state
+                .outage()
+                .map(|(name, from, to)| (name.to_owned(), from.into(), to.map(Moment::from))),
+            coming,
+            took_ms: ended.unwrap_or(now).since(state.session.at),
+            ending,
+            watch,
+            permanent,
+            diagnosis,
+            next: (over && is_down).then(|| next(state)),
+        }
+    }
+
+    /// Whether the cluster is up, once the session is over.
+    pub fn final_service(&self) -> Option<&ClusterStatus> {
+        self.service.as_ref().filter(|_| self.over)
+    }
+}
+
+/// How the session ended, or its current step.
+pub fn outcome(state: &State) -> String {
+    let at = match state.current() {
+        Some(step) => format!("at \u{201c}{}\u{201d}", title(state, &step.id)),
+        None => "after the last step".to_owned(),
+    };
+    match &state.life {
+        Life::Ended { outcome, .. } => outcome.clone(),
+        Life::Opening => "not started".to_owned(),
+        Life::Walking => format!("not finished, {at}"),
+        Life::Ending {
+            why: Ending::Abandoned { .. },
+        } => format!("aborted, but not finished, {at}"),
+        Life::Ending {
+            why: Ending::Early { outcome },
+        } => format!("{outcome}; not finished, {at}"),
+    }
+}
+
+/// The last diagnosis: a decision that has evidence and changes nothing itself.
+pub fn diagnosis(state: &State) -> Option<(&StepState, &Decision)> {
+    let reached = model::steps(state).filter(|(step, model)| {
+        step.status != StepStatus::Locked
+            && !model::is_not_needed(step)
+            && model.danger == Danger::Reads
+    });
+    reached
+        .filter_map(|(step, model)| Some((step, model.decision.as_ref()?)))
+        // A headline whose finding no longer counts cannot be rendered.
+        .filter(|(_, decision)| {
+            !decision.evidence.is_empty() && Context::here(state).text(&decision.headline).is_ok()
+        })
+        .last()
+}
+
+fn diagnosis_text(state: &State) -> Option<String> {
+    let context = Context::here(state);
+    let (step, decision) = diagnosis(state)?;
+    let headline = context.show(&decision.headline);
+    // The explanation was true only until the decision.
+    Some(match &decision.means {
+        Some(means) if !step.is_closed() => format!("{headline}. {}", context.show(means)),
+        _ => headline,
+    })
+}
+
+/// Whether the cluster is up, by the last phase of the runbook.
+#[derive(Serialize)]
+pub struct ClusterStatus {
+    serves: &'static str,
+    pub headline: String,
+    /// The findings, each once.
+    pub seen: Vec<String>,
+    /// The outcome of the session without this headline.
+    #[serde(skip)]
+    pub besides: Option<String>,
+    #[serde(skip)]
+    pub checks: Service,
+}
+
+impl ClusterStatus {
+    pub fn is_up(&self) -> bool {
+        self.checks.serves == Serves::Yes
+    }
+
+    /// The findings about the whole cluster.
+    pub fn seen_overall(&self) -> impl Iterator<Item = &str> {
+        let overall = self.checks.looks.iter().filter(|look| look.host.is_none());
+        overall.map(|look| look.seen.as_str())
+    }
+}
+
+fn findings(state: &State, checks: &Service, diagnosis: &str) -> Vec<String> {
+    // The check of all hosts already names the excluded ones.
+    let looks = checks.looks.iter().filter(|look| {
+        look.host
+            .as_ref()
+            .is_none_or(|host| look.finding != Finding::Holds && state.is_left_out(host).is_none())
+    });
+    let seen = looks.clone().map(|look| {
+        // Hosts with the same result share one entry. The details of each are further down.
+        let alike = looks
+            .clone()
+            .filter(|other| other.say == look.say && other.finding == look.finding);
+        let hosts = alike.filter_map(|other| other.host.as_ref());
+        match &look.host {
+            None => look.seen.clone(),
+            Some(host) if hosts.clone().count() < 2 => format!("{host}: {}", look.seen),
+            _ if look.finding == Finding::Unknown => {
+                format!("{}: unknown on {}", look.say, hosts.joined(", "))
+            }
+            _ => format!("{}: NOT on {}", look.say, hosts.joined(", ")),
+        }
+    });
+    let diagnosis = non_empty(diagnosis).filter(|_| checks.serves != Serves::Yes);
+    let first = diagnosis.map(|found| format!("last diagnosis: {}", found.trim_end_matches('.')));
+    first.into_iter().chain(unique(seen)).collect()
+}
+
+/// What the session leaves behind on the cluster.
+#[derive(Serialize)]
+pub struct Remains {
+    /// The changes by this session, oldest first.
+    pub changed: Vec<Changed>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<ExcludedHost>,
+    /// The step that left services stopped, until the session continues or is aborted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub left_stopped: Option<String>,
+    /// Changes that Firstlight does not undo, each with the runbook's explanation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stays: Vec<String>,
+    /// Renamed files and directories that are still there, with their paths.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub kept_aside: Vec<(HostName, String)>,
+    /// Copies of directories that this session made and that stay, with their paths.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub copied: Vec<(HostName, String)>,
+    /// When the first implicit reconciliation came, if it did.
+    pub swept: Option<Moment>,
+    /// Renamed files and directories that are gone: their paths, and who removed them.
+    pub gone_aside: Vec<(HostName, String, String)>,
+}
+
+impl Remains {
+    fn of(state: &State) -> Self {
+        let open_ends = state.open_ends();
+        let left_out = state.left_out.iter().map(|one| {
+            let end = open_ends.iter().find(|end| end.host == one.host);
+            ExcludedHost {
+                host: one.host.clone(),
+                at: one.at.into(),
+                reason: one.reason.clone(),
+                todo: end.map(|end| end.todo.clone()).unwrap_or_default(),
+                seen_to: one.seen_to.clone(),
+            }
+        });
+        let aside = session::aside(state).into_iter();
+        Self {
+            changed: state
+                .undo
+                .iter()
+                .map(|entry| Changed::of(state, entry))
+                .collect(),
+            left_out: left_out.collect(),
+            left_stopped: state.left_stopped().map(|step| step.title.clone()),
+            stays: state.stays().iter().map(ToString::to_string).collect(),
+            kept_aside: session::kept_aside(state),
+            copied: session::kept_copies(state),
+            swept: radius::swept(state).map(Moment::of_ms),
+            gone_aside: aside
+                .filter_map(|one| Some((one.host, one.path, one.gone?)))
+                .collect(),
+        }
+    }
+}
+
+#[derive(Serialize)]
+pub struct ExcludedHost {
+    pub host: HostName,
+    pub at: Moment,
+    pub reason: String,
+    /// The work to do there when it returns, in this order.
+    pub todo: Vec<String>,
+    /// How it was repaired, if it was.
+    pub seen_to: Option<String>,
+}
+
+/// A change by this session.
+#[derive(Serialize)]
+pub struct Changed {
+    /// The step's title.
+    pub step: String,
+    pub host: HostName,
+    /// The command that undoes it.
+    pub undo: String,
+    /// True if it is still in place and should not stay.
+    pub open: bool,
+    pub status: String,
+}
+
+impl Changed {
+    fn of(state: &State, entry: &UndoEntry) -> Self {
+        let (mut open, mut status) = match &entry.status {
+            UndoStatus::Open => (true, STILL_CHANGED.to_owned()),
+            UndoStatus::Left { seen, .. } => (true, format!("not undone: {seen}")),
+            UndoStatus::Undone { seen, .. } => (false, format!("undone: {seen}")),
+            UndoStatus::ByHand { reason } => (false, format!("undone or left by hand: {reason}")),
+            UndoStatus::Settled { by } => (
+                false,
+                format!("permanent since \u{201c}{}\u{201d}", title(state, by)),
+            ),
+        };
+        if open && let Some(by) = state.replaced(entry) {
+            open = false;
+            status = format!("permanent since \u{201c}{}\u{201d}", by.title);
+        }
+        if open
+            && let Some((model, _)) = state.undecided()
+            && model.settles.contains(&entry.step)
+        {
+            status = format!(
+                "do NOT undo it before you know whether \u{201c}{}\u{201d} has happened",
+                model.title
+            );
+        }
+        Self {
+            step: title(state, &entry.step),
+            host: entry.host.clone(),
+            undo: describe_on(&entry.kind, state.inventory(), &entry.host),
+            open,
+            status,
+        }
+    }
+}
+
+/// What was lost or will be lost, and whom to tell.
+#[derive(Serialize)]
+pub struct Losses {
+    /// The predicted and the actual effect of a restore on the tasks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub radius: Vec<Radius>,
+    /// The jobs whose tasks were killed, most tasks first. Before anybody has checked, the prediction counts, if the
+    /// commit has begun.
+    #[serde(skip)]
+    pub to_tell: Vec<ToTell>,
+    /// The jobs whose owners were warned before the session was aborted: none of their tasks is killed after all.
+    #[serde(skip)]
+    pub spared: Vec<ToTell>,
+    /// Jobs that were not in the restored backup: someone has to create them again.
+    #[serde(skip)]
+    pub to_create: String,
+    /// The losses that the steps have found, with their titles.
+    #[serde(skip)]
+    pub by_step: Vec<(String, StepLoss)>,
+}
+
+/// A loss in the outputs of a step.
+pub enum StepLoss {
+    Described(String),
+    /// The number of lost ids.
+    Counted(usize),
+    /// The step that counts them was not completed.
+    Unknown,
+}
+
+impl Losses {
+    pub fn of(state: &State) -> Self {
+        let radius = radius::gather(state);
+        let predicted = radius::last(&radius, PREDICTED).map(|one| &one.found);
+        let is_committed = state.past_return().is_some();
+        let committed = predicted.filter(|_| is_committed);
+        let spared =
+            predicted.filter(|_| !is_committed && state.is_over() && radius::were_warned(state));
+        let by_step = state.runbook().all_steps().flat_map(|step| {
+            step_losses(state, step)
+                .into_iter()
+                .map(|loss| (step.title.clone(), loss))
+        });
+        Self {
+            to_tell: match radius::last(&radius, HAPPENED) {
+                Some(happened) => radius::killed(&happened.found, predicted),
+                None => committed.map(radius::expected).unwrap_or_default(),
+            },
+            spared: spared.map(radius::expected).unwrap_or_default(),
+            to_create: committed
+                .iter()
+                .flat_map(|found| radius::texts(found, "gone"))
+                .joined(", "),
+            by_step: by_step.collect(),
+            radius,
+        }
+    }
+
+    /// The last prediction.
+    pub fn predicted(&self) -> Option<&Radius> {
+        radius::last(&self.radius, PREDICTED)
+    }
+
+    /// The actual effect, if somebody has checked.
+    pub fn happened(&self) -> Option<&Radius> {
+        radius::last(&self.radius, HAPPENED)
+    }
+}
+
+fn step_losses(state: &State, step: &Step) -> Vec<StepLoss> {
+    let outputs = step
+        .registers()
+        .filter_map(|register| state.outputs.get(register));
+    let outputs: Vec<_> = outputs.flat_map(|hosts| hosts.values()).collect();
+    let lost = outputs.iter().filter_map(|found| found.get("lost"));
+    let described = lost.clone().filter_map(|lost| non_empty(lost.as_str()?));
+    let mut losses: Vec<_> = described
+        .map(|words| StepLoss::Described(words.to_owned()))
+        .collect();
+    if lost.clone().any(serde_json::Value::is_array) {
+        // Two checks of one step may report the same.
+        let ids: BTreeSet<_> = outputs
+            .iter()
+            .flat_map(|found| radius::texts(found, "lost"))
+            .collect();
+        losses.push(
+            match outputs
+                .iter()
+                .find(|found| found.get("lost_text").is_some())
+            {
+                _ if !is_done(state, &step.id) => StepLoss::Unknown,
+                Some(found) if !ids.is_empty() => StepLoss::Described(radius::gone_and_back(found)),
+                _ => StepLoss::Counted(ids.len()),
+            },
+        );
+    }
+    losses
+}
