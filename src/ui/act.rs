@@ -96,7 +96,9 @@ pub fn press(world: World<'_>, ui: &mut UiState, pressed: Pressed) {
         Some(Intent::Interrupt) => interrupt(world, ui, pressed.read),
         Some(Intent::Redraw) => ui.requests.push(Request::Redraw),
         Some(Intent::Suspend) if world.state.is_busy() => {
-            ui.say("an action is running: suspending would stop its clock. Wait until it has ended");
+            ui.say(
+                "an action is running: suspending would stop its clock. Wait until it has ended",
+            );
         }
         Some(Intent::Suspend) => ui.requests.push(Request::Suspend),
         meant if ui.dialog.is_some() => {

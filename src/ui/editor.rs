@@ -101,8 +101,7 @@ impl Editor {
         let kept = self
             .before
             .trim_end()
-            .rfind(char::is_whitespace)
-            .map_or(0, |at| at + 1);
-        self.before.truncate(kept);
+            .trim_end_matches(|char: char| !char.is_whitespace());
+        self.before.truncate(kept.len());
     }
 }

@@ -22,11 +22,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         scene,
         context: scene.ui.context(scene.state()),
         selected: scene.selected(),
-        form: scene
-            .ui
-            .dialog
-            .as_ref()
-            .map_or(Form::READ, Dialog::form),
+        form: scene.ui.dialog.as_ref().map_or(Form::READ, Dialog::form),
     };
     // These keys are always at the end of the line.
     let close = (keys.context == Context::Table).then_some(Intent::Close);
