@@ -28,14 +28,14 @@ pub enum SchemaOf {
 
 pub fn run(of: SchemaOf) -> anyhow::Result<()> {
     print_exact(match of {
-SchemaOf::Runbook => include_str!("../../assets/runbook.schema.json"),
-SchemaOf::Inventory => include_str!("../../assets/inventory.schema.json"),
-SchemaOf::Impact => include_str!("../../assets/impact.schema.json"),
-SchemaOf::Backup => include_str!("../../assets/backup.schema.json"),
-SchemaOf::BackupList => include_str!("../../assets/backup-list.schema.json"),
-SchemaOf::BackupDiff => include_str!("../../assets/backup-diff.schema.json"),
-SchemaOf::Doctor => include_str!("../../assets/doctor.schema.json"),
-SchemaOf::Log => include_str!("../../assets/log.schema.json"),
-SchemaOf::LogScan => include_str!("../../assets/log-scan.schema.json"),
-})
+        SchemaOf::Runbook => include_str!("../../assets/runbook.schema.json"),
+        SchemaOf::Inventory => include_str!("../../assets/inventory.schema.json"),
+        SchemaOf::Impact => include_str!("../../assets/impact.schema.json"),
+        SchemaOf::Backup => include_str!("../../assets/backup.schema.json"),
+        SchemaOf::BackupList => include_str!("../../assets/backup-list.schema.json"),
+        SchemaOf::BackupDiff => include_str!("../../assets/backup-diff.schema.json"),
+        SchemaOf::Doctor => include_str!("../../assets/doctor.schema.json"),
+        SchemaOf::Log => include_str!("../../assets/log.schema.json"),
+        SchemaOf::LogScan => include_str!("../../assets/log-scan.schema.json"),
+    })
 }

@@ -37,7 +37,12 @@ pub(super) fn insert_shared(runbook: &mut Value, checker: &mut Checker<'_>) {
             );
         }
     }
-    let mut shared = Shared { checks, commands, scripts, checker };
+    let mut shared = Shared {
+        checks,
+        commands,
+        scripts,
+        checker,
+    };
     for (path, phase) in entries(runbook, &root, "phases") {
         for (path, step) in entries(phase, &path, "steps") {
             if let Value::Object(step) = step {

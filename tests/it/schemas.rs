@@ -4,10 +4,15 @@
 
 use std::{fs, path::Path};
 
-use schemars::{JsonSchema, Schema, SchemaGenerator, generate::SchemaSettings, transform::transform_subschemas};
+use schemars::{
+    JsonSchema, Schema, SchemaGenerator, generate::SchemaSettings, transform::transform_subschemas,
+};
 use serde_json::{Map, Value, json};
 
-use firstlight::{actions::kinds, inventory::raw::RawInventory, runbook::model::Runbook, impact, backups, cli::log, discovery::check_up_schema};
+use firstlight::{
+    actions::kinds, backups, cli::log, discovery::check_up_schema, impact,
+    inventory::raw::RawInventory, runbook::model::Runbook,
+};
 
 #[test]
 fn the_committed_schemas_are_those_of_the_types() {
@@ -22,7 +27,10 @@ fn the_committed_schemas_are_those_of_the_types() {
         ("log", log::schema().into()),
         ("log-scan", log::scan_schema().into()),
     ] {
-        committed(&format!("assets/{name}.schema.json"), &format!("{schema:#}\n"));
+        committed(
+            &format!("assets/{name}.schema.json"),
+            &format!("{schema:#}\n"),
+        );
     }
 }
 
