@@ -3,31 +3,42 @@
 use async_trait::async_trait;
 
 use super::{
-    context::{ActionError, ActionResult, Context},
+    context::{ActionError, ActionResult, Context, LookResult, failed},
     left_behind::Standing,
 };
 use hosts::Precondition;
 use session::{Prediction, Report};
 
-pub(crate) const NOT_A_LOOK: &str = "this kind changes something and cannot be used as a check";
-pub(crate) const NOT_AN_ACTION: &str = "this kind only checks and cannot be used as an action";
+/// Refuses to run a change as a check.
+pub(crate) fn not_a_check() -> LookResult {
+    Err("this kind changes something and cannot be used as a check".to_owned())
+}
+
+/// Refuses to run a check as a change.
+pub(crate) fn not_an_action() -> ActionResult {
+    failed("this kind only checks and cannot be used as an action")
+}
 
 /// Implements a kind that can change something. `Kind::looks` says whether a kind only checks.
 #[async_trait]
 pub(crate) trait Action: Sync {
-    /// Checks once. The error is the reason why nothing could be seen.
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String>;
+    /// Checks once.
+    async fn look(&self, _: &Context<'_>) -> LookResult {
+        not_a_check()
+    }
 
     /// Executes it.
     async fn act(&self, context: &Context<'_>) -> ActionResult;
 
     /// Says what it would do, and only reads for that. `None` for kinds that only check: a preview runs the
     /// check itself.
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction>;
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError>;
 
     /// After this passed as a safety check: conditions that the host tests again in the command that changes
     /// something. Empty if a few words of shell cannot test them, for example who leads or what a log contains.
-    fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition>;
+    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
+        Vec::new()
+    }
 
     /// Tells what is at `to`, from which something was moved to `from`. For actions that know what they create
     /// there.
@@ -45,10 +56,12 @@ pub(crate) trait Action: Sync {
 #[async_trait]
 pub(crate) trait Probe: Sync {
     /// See [`Action::look`].
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String>;
+    async fn look(&self, context: &Context<'_>) -> LookResult;
 
     /// See [`Action::preconditions`].
-    fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition>;
+    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
+        Vec::new()
+    }
 
     /// The text of a preview, if the check itself would only take time.
     fn predict(&self) -> Option<Prediction> {
@@ -58,16 +71,16 @@ pub(crate) trait Probe: Sync {
 
 #[async_trait]
 impl<P: Probe> Action for P {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         Probe::look(self, context).await
     }
 
     async fn act(&self, _: &Context<'_>) -> ActionResult {
-        Err(ActionError::Failed(NOT_AN_ACTION.to_owned()))
+        not_an_action()
     }
 
-    async fn predict(&self, _: &Context<'_>) -> Option<Prediction> {
-        Probe::predict(self)
+    async fn predict(&self, _: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+        Ok(Probe::predict(self))
     }
 
     fn preconditions(&self, context: &Context<'_>, report: &Report) -> Vec<Precondition> {

@@ -6,25 +6,19 @@
 //! an edit is not predicted. Nothing can be changed through such a host.
 
 use std::{
+    collections::BTreeSet,
     sync::{Arc, Mutex},
     time::Duration,
 };
 
-use async_trait::async_trait;
 use tokio::io::AsyncRead;
 
-use crate::kinds::{Files, Typed, typed};
+use crate::{kinds::Files, prelude::*};
 use hosts::{
     Answer, Aside, Attributes, Claim, Entry, FileContent, FileKind, Host, HostError, Hosts,
     Identity, Output, Proc, Ran, Replacement, Run, Stat, Stop, Written, above, lock,
 };
-use runbook::{
-    kind::{Command, Kind},
-    model::HostName,
-    plan::describe,
-    text::{Slot, Text},
-};
-use session::{Finding, Prediction};
+use runbook::kind::{Command, file_name, words_in};
 
 const ONLY_FORESEEN: &str = "a preview changes nothing";
 /// Programs that remove or rename files.
@@ -89,9 +83,9 @@ impl Before {
             };
             let would = format!(
                 "would {}, after \u{201c}{by}\u{201d} {does} {path}",
-                describe(kind)
+                kind.describe()
             );
-            return Prediction::new(Finding::Holds, would);
+            return feasible(would);
         }
         match concerned.iter().find(|open| !open.is_there) {
             Some(Open { by, .. }) => {
@@ -114,16 +108,18 @@ impl Before {
     }
 
     /// Returns the host as it will be, or as it is if no action comes first.
-    pub fn host(self: &Arc<Self>, name: &HostName) -> Option<Arc<dyn Host>> {
-        let host = self.hosts.get(name)?;
-        Some(if self.actions.is_empty() {
-            host
-        } else {
-            Arc::new(HostAhead {
-                host,
-                before: Arc::clone(self),
-            })
-        })
+    pub fn host(self: &Arc<Self>, name: &HostName) -> Result<Arc<dyn Host>, String> {
+        let host = self
+            .hosts
+            .get(name)
+            .ok_or_else(|| format!("the inventory has no host {name}"))?;
+        if self.actions.is_empty() {
+            return Ok(host);
+        }
+        Ok(Arc::new(HostAhead {
+            host,
+            before: Arc::clone(self),
+        }))
     }
 
     /// Traces a path back through the first `count` actions. The number is that of the first action after which
@@ -136,12 +132,9 @@ impl Before {
     ) -> Result<(Place, usize), HostError> {
         let (mut name, mut path, mut since) = (name.clone(), path.to_owned(), 0);
         for (at, (host, kind)) in self.actions.iter().enumerate().take(count).rev() {
-            let Typed::Files(files) = typed(kind) else {
+            let Some(files) = kind.get::<Files>().filter(|_| *host == name) else {
                 continue;
             };
-            if *host != name {
-                continue;
-            }
             let from = match files {
                 Files::MoveAside { path: from, to } => {
                     let moved = to.as_ref().and_then(|to| below(&path, to.as_str()));
@@ -186,13 +179,7 @@ impl Before {
                     }
                     format!("{}{rest}", bare(from.as_str()))
                 }
-                Files::Remove { .. }
-                | Files::SaveDeleted { .. }
-                | Files::Exists { .. }
-                | Files::Absent { .. }
-                | Files::MovedAside { .. }
-                | Files::MovedBack { .. }
-                | Files::Same { .. } => continue,
+                _ => continue,
             };
             since = since.max(at + 1);
             path = from;
@@ -219,16 +206,14 @@ impl Before {
             .take(count)
             .skip(since)
             .filter(|(on, _)| on == name);
-        for (_, kind) in later
-            .filter(|(_, kind)| matches!(typed(kind), Typed::Command(command) if !command.reads))
-        {
-            let words = words(kind);
+        let commands = later.filter_map(|(_, kind)| kind.get::<Command>());
+        for command in commands.filter(|command| !command.reads) {
+            let words = words(command);
             let is_meant = names(&words, path);
-            if !is_there || is_meant && words.iter().any(|word| TAKES_AWAY.contains(&word.as_str()))
-            {
+            if !is_there || is_meant && words.iter().any(|word| TAKES_AWAY.contains(word)) {
                 let open = Open {
                     path: bare(path).to_owned(),
-                    by: describe(kind),
+                    by: command.describe(),
                     is_there,
                     is_meant,
                 };
@@ -255,38 +240,22 @@ fn below<'p>(path: &'p str, of: &str) -> Option<&'p str> {
     (rest.is_empty() || rest.starts_with('/')).then_some(rest)
 }
 
-/// Returns the words of a command, without the program and its directory.
-fn words(kind: &Kind) -> Vec<String> {
-    let mut kind = kind.clone();
-    let is_line = matches!(typed(&kind), Typed::Command(command) if command.shell.is_some());
-    if let Some(command) = kind.get_mut::<Command>() {
-        command.cwd = None;
-    }
-    let mut texts = Vec::new();
-    kind.texts(&mut |slot| {
-        texts.push(match slot {
-            Slot::Plain(text) | Slot::Private(text) => text.as_str().to_owned(),
-            Slot::Shell(text) => text.as_str().to_owned(),
-        });
-    });
-    let program = texts
-        .first()
-        .filter(|_| !is_line)
-        .map(|program| program.rsplit('/').next().unwrap_or_default().to_owned());
-    let rest = texts.into_iter().skip(usize::from(program.is_some()));
-    let words = rest.flat_map(|text| {
-        text.split(|char: char| char.is_whitespace() || "'\"=;|&<>(){}".contains(char))
-            .map(str::to_owned)
-            .collect::<Vec<_>>()
-    });
+/// Returns the words of a command, with the program's name instead of its path.
+fn words(command: &Command) -> Vec<&str> {
+    let mut inputs = command.inputs();
+    let program = if command.shell.is_none() {
+        inputs.next().map(file_name)
+    } else {
+        None
+    };
     program
         .into_iter()
-        .chain(words.filter(|word| !word.is_empty()))
+        .chain(inputs.flat_map(words_in))
         .collect()
 }
 
 /// Returns whether these words name a path or a directory above it.
-fn names(words: &[String], path: &str) -> bool {
+fn names(words: &[&str], path: &str) -> bool {
     words
         .iter()
         .any(|word| word.starts_with('/') && bare(word).len() > 1 && below(path, word).is_some())
@@ -312,42 +281,29 @@ impl HostAhead {
     async fn content(&self, path: &str) -> Result<(Arc<dyn Host>, String), HostError> {
         match self.place(path).await? {
             Place::At(on, path) => Ok((self.before.real(&on)?, path)),
-            Place::Nothing | Place::Emptied(_) => Err(HostError::NotFound(path.to_owned())),
+            _ => Err(HostError::NotFound(path.to_owned())),
         }
     }
 
     /// Returns the paths below a directory that earlier actions change.
-    fn concerned(&self, path: &str) -> Vec<String> {
-        let mut found = Vec::new();
-        for kind in self.before.on(self.host.name()) {
-            let Typed::Files(files) = typed(kind) else {
-                continue;
-            };
-            let paths: Vec<&str> = match files {
-                Files::MoveAside { path, to } => {
-                    std::iter::once(path).chain(to).map(Text::as_str).collect()
-                }
-                Files::MoveBack { from, to, .. } => vec![from.as_str(), to.as_str()],
-                Files::Remove { path, .. } => vec![path.as_str()],
-                Files::Copy { to, .. } | Files::CopyDir { to, .. } => vec![to.as_str()],
-                Files::SaveDeleted { .. }
-                | Files::Exists { .. }
-                | Files::Absent { .. }
-                | Files::MovedAside { .. }
-                | Files::MovedBack { .. }
-                | Files::Same { .. } => Vec::new(),
-            };
-            found.extend(
-                paths
-                    .into_iter()
-                    .filter(|one| below(one, path).is_some_and(|rest| !rest.is_empty()))
-                    .map(bare)
-                    .map(str::to_owned),
-            );
-        }
-        found.sort();
-        found.dedup();
-        found
+    fn concerned(&self, path: &str) -> BTreeSet<&str> {
+        let paths = self
+            .before
+            .on(self.host.name())
+            .flat_map(|kind| match kind.get() {
+                Some(Files::MoveAside { path, to }) => std::iter::once(path).chain(to).collect(),
+                Some(Files::MoveBack { from, to, .. }) => vec![from, to],
+                Some(
+                    Files::Remove { path: to, .. }
+                    | Files::Copy { to, .. }
+                    | Files::CopyDir { to, .. },
+                ) => vec![to],
+                _ => Vec::new(),
+            });
+        paths
+            .map(|one| bare(one.as_str()))
+            .filter(|one| below(one, path).is_some_and(|rest| !rest.is_empty()))
+            .collect()
     }
 
     /// Adds the effect of earlier actions to a directory listing.
@@ -358,7 +314,7 @@ impl HostAhead {
         deep: bool,
     ) -> Result<Vec<Entry>, HostError> {
         for one in self.concerned(path) {
-            let name = below(&one, path)
+            let name = below(one, path)
                 .unwrap_or_default()
                 .trim_start_matches('/')
                 .to_owned();
@@ -366,7 +322,7 @@ impl HostAhead {
             if !deep && name.contains('/') {
                 continue;
             }
-            if let Some(stat) = self.stat(&one).await? {
+            if let Some(stat) = self.stat(one).await? {
                 entries.push(Entry {
                     name,
                     stat,
@@ -444,7 +400,7 @@ impl Host for HostAhead {
         for path in paths {
             found.extend(match self.place(path).await? {
                 Place::At(on, path) => self.before.real(&on)?.read_files(&[&path], limit).await?,
-                Place::Nothing | Place::Emptied(_) => vec![None],
+                _ => vec![None],
             });
         }
         Ok(found)
@@ -501,7 +457,7 @@ impl Host for HostAhead {
     async fn is_mount_point(&self, path: &str) -> Result<bool, HostError> {
         match self.place(path).await? {
             Place::At(on, path) if on == *self.host.name() => self.host.is_mount_point(&path).await,
-            Place::At(..) | Place::Nothing | Place::Emptied(_) => Ok(false),
+            _ => Ok(false),
         }
     }
 
@@ -538,7 +494,7 @@ impl Host for HostAhead {
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>, HostError> {
         match self.place(path).await? {
             Place::At(on, path) if on == *self.host.name() => self.host.lock_holder(&path).await,
-            Place::At(..) | Place::Nothing | Place::Emptied(_) => Ok(None),
+            _ => Ok(None),
         }
     }
 

@@ -1,6 +1,7 @@
 //! The context of an action or a check, and the errors of actions.
 
 use std::{
+    collections::BTreeMap,
     sync::{
         Arc,
         atomic::{AtomicU32, Ordering},
@@ -12,9 +13,11 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{EvidenceError, Kept, Sink, Tag, World, ahead::Before};
-use aurora::backups::words;
-use hosts::{DetachedId, Host, HostError, Stop};
-use runbook::model::{GroupName, HostName, Register};
+use hosts::{DetachedId, Host, HostError, Output, Ran, Run, Stat, Stop};
+use runbook::{
+    model::{GroupName, HostName, Register},
+    text::Text,
+};
 use session::{Finding, Known, LEFT_OUT, Outcome, Prediction, Report};
 
 /// Path in a message if an internal error prevented access to the file.
@@ -26,8 +29,8 @@ pub(super) struct Context<'a> {
     pub name: &'a HostName,
     pub host: Arc<dyn Host>,
     pub known: &'a Known,
-    pub sink: &'a Sink,
-    pub stop: &'a Stop,
+    pub sink: Sink,
+    pub stop: Stop,
     pub deadline: Instant,
     /// Prefix for the names of saved files; without it, nothing is saved.
     pub tag: Option<Tag>,
@@ -58,38 +61,160 @@ impl Programs {
     }
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    /// Creates a context that shows no output, saves nothing and cannot be stopped.
+    pub fn new(
+        world: &'a World,
+        name: &'a HostName,
+        host: Arc<dyn Host>,
+        known: &'a Known,
+        within: Duration,
+    ) -> Self {
+        Self {
+            world,
+            name,
+            host,
+            known,
+            sink: Sink::none(),
+            stop: Stop::never(),
+            deadline: Instant::now() + within,
+            tag: None,
+            programs: Programs::default(),
+            before: None,
+        }
+    }
+
+    /// Returns the context for a check of another host. It saves nothing.
+    pub fn on(&self, name: &'a HostName, host: Arc<dyn Host>) -> Self {
+        Self {
+            name,
+            host,
+            sink: self.sink.clone(),
+            stop: self.stop.clone(),
+            tag: None,
+            programs: Programs::default(),
+            ..*self
+        }
+    }
+
+    /// Returns the outputs of an earlier step, by host; `None` if it has no result.
+    pub fn register(&self, name: &str) -> Option<&'a BTreeMap<HostName, Value>> {
+        self.known.get(&Register::from(name))
+    }
+
+    /// Returns each host of a register with its outputs.
+    pub fn results(
+        &self,
+        register: &str,
+    ) -> impl Iterator<Item = (&'a HostName, &'a Value)> + use<'a> {
+        self.register(register).into_iter().flatten()
+    }
+
+    /// Returns one output of a host in a register.
+    pub fn output_of(&self, register: &str, host: &HostName, name: &str) -> Option<&'a Value> {
+        self.register(register)?.get(host)?.get(name)
+    }
+
+    /// Returns the outputs of the first host in a register, for a step that runs once.
+    pub fn first_result(&self, register: &str) -> Option<&'a Value> {
+        self.register(register)?.values().next()
+    }
+
+    /// Returns all hosts of the groups that have a result in a register, in the order of the inventory, and then the
+    /// other hosts with a result.
+    pub fn hosts_around(&self, register: &str) -> Vec<HostName> {
+        let mut known: Vec<&HostName> = self.results(register).map(|(host, _)| host).collect();
+        let groups = self
+            .world
+            .inventory
+            .groups
+            .values()
+            .map(|group| &group.hosts);
+        let groups = groups.filter(|hosts| hosts.iter().any(|host| known.contains(&&host.name)));
+        let mut hosts: Vec<&HostName> = groups.flatten().map(|host| &host.name).collect();
+        known.retain(|host| !hosts.contains(host));
+        hosts.extend(known);
+        hosts.into_iter().cloned().collect()
+    }
+
+    /// Returns all hosts of a group in order, including the excluded ones.
+    pub fn all_hosts_of(&self, group: &str) -> Vec<HostName> {
+        self.world.inventory.hosts_of(&GroupName::from(group))
+    }
+
     /// Returns the hosts of a group that take part in the session, in order.
     pub fn hosts_of(&self, group: &str) -> Vec<HostName> {
-        let mut hosts = self.world.inventory.hosts_of(&GroupName::from(group));
-        hosts.retain(|host| self.left_out().all(|(out, _)| out != host));
+        let mut hosts = self.all_hosts_of(group);
+        hosts.retain(|host| !self.is_left_out(host));
         hosts
     }
 
     /// Returns another host; for a prediction, as it will be.
-    pub fn host_named(&self, name: &HostName) -> Option<Arc<dyn Host>> {
+    pub fn host_named(&self, name: &HostName) -> Result<Arc<dyn Host>, String> {
         match self.before {
             Some(before) => before.host(name),
-            None => self.world.hosts.get(name),
+            None => self.world.host(name),
         }
     }
 
-    /// Returns the excluded hosts with their reasons.
-    pub fn left_out(&self) -> impl Iterator<Item = (&HostName, &str)> {
-        let known = self
-            .known
-            .get(&Register::from(LEFT_OUT))
-            .into_iter()
-            .flatten();
-        known.map(|(host, reason)| (host, reason.as_str().unwrap_or_default()))
+    /// Returns the names of the excluded hosts.
+    pub fn left_out(&self) -> Vec<String> {
+        self.results(LEFT_OUT)
+            .map(|(host, _)| host.0.clone())
+            .collect()
+    }
+
+    pub fn is_left_out(&self, host: &HostName) -> bool {
+        self.results(LEFT_OUT).any(|(out, _)| out == host)
     }
 
     /// Returns a remark about excluded hosts, for the result of a check of a whole group; empty if there are
     /// none.
     pub fn but_for(&self) -> String {
-        self.left_out()
-            .map(|(host, reason)| format!("; {host} was excluded: {reason}"))
+        self.results(LEFT_OUT)
+            .map(|(host, reason)| {
+                format!(
+                    "; {host} was excluded: {}",
+                    reason.as_str().unwrap_or_default()
+                )
+            })
             .collect()
+    }
+
+    /// Expands a text of the inventory for this host.
+    pub fn render(&self, text: &Text) -> Result<String, String> {
+        self.world.render(self.name, text)
+    }
+
+    /// Expands a command of the inventory for this host.
+    pub fn render_all(&self, texts: &[Text]) -> Result<Vec<String>, String> {
+        texts.iter().map(|text| self.render(text)).collect()
+    }
+
+    /// Inserts the secrets into a text.
+    pub fn reveal(&self, text: &Text) -> Result<String, String> {
+        let revealed = self.world.secrets.reveal(text.as_str());
+        revealed.map_err(|input| {
+            format!("this process does not know the secret {input}: enter it again")
+        })
+    }
+
+    /// Reads what is at a path of this host, before any change.
+    pub async fn stat(&self, path: &str) -> Result<Option<Stat>, ActionError> {
+        self.host.stat(path).await.map_err(nothing_changed)
+    }
+
+    /// Runs a program on this host.
+    pub async fn exec(&self, run: &Run, output: &dyn Output) -> Result<Ran, HostError> {
+        self.host.exec(run, output, &self.stop).await
+    }
+
+    /// Cancels the action if a stop was requested.
+    pub fn cancel_if_stopped(&self, why: &str) -> Result<(), ActionError> {
+        if self.stop.is_stopped() {
+            return Err(ActionError::Cancelled(why.to_owned()));
+        }
+        Ok(())
     }
 
     /// Returns the remaining time. It is never zero, so that each request is tried at least once.
@@ -200,7 +325,7 @@ impl ActionError {
     pub(super) fn before_it_began(self) -> Self {
         match self {
             Self::Failed(why) | Self::InDoubt(why) => Self::Refused(why),
-            Self::Refused(_) | Self::Cancelled(_) | Self::Unseen(_) => self,
+            _ => self,
         }
     }
 
@@ -208,13 +333,31 @@ impl ActionError {
     pub(super) fn into_prediction(self) -> Prediction {
         let possible = match &self {
             Self::Refused(_) | Self::Failed(_) => Finding::Fails,
-            Self::InDoubt(_) | Self::Cancelled(_) | Self::Unseen(_) => Finding::Unknown,
+            _ => Finding::Unknown,
         };
         Prediction::new(possible, String::from(self))
     }
 }
 
 pub(super) type ActionResult = Result<Report, ActionError>;
+pub(super) type PredictResult = Result<Prediction, ActionError>;
+/// The result of a check. The error is the reason why nothing could be seen.
+pub(super) type LookResult = Result<Report, String>;
+
+/// Returns [`ActionError::Refused`].
+pub(super) fn refused<T>(why: impl Into<String>) -> Result<T, ActionError> {
+    Err(ActionError::Refused(why.into()))
+}
+
+/// Returns [`ActionError::Failed`].
+pub(super) fn failed<T>(why: impl Into<String>) -> Result<T, ActionError> {
+    Err(ActionError::Failed(why.into()))
+}
+
+/// Returns [`ActionError::InDoubt`].
+pub(super) fn in_doubt<T>(why: impl Into<String>) -> Result<T, ActionError> {
+    Err(ActionError::InDoubt(why.into()))
+}
 
 impl From<HostError> for ActionError {
     /// Converts an error that occurred during a change. After a lost connection, it is unknown whether the
@@ -255,9 +398,7 @@ pub(super) fn partly_done(error: HostError, left: &str) -> ActionError {
     match ActionError::from(error) {
         ActionError::Failed(why) => ActionError::Failed(format!("{why}; {left}")),
         ActionError::InDoubt(why) => ActionError::InDoubt(format!("{why}; {left}")),
-        error @ (ActionError::Refused(_) | ActionError::Cancelled(_) | ActionError::Unseen(_)) => {
-            error
-        }
+        error => error,
     }
 }
 
@@ -285,18 +426,30 @@ impl From<ActionError> for Outcome {
     }
 }
 
-/// Passes if `so` is true, otherwise fails.
-pub(super) fn finding(so: bool) -> Finding {
-    if so { Finding::Holds } else { Finding::Fails }
+/// Passes if the condition is true, otherwise fails.
+pub(super) fn finding(condition: bool) -> Finding {
+    if condition {
+        Finding::Holds
+    } else {
+        Finding::Fails
+    }
 }
 
-/// Formats a duration as in runbooks: in seconds if it is a whole number of them, otherwise in milliseconds.
-pub(super) fn time_text(time: Duration) -> String {
-    let ms = time.as_millis() as u64;
-    let ms = if ms < 10_000 {
-        ms
+/// Creates the report of a check that passes if the condition is true, and otherwise fails.
+pub(super) fn passes_if(condition: bool, seen: impl Into<String>) -> Report {
+    Report::new(finding(condition), seen)
+}
+
+/// Combines two findings: a failure outweighs an unknown result, and both outweigh a pass.
+pub(super) fn worse(one: Finding, other: Finding) -> Finding {
+    if one == Finding::Fails || other == Finding::Holds {
+        one
     } else {
-        (ms + 500) / 1_000 * 1_000
-    };
-    words::duration(ms)
+        other
+    }
+}
+
+/// Creates the prediction of an action that is possible now.
+pub(super) fn feasible(would: impl Into<String>) -> Prediction {
+    Prediction::new(Finding::Holds, would)
 }

@@ -20,13 +20,12 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::{
-    context::{ActionError, Context, nothing_changed},
-    write_whole,
+use super::write_whole;
+use crate::{
+    kinds::{Files, Service, action_of},
+    prelude::*,
 };
-use crate::kinds::{Files, Service, Typed, action_of, typed};
 use hosts::{Host, Stat, is_beside};
-use runbook::{kind::Kind, model::Register};
 use session::KEEPER;
 use text::digest::sha256_hex;
 
@@ -40,7 +39,7 @@ const NOTING_MAX: Duration = Duration::from_secs(5);
 const NOTES: &str = "left-in-place";
 
 /// The file at a path from which something was renamed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(PartialEq)]
 pub(super) enum Standing {
     /// A file that this session left there.
     Own,
@@ -54,7 +53,7 @@ pub(super) enum Standing {
 }
 
 /// The state of a path after this session's last action on its host.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Left {
     host: String,
     /// The current place of the original content.
@@ -99,7 +98,7 @@ pub(super) async fn standing(
     };
     Ok(match others(context, &noted, found).await {
         Some(others) if found.is_some() => Standing::Restored(others),
-        Some(_) | None => Standing::Own,
+        _ => Standing::Own,
     })
 }
 
@@ -117,7 +116,7 @@ async fn others(context: &Context<'_>, noted: &Left, found: Option<&Stat>) -> Op
             (now != *below)
                 .then(|| "it was changed after this session's last action there".to_owned())
         }
-        (_, None, _) | (_, Some(_), None) => None,
+        _ => None,
     }
 }
 
@@ -128,12 +127,7 @@ pub(super) async fn is_all_there_is(
     to: &str,
     left: Option<u64>,
 ) -> Result<bool, ActionError> {
-    let now = context
-        .host
-        .stat(to)
-        .await
-        .map_err(nothing_changed)?
-        .map(|now| now.inode);
+    let now = context.stat(to).await?.map(|now| now.inode);
     Ok(match noted(context, from) {
         Some(noted) => noted.inode == now,
         None => now.is_some() && now == left,
@@ -164,14 +158,14 @@ pub(super) async fn before(context: &Context<'_>, kind: &Kind) {
         }
         left.below = left.below.filter(|_| !left.is_open);
         // Moving back compares the path with the notes, so they must remain valid.
-        left.is_open |= !matches!(typed(kind), Typed::Files(Files::MoveBack { .. }));
+        left.is_open |= !matches!(kind.get(), Some(Files::MoveBack { .. }));
         write(context, &left);
     }
 }
 
 /// Updates the notes after an action, for all paths of its host from which something was moved away.
 pub(super) async fn after(context: &Context<'_>, kind: &Kind) {
-    let goes_on = kind.can_reattach() && !matches!(typed(kind), Typed::Service(Service::Stop(_)));
+    let goes_on = kind.can_reattach() && !matches!(kind.get(), Some(Service::Stop(_)));
     for left in places(context)
         .into_iter()
         .filter(|left| left.others.is_none())
@@ -283,13 +277,7 @@ async fn listing(host: &dyn Host, path: &str) -> Option<String> {
 
 /// Returns the action of the runbook that knows what it creates at this path.
 fn keeper(context: &Context<'_>) -> Option<Kind> {
-    Kind::deserialize(
-        context
-            .known
-            .get(&Register::from(KEEPER))?
-            .get(context.name)?,
-    )
-    .ok()
+    Kind::deserialize(context.register(KEEPER)?.get(context.name)?).ok()
 }
 
 /// Explains why nothing was moved back over somebody's data, and how to do it by hand.

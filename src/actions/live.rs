@@ -1,20 +1,14 @@
 //! Executes a session's actions on real hosts, and saves the full output of each attempt.
 
-use std::{
-    fs::{File, OpenOptions},
-    os::unix::fs::OpenOptionsExt as _,
-    path::PathBuf,
-};
+use std::{fs::OpenOptions, os::unix::fs::OpenOptionsExt as _};
 
 use async_trait::async_trait;
 
 use crate::{Evidence, Sink, Stopper, World};
-use engine::Perform;
-use engine::journal::SessionDir;
+use engine::{Perform, journal::SessionDir};
 use hosts::Stop;
 use runbook::{kind::Kind, model::HostName};
-use session::OutputStore;
-use session::{Known, Look, Order, Outcome, Prediction, Report};
+use session::{Known, Look, Order, Outcome, OutputStore, Prediction, Report};
 
 /// Executes a session's actions on the hosts of the inventory.
 pub struct Live {
@@ -35,20 +29,16 @@ impl Live {
         }
     }
 
-    /// Opens the output file of an attempt. If that fails, the action continues: only its output is lost, not
-    /// the evidence.
-    fn file(&self, order: &Order) -> Option<File> {
-        let path: PathBuf = self.dir.output(order.attempt);
-        OpenOptions::new()
+    /// If the output file of the attempt cannot be opened, the action continues: only its output is lost, not the
+    /// evidence.
+    fn sink(&self, order: &Order, output: OutputStore) -> Sink {
+        let path = self.dir.output(order.attempt);
+        let file = OpenOptions::new()
             .create(true)
             .append(true)
             .mode(0o600)
             .open(path)
-            .ok()
-    }
-
-    fn sink(&self, order: &Order, output: OutputStore) -> Sink {
-        let file = self.file(order);
+            .ok();
         let without_file = file.is_none();
         let sink = Sink::new(
             order.attempt,

@@ -9,11 +9,11 @@
 
 mod action;
 mod ahead;
-mod aside;
+
 mod aurora;
 pub mod client;
 mod context;
-mod copy_dir;
+mod declare;
 mod evidence;
 mod journal_copies;
 pub mod kinds;
@@ -21,18 +21,21 @@ mod left_behind;
 mod live;
 mod needs;
 mod prediction_copies;
+mod prelude;
+mod program;
 mod reach;
 mod readable;
 mod remote_look;
 mod restarts;
 mod run;
-mod save_deleted;
+
 mod secrets;
 mod session_mark;
 mod sink;
 mod slow;
 mod spellings;
 mod web;
+mod wording;
 mod world;
 mod written;
 

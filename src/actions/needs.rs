@@ -1,7 +1,7 @@
 //! Checks what actions need on a host: programs and write access. Predictions use it to report missing things
 //! early.
 
-use super::context::{ActionError, Context, nothing_changed};
+use crate::{prelude::*, program::sh};
 use hosts::{End, Quiet, Run};
 
 /// Prints a line for each unmet need. The arguments are pairs of type and value.
@@ -13,7 +13,6 @@ as) [ "$(id -un)" = "$2" ] || sudo -n -u "$2" -- true 2> /dev/null || echo "this
 esac; shift 2; done"#;
 
 /// A requirement of an action.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Need<'a> {
     /// This program is installed.
     Program(&'a str),
@@ -36,7 +35,7 @@ pub(super) async fn met(context: &Context<'_>, needs: &[Need<'_>]) -> Result<(),
     if missing.is_empty() {
         Ok(())
     } else {
-        Err(ActionError::Failed(missing.join("; ")))
+        failed(missing.join("; "))
     }
 }
 
@@ -52,7 +51,7 @@ pub(super) async fn missing(
     if open.is_empty() {
         return Ok(Vec::new());
     }
-    let mut argv = ["/bin/sh", "-c", SCRIPT, "sh"].map(str::to_owned).to_vec();
+    let mut argv = sh(SCRIPT, &["sh"]);
     for need in open {
         let (what, which) = match need {
             Need::Program(name) => ("program", (*name).to_owned()),
@@ -63,18 +62,14 @@ pub(super) async fn missing(
         argv.extend([what.to_owned(), which]);
     }
     let run = Run::new(argv, context.time_left());
-    let ran = context
-        .host
-        .exec(&run, &Quiet, context.stop)
-        .await
-        .map_err(nothing_changed)?;
+    let ran = context.exec(&run, &Quiet).await.map_err(nothing_changed)?;
     if ran.end != End::Exited(0) {
         return Err(ActionError::Unseen(format!(
             "the requirements there are unknown: {}",
-            crate::kinds::command::ended(&ran, &run)
+            ended(&ran, &run)
         )));
     }
-    Ok(hosts::clean::lines(&ran.stdout, needs.len()))
+    Ok(clean::lines(&ran.stdout, needs.len()))
 }
 
 /// Returns whether an earlier action installs a program, or may do so.

@@ -12,9 +12,12 @@ use super::{
     aurora::log_source::{JOURNAL, ZONE_VAR},
     reach::{client_options, digest_of},
 };
-use crate::kinds::{
-    Files, Master, Port, Process, Service, Typed, Vars, port::address, typed,
-    zookeeper::NO_ENSEMBLE,
+use crate::{
+    kinds::{
+        Backups, Files, Master, Port, Process, Service, Typed, Vars, port::address, typed,
+        zookeeper::NO_ENSEMBLE,
+    },
+    wording::error_text,
 };
 use ::aurora::{
     ensemble::{Ensemble, path_fault},
@@ -25,11 +28,11 @@ use hosts::Hosts;
 use runbook::{
     Mode,
     inventory::{Inventory, OnHost, Password},
-    kind::{Format, Kind},
+    kind::{Format, Kind, file_name},
     model::{Condition, GroupName, HostName, LOCAL, Runbook, Step, Target},
     problem::DocPath,
     template::{self, Name},
-    text::{Slot, Text},
+    text::Text,
 };
 
 /// An unreadable value.
@@ -43,145 +46,166 @@ pub struct Unreadable {
     pub step: Option<String>,
 }
 
+impl Unreadable {
+    fn new(path: DocPath, why: impl Into<String>, step: Option<&Step>) -> Self {
+        Self {
+            path,
+            why: why.into(),
+            step: step.map(|step| step.title.clone()),
+        }
+    }
+}
+
+/// A step on one of the hosts where it may run.
+struct Row<'a> {
+    inventory: &'a Inventory,
+    step: &'a Step,
+    host: HostName,
+}
+
+impl Row<'_> {
+    fn names(&self) -> OnHost<'_> {
+        OnHost {
+            inventory: self.inventory,
+            host: &self.host,
+        }
+    }
+
+    fn render(&self, text: &Text) -> Option<String> {
+        template::render(text, &self.names()).ok()
+    }
+
+    /// Returns whether a condition is true, or may still become true.
+    fn applies(&self, when: Option<&Condition>, mode: Mode) -> bool {
+        when.is_none_or(|when| template::holds(when, mode, &self.names()).unwrap_or(true))
+    }
+
+    /// Reports the first value in a text; `None` if parts of the text do not come from the inventory.
+    fn blame(&self, text: &str, why: &str) -> Option<Unreadable> {
+        let names = template::names(text).ok()?;
+        let paths = names
+            .iter()
+            .map(|name| place_of(name, self.inventory, &self.host));
+        let first = paths.collect::<Option<Vec<_>>>()?.into_iter().next()?;
+        Some(Unreadable::new(first, why, Some(self.step)))
+    }
+}
+
 /// Returns all values that the steps of a runbook or the scheduler client could not read.
 pub fn unreadable(runbook: &Runbook, inventory: &Inventory, mode: Mode) -> Vec<Unreadable> {
+    let mut rows = Vec::new();
+    for (_, step) in runbook.steps() {
+        let hosts = hosts_of(runbook, inventory, step).into_iter();
+        rows.extend(hosts.map(|host| Row {
+            inventory,
+            step,
+            host,
+        }));
+    }
     let mut found = zones(inventory);
     let mut asks_zookeeper = false;
-    for (_, step) in runbook.steps() {
-        for host in hosts_of(runbook, inventory, step) {
-            let names = OnHost {
-                inventory,
-                host: &host,
-            };
-            if !applies(step.when.as_ref(), mode, &names) {
-                continue;
-            }
-            let actions = step
-                .actions
-                .iter()
-                .filter(|action| applies(action.when.as_ref(), mode, &names))
-                .map(|action| &action.kind);
-            let gates = step
-                .gates
-                .iter()
-                .filter(|gate| applies(gate.when.as_ref(), mode, &names))
-                .map(|gate| &gate.kind);
-            for kind in actions.chain(gates).chain(&step.guard) {
-                let mut rendered = kind.clone();
-                template::render_known_kind(&mut rendered, &names);
-                found.extend(unseen_process(&rendered, inventory, step));
-                found.extend(status_of_nothing(&rendered, inventory, step));
-                let (before, after) = (texts_of(kind), texts_of(&rendered));
-                for Wrong { value, why } in wrong(&rendered, inventory, &mut asks_zookeeper) {
-                    let mut of_it = before
-                        .iter()
-                        .zip(&after)
-                        .filter(|(_, text)| **text == value);
-                    let path = of_it.find_map(|(text, _)| whose(text, inventory, &host));
-                    found.extend(path.map(|path| Unreadable {
-                        path,
-                        why,
-                        step: Some(step.title.clone()),
-                    }));
-                }
+    for row in rows
+        .iter()
+        .filter(|row| row.applies(row.step.when.as_ref(), mode))
+    {
+        let step = row.step;
+        let actions = step
+            .actions
+            .iter()
+            .map(|action| (&action.kind, &action.when));
+        let gates = step.gates.iter().map(|gate| (&gate.kind, &gate.when));
+        let kinds = actions
+            .chain(gates)
+            .filter(|(_, when)| row.applies(when.as_ref(), mode));
+        for kind in kinds.map(|(kind, _)| kind).chain(&step.guard) {
+            let mut rendered = kind.clone();
+            template::render_known_kind(&mut rendered, &row.names());
+            found.extend(unseen_process(&rendered, inventory, step));
+            found.extend(status_of_nothing(&rendered, inventory, step));
+            let (before, after) = (texts_of(kind), texts_of(&rendered));
+            for (value, why) in wrong(&rendered, inventory, &mut asks_zookeeper) {
+                let mut sources = before
+                    .iter()
+                    .zip(&after)
+                    .filter(|(_, text)| **text == value.0);
+                found.extend(sources.find_map(|(text, _)| row.blame(text, &why)));
             }
         }
     }
     found.extend(credentials(inventory, asks_zookeeper));
-    found.extend(moved_with_backups(runbook, inventory));
-    found.extend(real_masters(runbook, inventory));
+    found.extend(moved_with_backups(runbook, &rows));
+    found.extend(real_masters(&rows));
     found.extend(shared_addresses(runbook, inventory));
     let mut seen = BTreeSet::new();
     found.retain(|one| seen.insert(one.path.clone()));
     found
 }
 
-/// Returns whether a condition is true, or may still become true.
-fn applies(when: Option<&Condition>, mode: Mode, names: &OnHost<'_>) -> bool {
-    when.is_none_or(|when| template::holds(when, mode, names).unwrap_or(true))
-}
-
 /// Finds backup directories inside a directory that a step renames: the backups would no longer be found.
-fn moved_with_backups(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable> {
-    let (mut moved, mut dirs) = (Vec::new(), Vec::new());
-    for (_, step) in runbook.steps() {
-        for action in &step.actions {
-            if let Typed::Files(Files::MoveAside { path, .. }) = typed(&action.kind) {
-                moved.push((step, path));
-            } else if let Typed::Backups(asked) = typed(&action.kind) {
-                dirs.push(&asked.dir);
-            }
-        }
-    }
+fn moved_with_backups(runbook: &Runbook, rows: &[Row<'_>]) -> Vec<Unreadable> {
+    let actions = runbook.steps().flat_map(|(_, step)| &step.actions);
+    let backups: Vec<&Backups> = actions.filter_map(|action| action.kind.get()).collect();
     let mut found = Vec::new();
-    for (step, moved) in moved {
-        for host in hosts_of(runbook, inventory, step) {
-            let names = OnHost {
-                inventory,
-                host: &host,
-            };
-            let Some(outer) = template::render(moved, &names)
-                .ok()
-                .filter(|outer| top(outer.trim()).is_none())
-            else {
+    for rows in rows.chunk_by(|one, other| one.step.id == other.step.id) {
+        for action in rows.iter().take(1).flat_map(|row| &row.step.actions) {
+            let Some(Files::MoveAside { path, .. }) = action.kind.get() else {
                 continue;
             };
-            let outer = format!("{}/", outer.trim().trim_end_matches('/'));
-            let within = dirs.iter().filter(|dir| {
-                template::render(dir, &names).is_ok_and(|dir| {
-                    format!("{}/", dir.trim().trim_end_matches('/')).starts_with(&outer)
-                })
-            });
-            found.extend(within.filter_map(|dir| {
+            for row in rows {
+                let Some(outer) = row.render(path).filter(|outer| top(outer.trim()).is_none())
+                else {
+                    continue;
+                };
+                let outer = with_slash(&outer);
                 let why = format!(
                     "this directory is in {outer}, which is renamed before the backups are read: copy the backups to \
                      another place, and enter that path"
                 );
-                Some(Unreadable { path: whose(dir.as_str(), inventory, &host)?, why, step: Some(step.title.clone()) })
-            }));
+                for Backups { dir, .. } in &backups {
+                    if row
+                        .render(dir)
+                        .is_some_and(|dir| with_slash(&dir).starts_with(&outer))
+                    {
+                        found.extend(row.blame(dir.as_str(), &why));
+                    }
+                }
+            }
         }
     }
     found
 }
 
+fn with_slash(directory: &str) -> String {
+    format!("{}/", directory.trim().trim_end_matches('/'))
+}
+
 /// Finds addresses that must have no master, but are those of the real master. Isolated schedulers would
 /// connect to it.
-fn real_masters(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable> {
+fn real_masters(rows: &[Row<'_>]) -> Vec<Unreadable> {
     let (mut none, mut real) = (Vec::new(), BTreeSet::new());
-    for (_, step) in runbook.steps() {
-        for host in hosts_of(runbook, inventory, step) {
-            let names = OnHost {
-                inventory,
-                host: &host,
-            };
-            for kind in step
-                .guard
-                .iter()
-                .chain(step.gates.iter().map(|gate| &gate.kind))
-            {
-                let (Typed::Port(Port::NoMasterAt(at) | Port::MasterAt(at))
-                | Typed::Master(Master { url: at, .. })) = typed(kind)
-                else {
-                    continue;
-                };
-                let masters = template::render(at, &names)
-                    .ok()
-                    .map(|text| masters_at(text.trim()));
-                if matches!(typed(kind), Typed::Port(Port::NoMasterAt(_))) {
-                    none.push((step, at, host.clone(), masters));
-                } else {
-                    real.extend(masters.into_iter().flatten());
+    for row in rows {
+        for kind in row
+            .step
+            .guard
+            .iter()
+            .chain(row.step.gates.iter().map(|gate| &gate.kind))
+        {
+            match typed(kind) {
+                Typed::Port(Port::NoMasterAt(at)) => none.push((row, at)),
+                Typed::Port(Port::MasterAt(at)) | Typed::Master(Master { url: at, .. }) => {
+                    real.extend(row.render(at).iter().flat_map(|at| masters_at(at.trim())));
                 }
+                _ => {}
             }
         }
     }
-    let reached = none.into_iter().filter_map(|(step, at, host, masters)| {
-        let master = masters?.into_iter().find(|master| real.contains(master))?;
+    let reached = none.into_iter().filter_map(|(row, at)| {
+        let master = masters_at(row.render(at)?.trim()).into_iter().find(|master| real.contains(master))?;
         let why = format!(
             "{master} is the real Mesos master: a scheduler with an empty log would connect to it and kill every \
              task. Enter an address where nothing answers, such as zk://localhost:1111/mesos/master"
         );
-        Some(Unreadable { path: whose(at.as_str(), inventory, &host)?, why, step: Some(step.title.clone()) })
+        row.blame(at.as_str(), &why)
     });
     reached.collect()
 }
@@ -226,28 +250,22 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
             };
             let mut known: BTreeMap<String, HostName> = BTreeMap::new();
             for host in inventory.hosts_of(group) {
-                let Ok(value) = template::render(
-                    at,
-                    &OnHost {
-                        inventory,
-                        host: &host,
-                    },
-                ) else {
+                let row = Row {
+                    inventory,
+                    step,
+                    host,
+                };
+                let Some(value) = row.render(at) else {
                     continue;
                 };
-                let Some(first) = known.insert(value.trim().to_owned(), host.clone()) else {
+                let Some(first) = known.insert(value.trim().to_owned(), row.host.clone()) else {
                     continue;
                 };
                 let why =
                     format!("`{value}` is also the address of {first}: each host needs its own");
                 // If the whole group has the same value, it is intentional.
-                let path = whose(at.as_str(), inventory, &host)
-                    .filter(|path| path.to_string().contains(".hosts["));
-                found.extend(path.map(|path| Unreadable {
-                    path,
-                    why,
-                    step: Some(step.title.clone()),
-                }));
+                let blamed = row.blame(at.as_str(), &why);
+                found.extend(blamed.filter(|one| one.path.to_string().contains(".hosts[")));
             }
         }
     }
@@ -265,13 +283,11 @@ fn unseen_process(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<Unr
         return None;
     };
     let service = inventory.services.get(name.as_str())?;
-    (service.matches.is_none() && service.pid_file.is_none()).then(|| Unreadable {
-        path: DocPath::root().key("services").key(name.as_str()),
-        why: "nothing identifies its process: set `matches` to a text that only its command line contains, or set \
-              `pid_file`"
-            .to_owned(),
-        step: Some(step.title.clone()),
-    })
+    let path = DocPath::root().key("services").key(name.as_str());
+    let why = "nothing identifies its process: set `matches` to a text that only its command line contains, or set \
+     `pid_file`";
+    (service.matches.is_none() && service.pid_file.is_none())
+        .then(|| Unreadable::new(path, why, Some(step)))
 }
 
 /// Finds a service whose status command always succeeds: after a stop it would still seem to run.
@@ -284,18 +300,19 @@ fn status_of_nothing(kind: &Kind, inventory: &Inventory, step: &Step) -> Option<
         .get(name.as_str())
         .filter(|service| service.managed.is_none())?;
     let argv: Vec<&str> = service.status.iter().map(Text::as_str).collect();
-    always_succeeds(&argv).then(|| Unreadable {
-        path: DocPath::root().key("services").key(name.as_str()).key("status"),
-        why: format!(
-            "`{}` exits with 0 whether {name} runs or not: enter a command that exits with 3 if it does not run",
-            argv.join(" ")
-        ),
-        step: Some(step.title.clone()),
-    })
+    let path = DocPath::root()
+        .key("services")
+        .key(name.as_str())
+        .key("status");
+    let why = format!(
+        "`{}` exits with 0 whether {name} runs or not: enter a command that exits with 3 if it does not run",
+        argv.join(" ")
+    );
+    always_succeeds(&argv).then(|| Unreadable::new(path, why, Some(step)))
 }
 
 /// Programs that always exit with 0.
-const CONTENT: [&str; 11] = [
+const ALWAYS_SUCCEED: [&str; 11] = [
     "true", ":", "echo", "printf", "date", "hostname", "uptime", "whoami", "id", "sleep", "ps",
 ];
 /// Programs that run another program.
@@ -304,16 +321,11 @@ const WRAPPERS: [&str; 5] = ["sudo", "env", "nice", "exec", "command"];
 /// Returns whether a command obviously always exits with 0.
 fn always_succeeds(argv: &[&str]) -> bool {
     let mut words = argv.iter().copied().skip_while(|word| {
-        WRAPPERS.contains(&word.rsplit('/').next().unwrap_or_default())
-            || word.starts_with('-')
-            || word.contains('=')
+        WRAPPERS.contains(&file_name(word)) || word.starts_with('-') || word.contains('=')
     });
-    let program = words
-        .next()
-        .map(|word| word.rsplit('/').next().unwrap_or_default())
-        .unwrap_or_default();
+    let program = words.next().map_or("", file_name);
     if !matches!(program, "sh" | "bash" | "dash" | "ash" | "ksh" | "zsh") {
-        return CONTENT.contains(&program);
+        return ALWAYS_SUCCEED.contains(&program);
     }
     let script = words
         .skip_while(|word| !(word.starts_with('-') && word.ends_with('c')))
@@ -351,23 +363,9 @@ fn hosts_of(runbook: &Runbook, inventory: &Inventory, step: &Step) -> Vec<HostNa
 
 fn texts_of(kind: &Kind) -> Vec<String> {
     let mut texts = Vec::new();
-    kind.clone().texts(&mut |slot| {
-        texts.push(match slot {
-            Slot::Plain(text) | Slot::Private(text) => text.0.clone(),
-            Slot::Shell(text) => text.as_str().to_owned(),
-        });
-    });
+    kind.clone()
+        .texts(&mut |slot| texts.push(slot.as_str().to_owned()));
     texts
-}
-
-/// Returns the path of a text's value; `None` if parts of it do not come from the inventory.
-fn whose(text: &str, inventory: &Inventory, host: &HostName) -> Option<DocPath> {
-    let names = template::names(text).ok()?;
-    let paths: Option<Vec<DocPath>> = names
-        .iter()
-        .map(|name| place_of(name, inventory, host))
-        .collect();
-    paths?.into_iter().next()
 }
 
 fn place_of(name: &Name, inventory: &Inventory, host: &HostName) -> Option<DocPath> {
@@ -402,99 +400,82 @@ fn zones(inventory: &Inventory) -> Vec<Unreadable> {
     let wrong = hosts.filter_map(|host| {
         let text = inventory.host_text(&host.name, ZONE_VAR)?;
         let why = text::units::zone::read(&text).err()?;
-        Some(Unreadable {
-            path: place_of_var(inventory, &host.name, ZONE_VAR)?,
+        Some(Unreadable::new(
+            place_of_var(inventory, &host.name, ZONE_VAR)?,
             why,
-            step: None,
-        })
+            None,
+        ))
     });
     wrong.collect()
 }
 
 /// Finds credentials that cannot be read on this machine.
 fn credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<Unreadable> {
-    let cluster = DocPath::root().key("cluster");
-    let api = client_options(&inventory.api, &Hosts::new(inventory, None))
-        .err()
-        .map(|error| {
-            let (key, hint) = match &inventory.api.password {
-                Some(Password::File(file)) if !file.starts_with('/') => {
-                    ("password", ": enter the complete path, starting with /")
-                }
-                Some(_) => ("password", ""),
-                None => ("ca_file", ""),
-            };
-            Unreadable {
-                path: cluster.key("api").key(key),
-                why: format!("{error}{hint}"),
-                step: None,
+    let (cluster, mut found) = (DocPath::root().key("cluster"), Vec::new());
+    if let Err(error) = client_options(&inventory.api, &Hosts::new(inventory, None)) {
+        let (key, hint) = match &inventory.api.password {
+            Some(Password::File(file)) if !file.starts_with('/') => {
+                ("password", ": enter the complete path, starting with /")
             }
-        });
-    let zookeeper = digest_of(inventory)
-        .err()
-        .filter(|_| asks_zookeeper)
-        .map(|error| Unreadable {
-            path: cluster.key("zookeeper_auth"),
-            why: error.to_string(),
-            step: None,
-        });
-    api.into_iter().chain(zookeeper).collect()
-}
-
-/// An expanded value that its kind cannot read.
-struct Wrong {
-    value: String,
-    why: String,
-}
-
-/// Returns the values that a kind cannot read. Sets `asks_zookeeper` if it needs ZooKeeper.
-fn wrong(kind: &Kind, inventory: &Inventory, asks_zookeeper: &mut bool) -> Vec<Wrong> {
-    let mut found = Vec::new();
-    kind.formats(&mut |text, format| {
-        // Commands define the meaning of the file name.
-        let by_commands = inventory
-            .services
-            .values()
-            .any(|service| service.flags.is_some());
-        if by_commands && matches!(format, Format::FlagsFile) {
-            return;
-        }
-        let mut node = None;
-        if let Format::ZooKeeper(path) = format {
-            if matches!(text.as_str().trim(), "" | NO_ENSEMBLE) {
-                return;
-            }
-            *asks_zookeeper = true;
-            node = path;
-        }
-        found.extend(fault(text, format, inventory));
-        found.extend(node.and_then(|path| {
-            let node = path.as_str().trim();
-            Wrong::of(path, path_fault(node).map(|why| format!("`{node}`: {why}")))
-        }));
-    });
+            Some(_) => ("password", ""),
+            None => ("ca_file", ""),
+        };
+        found.push(Unreadable::new(
+            cluster.key("api").key(key),
+            format!("{error}{hint}"),
+            None,
+        ));
+    }
+    if let Err(error) = digest_of(inventory)
+        && asks_zookeeper
+    {
+        found.push(Unreadable::new(
+            cluster.key("zookeeper_auth"),
+            error.to_string(),
+            None,
+        ));
+    }
     found
 }
 
-impl Wrong {
-    fn of(text: &Text, why: Option<String>) -> Option<Self> {
-        let why = why.or_else(|| around(text.as_str()))?;
-        Some(Self {
-            value: text.0.clone(),
-            why,
-        })
+/// Returns the values that a kind cannot read, each with the reason. Sets `asks_zookeeper` if it needs ZooKeeper.
+fn wrong<'k>(
+    kind: &'k Kind,
+    inventory: &Inventory,
+    asks_zookeeper: &mut bool,
+) -> Vec<(&'k Text, String)> {
+    // Commands define the meaning of the file name.
+    let by_commands = inventory
+        .services
+        .values()
+        .any(|service| service.flags.is_some());
+    let mut faults = Vec::new();
+    for (text, format) in kind.formats() {
+        let value = text.as_str().trim();
+        match format {
+            Format::FlagsFile if by_commands => continue,
+            Format::ZooKeeper(_) if matches!(value, "" | NO_ENSEMBLE) => continue,
+            Format::ZooKeeper(_) => *asks_zookeeper = true,
+            _ => {}
+        }
+        faults.push((text, fault(value, format, inventory)));
+        if let Format::ZooKeeper(Some(path)) = format {
+            let node = path.as_str().trim();
+            faults.push((path, path_fault(node).map(|why| format!("`{node}`: {why}"))));
+        }
     }
+    faults
+        .into_iter()
+        .filter_map(|(text, why)| Some((text, why.or_else(|| around(text.as_str()))?)))
+        .collect()
 }
 
 /// Describes what is wrong with a text, if anything.
-fn fault(text: &Text, format: Format<'_>, inventory: &Inventory) -> Option<Wrong> {
-    let value = text.as_str().trim();
-    let why = match format {
+fn fault(value: &str, format: Format<'_>, inventory: &Inventory) -> Option<String> {
+    match format {
         Format::Url => url(value),
         Format::MasterUrls => masters(value),
-        Format::MasterAddress => MasterAddress::parse(value)
-            .err()
-            .map(|error| error.to_string()),
+        Format::MasterAddress => MasterAddress::parse(value).err().map(error_text),
         Format::Port => port(value),
         Format::Log if value.starts_with(JOURNAL) => None,
         Format::Path | Format::Log | Format::FlagsFile => path(value),
@@ -502,12 +483,8 @@ fn fault(text: &Text, format: Format<'_>, inventory: &Inventory) -> Option<Wrong
         Format::Release => release(value),
         Format::Quorum(group) => count(value)
             .or_else(|| no_quorum(value, inventory.hosts_of(&GroupName::from(group?)).len())),
-        Format::ZooKeeper(_) => value
-            .parse::<Ensemble>()
-            .err()
-            .map(|error| error.to_string()),
-    };
-    Wrong::of(text, why)
+        Format::ZooKeeper(_) => value.parse::<Ensemble>().err().map(error_text),
+    }
 }
 
 fn count(text: &str) -> Option<String> {

@@ -12,22 +12,23 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use serde_json::json;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout_at;
 
 use super::{
     Secrets, Sink, World,
     aurora::{backup, backups, log_lines, log_source, rebuilt_log, replica, unknown_tasks},
-    context::{Context, Programs},
 };
-use crate::kinds::{Backup, Backups, LogLines, Replica};
+use crate::{
+    kinds::{Backup, Backups, LogLines, Replica},
+    prelude::*,
+};
 use ::aurora::backups::BackupReport;
-use hosts::{self, LocalHost, Output, Quiet, Stop, clean, lock};
+use hosts::{Host, LocalHost, Output, Quiet, Stop, lock};
 use runbook::{
-    inventory::{Group, Host, Inventory, Reach},
-    model::{GroupName, HostName, LOCAL},
+    inventory::{Group, Host as Entry, Inventory, Reach},
+    model::{GroupName, LOCAL},
 };
-use session::{AttemptId, Known, OutputStore, Report, Stream};
+use session::{AttemptId, Known, OutputStore, Stream};
 
 /// Name of the file with digests of a replica's values, for comparison with other replicas.
 const VALUES: &str = "replica-values.bin";
@@ -41,7 +42,7 @@ const NOTE: &[u8] = b"# ";
 const NOTE_BYTES_MAX: usize = 4096;
 
 /// A check of files. Those that are also kinds of runbooks are serialized as such.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum FileProbe {
     Replica(Replica),
@@ -77,14 +78,14 @@ impl From<Report> for FileReport {
 }
 
 /// The request to the program on the host: one JSON text on its standard input.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Question {
     /// Both sides must have the same release, because they exchange internal types.
     version: String,
     about: About,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum About {
     /// Runs a check of a runbook.
@@ -100,7 +101,7 @@ enum About {
 }
 
 /// The first line of the answer. Data to save follows after it.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Answer {
     Seen {
@@ -146,32 +147,17 @@ pub async fn compared(
     replica: Replica,
     within: Duration,
 ) -> (Report, Option<Vec<u8>>) {
-    let Some(host) = world.hosts.get(name) else {
-        return (
-            Report::unknown(format!("the inventory has no host {name}")),
-            None,
-        );
+    let known = Known::default();
+    let context = match world.host(name) {
+        Ok(host) => Context::new(world, name, host, &known, within),
+        Err(why) => return (Report::unknown(why), None),
     };
-    let (sink, known, stop, deadline) = (
-        Sink::none(),
-        Known::default(),
-        Stop::never(),
-        Instant::now() + within,
-    );
-    let (known, sink, stop, programs) = (&known, &sink, &stop, Programs::default());
-    let context = Context {
-        world,
-        name,
-        host,
-        known,
-        sink,
-        stop,
-        deadline,
-        tag: None,
-        programs,
-        before: None,
-    };
-    let Ok(found) = timeout_at(deadline, read(&context, FileProbe::Compared(replica))).await else {
+    let Ok(found) = timeout_at(
+        context.deadline,
+        read(&context, FileProbe::Compared(replica)),
+    )
+    .await
+    else {
         return (
             Report::unknown(format!(
                 "it could not be read within {} s",
@@ -219,7 +205,7 @@ async fn ask_helper(
         kind: Box::new(probe.clone()),
     };
     let notes = Notes {
-        sink: context.sink,
+        sink: &context.sink,
         rest: Mutex::default(),
     };
     match ask(
@@ -227,7 +213,7 @@ async fn ask_helper(
         about,
         context.time_left(),
         &notes,
-        context.stop,
+        &context.stop,
     )
     .await?
     {
@@ -250,18 +236,18 @@ async fn ask_helper(
 }
 
 /// Reads a backup with the program on its host; `None` if it must be transferred instead.
-pub(super) async fn backup_report(host: &dyn hosts::Host, path: &str) -> Option<BackupReport> {
+pub(super) async fn backup_report(host: &dyn Host, path: &str) -> Option<BackupReport> {
     let about = About::Backup {
         path: path.to_owned(),
     };
     match ask(host, about, BACKUP_MAX, &Quiet, &Stop::never()).await {
         Ok(Some((Answer::Backup(report), _))) => Some(*report),
-        Ok(_) | Err(_) => None,
+        _ => None,
     }
 }
 
 async fn ask(
-    host: &dyn hosts::Host,
+    host: &dyn Host,
     about: About,
     within: Duration,
     output: &dyn Output,
@@ -271,7 +257,7 @@ async fn ask(
         version: env!("CARGO_PKG_VERSION").to_owned(),
         about,
     };
-    let question = serde_json::to_vec(&question).map_err(|error| error.to_string())?;
+    let question = serde_json::to_vec(&question).map_err(error_text)?;
     let answer = host.ask_helper(&question, within, output, stop).await?;
     let Some(mut line) = answer else {
         return Ok(None);
@@ -298,18 +284,17 @@ async fn answered(
     notes: Option<File>,
 ) -> Result<(Answer, Option<Vec<u8>>), String> {
     let own = env!("CARGO_PKG_VERSION");
-    let text: serde_json::Value =
-        serde_json::from_slice(question).map_err(|error| error.to_string())?;
+    let text: Value = serde_json::from_slice(question).map_err(error_text)?;
     let version = text
         .get("version")
-        .and_then(serde_json::Value::as_str)
+        .and_then(Value::as_str)
         .unwrap_or("of unknown version");
     if version != own {
         return Err(format!(
             "the program there is Firstlight {own}, but this one is {version}"
         ));
     }
-    let Question { about, .. } = serde_json::from_value(text).map_err(|error| error.to_string())?;
+    let Question { about, .. } = serde_json::from_value(text).map_err(error_text)?;
     let (name, zone, timeout_ms, kind) = match about {
         About::Look {
             host,
@@ -352,7 +337,7 @@ async fn look_at_this_machine(
         .map(|zone| (log_source::ZONE_VAR.to_owned(), json!(zone)))
         .into_iter()
         .collect();
-    let host = Host {
+    let host = Entry {
         name: name.clone(),
         reach: Reach::Local,
         vars,
@@ -372,32 +357,21 @@ async fn look_at_this_machine(
     let Some(host) = world.hosts.get(name) else {
         return Report::unknown("the host has no name").into();
     };
-    let sink = Sink::new(
+    let known = Known::default();
+    let mut context = Context::new(
+        &world,
+        name,
+        host,
+        &known,
+        Duration::from_millis(timeout_ms),
+    );
+    context.sink = Sink::new(
         AttemptId(0),
         name.clone(),
         OutputStore::default(),
         Secrets::default(),
         notes,
     );
-    let (known, stop, deadline) = (
-        Known::default(),
-        Stop::never(),
-        Instant::now() + Duration::from_millis(timeout_ms),
-    );
-    let programs = Programs::default();
-    let (world, known, sink, stop, tag) = (&world, &known, &sink, &stop, None);
-    let context = Context {
-        world,
-        name,
-        host,
-        known,
-        sink,
-        stop,
-        deadline,
-        tag,
-        programs,
-        before: None,
-    };
     look_here(&context, probe).await
 }
 

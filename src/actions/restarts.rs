@@ -1,8 +1,7 @@
 //! Repeats a comparison if the service restarted meanwhile. A service that crashes again and again shows signs of two
 //! processes. They contradict each other, although the inventory is right.
 
-use crate::{context::Context, kinds::process::processes_of};
-use runbook::text::Text;
+use crate::{kinds::process::processes_of, prelude::*};
 
 /// Number of comparisons before the result is unknown.
 const MOST: usize = 5;

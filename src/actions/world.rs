@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use super::{Evidence, Secrets, web};
-use hosts::Hosts;
+use hosts::{Host, Hosts};
 use runbook::{
     inventory::{Firewall, Inventory, OnHost, ServiceTemplates},
     model::HostName,
@@ -65,6 +65,22 @@ impl World {
         self
     }
 
+    /// Returns the connection to a host.
+    pub(super) fn host(&self, name: &HostName) -> Result<Arc<dyn Host>, String> {
+        self.hosts
+            .get(name)
+            .ok_or_else(|| format!("the inventory has no host {name}"))
+    }
+
+    /// Returns the names of all hosts of the inventory.
+    pub(super) fn host_names(&self) -> impl Iterator<Item = &HostName> {
+        self.inventory
+            .groups
+            .values()
+            .flat_map(|group| &group.hosts)
+            .map(|host| &host.name)
+    }
+
     /// Returns the configuration of a service.
     pub(super) fn service(&self, name: &Text) -> Result<&ServiceTemplates, String> {
         let found = self.inventory.services.get(name.as_str());
@@ -89,14 +105,5 @@ impl World {
                 text = text.as_str()
             )
         })
-    }
-
-    /// Expands a command of the inventory for a host.
-    pub(super) fn render_all(
-        &self,
-        host: &HostName,
-        texts: &[Text],
-    ) -> Result<Vec<String>, String> {
-        texts.iter().map(|text| self.render(host, text)).collect()
     }
 }

@@ -12,6 +12,22 @@ pub(super) enum Part<T> {
     Other,
 }
 
+impl<T> Part<T> {
+    /// Continues with the value and its end.
+    fn then<U>(self, next: impl FnOnce(T, usize) -> Part<U>) -> Part<U> {
+        match self {
+            Self::Is(value, end) => next(value, end),
+            Self::Open => Part::Open,
+            Self::Other => Part::Other,
+        }
+    }
+
+    /// Returns a decoded value; `None` means that the text is something else.
+    fn of(value: Option<T>, end: usize) -> Self {
+        value.map_or(Self::Other, |value| Self::Is(value, end))
+    }
+}
+
 /// Calls `is` with the end of every notation of a wanted character at this position. Returns whether the text
 /// ends too early to decide.
 pub(super) fn written(
@@ -85,10 +101,7 @@ fn char_of(start: usize, byte: &dyn Fn(usize) -> Part<u8>) -> Part<char> {
         }
         match std::str::from_utf8(&bytes) {
             Ok(text) => {
-                return text
-                    .chars()
-                    .next()
-                    .map_or(Part::Other, |char| Part::Is(char, at));
+                return Part::of(text.chars().next(), at);
             }
             Err(error) if error.error_len().is_none() => {}
             Err(_) => return Part::Other,
@@ -116,24 +129,17 @@ fn number(text: &[u8], at: usize, digits: usize, radix: u32) -> Part<u32> {
     }
 }
 
-fn byte_of(number: Part<u32>) -> Part<u8> {
-    match number {
-        Part::Is(number, end) => {
-            u8::try_from(number).map_or(Part::Other, |byte| Part::Is(byte, end))
-        }
-        Part::Open => Part::Open,
-        Part::Other => Part::Other,
-    }
+/// Decodes a byte that is written as a number after this prefix.
+fn numbered_byte(text: &[u8], at: usize, prefix: &[u8], digits: usize, radix: u32) -> Part<u8> {
+    same(text, at, prefix, ' ')
+        .then(|_, end| number(text, end, digits, radix))
+        .then(|number, end| Part::of(u8::try_from(number).ok(), end))
 }
 
 /// Decodes a byte in a URL, whose percent sign was encoded again `depth` times.
 fn percent(text: &[u8], at: usize, depth: usize) -> Part<u8> {
     let sign = [&b"%"[..], &b"25".repeat(depth)].concat();
-    match same(text, at, &sign, '%') {
-        Part::Is(_, end) => byte_of(number(text, end, 2, 16)),
-        Part::Open => Part::Open,
-        Part::Other => Part::Other,
-    }
+    numbered_byte(text, at, &sign, 2, 16)
 }
 
 /// Decodes a character of HTML or XML.
@@ -166,7 +172,7 @@ fn entity(text: &[u8], at: usize) -> Part<char> {
                 .and_then(char::from_u32)
         }
     };
-    char.map_or(Part::Other, |char| Part::Is(char, at + end + 1))
+    Part::of(char, at + end + 1)
 }
 
 /// Decodes a character after backslashes, as in JSON, shells and programming languages. Nested texts have
@@ -202,7 +208,7 @@ fn backslashed(text: &[u8], at: usize, take: &mut dyn FnMut(Part<char>)) {
         b' '..=b'~' if !letter.is_ascii_alphanumeric() => {
             take(Part::Is(char::from(letter), behind + 1));
         }
-        _ => take(control.map_or(Part::Other, |char| Part::Is(char, behind + 1))),
+        _ => take(Part::of(control, behind + 1)),
     }
 }
 
@@ -219,43 +225,28 @@ fn unicode(text: &[u8], at: usize, slashes: &[u8]) -> Part<char> {
             .count();
         return match number(text, at + 1, digits, 16) {
             Part::Is(number, end) if text.get(end) == Some(&b'}') => {
-                char::from_u32(number).map_or(Part::Other, |char| Part::Is(char, end + 1))
+                Part::of(char::from_u32(number), end + 1)
             }
             _ if digits == rest.len() => Part::Open,
-            Part::Is(..) | Part::Open | Part::Other => Part::Other,
+            _ => Part::Other,
         };
     }
-    let (first, end) = match number(text, at, 4, 16) {
-        Part::Is(first, end) => (first, end),
-        Part::Open => return Part::Open,
-        Part::Other => return Part::Other,
-    };
-    if let Some(char) = char::from_u32(first) {
-        return Part::Is(char, end);
-    }
-    let second = match same(text, end, &[slashes, b"u"].concat(), '\\') {
-        Part::Is(_, end) => number(text, end, 4, 16),
-        Part::Open => Part::Open,
-        Part::Other => Part::Other,
-    };
-    match second {
-        Part::Is(second, end) => {
-            let pair = [first as u16, second as u16];
-            let char = char::decode_utf16(pair).next().and_then(Result::ok);
-            char.map_or(Part::Other, |char| Part::Is(char, end))
+    number(text, at, 4, 16).then(|first, end| {
+        if let Some(char) = char::from_u32(first) {
+            return Part::Is(char, end);
         }
-        Part::Open => Part::Open,
-        Part::Other => Part::Other,
-    }
+        let second = same(text, end, &[slashes, b"u"].concat(), '\\')
+            .then(|_, end| number(text, end, 4, 16));
+        second.then(|second, end| {
+            let mut chars = char::decode_utf16([first as u16, second as u16]);
+            Part::of(chars.next().and_then(Result::ok), end)
+        })
+    })
 }
 
 /// Decodes a character whose bytes are numbers, each after this prefix.
 fn decode_numbers(text: &[u8], at: usize, prefix: &[u8], digits: usize, radix: u32) -> Part<char> {
-    char_of(at, &|at| match same(text, at, prefix, '\\') {
-        Part::Is(_, end) => byte_of(number(text, end, digits, radix)),
-        Part::Open => Part::Open,
-        Part::Other => Part::Other,
-    })
+    char_of(at, &|at| numbered_byte(text, at, prefix, digits, radix))
 }
 
 /// Returns the end of the indentation after a line break.

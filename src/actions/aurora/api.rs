@@ -9,208 +9,148 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
-use super::{committed, staged_table};
+use super::{committed, impact_table::keep_table, staged_table};
 use crate::{
-    action::{Action, NOT_A_LOOK, NOT_AN_ACTION},
     client::{Answer, Client, ClientError, ClientOptions, Sent},
     client_options,
-    context::{ActionError, ActionResult, Context, finding},
+    prelude::*,
 };
 use aurora::{
     api::Commit,
     selection::Selection,
     types::{ScheduledTask, TaskQuery},
 };
-use hosts::Precondition;
-use runbook::{
-    kind::{Change, Format, Reference, Spec},
-    model::Danger,
-    text::{Slot, Text},
-};
-use session::{Finding, Prediction, Report};
+use runbook::model::Danger;
 use text::digest::Sha256;
 
-/// One call of a scheduler's API. `url` is the scheduler's base URL. The answer must come from the cluster `cluster`,
-/// or the call is refused.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Aurora {
-    /// Stage a backup by its name in the scheduler's backup directory.
-    Stage {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-        /// `scheduler-backup-…`.
-        backup: Text,
-    },
-    /// Discard the staged backup.
-    Unload {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-    },
-    /// Remove tasks from the staged backup, some hundred at a time. An empty query is refused, because it would remove
-    /// everything.
-    DeleteStaged {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-        /// Task ids, separated by commas or spaces; or a query such as `role=www env=prod job=hello instance=0-9
-        /// status=RUNNING host=h1`. Every term of the query must match.
-        tasks: Text,
-    },
-    /// Replace the log with the staged backup. The call is sent once. If its answer is lost, the result is unknown.
-    Commit {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-        /// The number of tasks that must be staged at that moment. Otherwise nothing is sent.
-        tasks: Text,
-        /// The `digest` of an earlier check: the same tasks must still be staged.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        digest: Option<Text>,
-    },
-    /// Request a backup now. The answer does not show whether it worked; the counters and the file do.
-    Backup {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-    },
-    /// Check: what is staged.
-    ///
-    /// Outputs:
-    /// - `tasks`, `active`, `jobs`: numbers
-    /// - `by_job`: the largest jobs
-    /// - `ids`: some of the task ids
-    /// - `digest`: of all ids
-    /// - `evidence`, `table`: files with all tasks, unless `tasks` asks for a number
-    Staged {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-        /// The number of tasks that must be staged; `none` if nothing may be staged.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        tasks: Option<Text>,
-        /// The `digest` of an earlier check: the same tasks must still be staged.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        digest: Option<Text>,
-    },
-    /// Check: the storage answers, because the log has been replayed. Outputs `tasks`, `active`, `by_job`, `roles`,
-    /// `jobs`.
-    Ready {
-        /// Base URL.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-        /// The number of tasks that the storage must have.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        tasks: Option<Text>,
-    },
-    /// Check: did an interrupted commit happen? It asks the scheduler whether the tasks are still staged, and then
-    /// reads the replicas of the log. It passes if a quorum has the snapshot, written since the commit began. It fails
-    /// if no replica has it and nothing can still write it.
-    Committed {
-        /// Base URL of the scheduler that should commit.
-        url: Text,
-        /// Cluster name.
-        cluster: Text,
-        /// The `digest` of the staged tasks.
-        digest: Text,
-        /// The time of the snapshot, in milliseconds since 1970 UTC.
-        snapshot: Text,
-        /// The last position of the log before the commit: the output `last` of `replica`.
-        after: Text,
-        /// The group of hosts with a replica each.
-        among: String,
-        /// The variable with the directory of a host's replica.
-        path_var: String,
-        /// The quorum size.
-        quorum: Text,
-    },
+fields! {
+    /// One call of a scheduler's API. `url` is the scheduler's base URL. The answer must come from the cluster `cluster`,
+    /// or the call is refused.
+    pub enum Aurora {
+        /// Stage a backup by its name in the scheduler's backup directory.
+        Stage {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// `scheduler-backup-…`.
+            backup: Text,
+        },
+        /// Discard the staged backup.
+        Unload {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+        },
+        /// Remove tasks from the staged backup, some hundred at a time. An empty query is refused, because it would remove
+        /// everything.
+        DeleteStaged {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// Task ids, separated by commas or spaces; or a query such as `role=www env=prod job=hello instance=0-9
+            /// status=RUNNING host=h1`. Every term of the query must match.
+            tasks: Text,
+        },
+        /// Replace the log with the staged backup. The call is sent once. If its answer is lost, the result is unknown.
+        Commit {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// The number of tasks that must be staged at that moment. Otherwise nothing is sent.
+            tasks: Text,
+            /// The `digest` of an earlier check: the same tasks must still be staged.
+            digest: Option<Text> = default,
+        },
+        /// Request a backup now. The answer does not show whether it worked; the counters and the file do.
+        Backup {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+        },
+        /// Check: what is staged.
+        ///
+        /// Outputs:
+        /// - `tasks`, `active`, `jobs`: numbers
+        /// - `by_job`: the largest jobs
+        /// - `ids`: some of the task ids
+        /// - `digest`: of all ids
+        /// - `evidence`, `table`: files with all tasks, unless `tasks` asks for a number
+        Staged {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// The number of tasks that must be staged; `none` if nothing may be staged.
+            tasks: Option<Text> = default,
+            /// The `digest` of an earlier check: the same tasks must still be staged.
+            digest: Option<Text> = default,
+        },
+        /// Check: the storage answers, because the log has been replayed. Outputs `tasks`, `active`, `by_job`, `roles`,
+        /// `jobs`.
+        Ready {
+            /// Base URL.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// The number of tasks that the storage must have.
+            tasks: Option<Text> = default,
+        },
+        /// Check: did an interrupted commit happen? It asks the scheduler whether the tasks are still staged, and then
+        /// reads the replicas of the log. It passes if a quorum has the snapshot, written since the commit began. It fails
+        /// if no replica has it and nothing can still write it.
+        Committed {
+            /// Base URL of the scheduler that should commit.
+            url: Text,
+            /// Cluster name.
+            cluster: Text,
+            /// The `digest` of the staged tasks.
+            digest: Text,
+            /// The time of the snapshot, in milliseconds since 1970 UTC.
+            snapshot: Text,
+            /// The last position of the log before the commit: the output `last` of `replica`.
+            after: Text,
+            /// The group of hosts with a replica each.
+            among: String,
+            /// The variable with the directory of a host's replica.
+            path_var: String,
+            /// The quorum size.
+            quorum: Text,
+        },
+    }
+}
+
+outputs! {
+    struct TaskCounts {
+        tasks: usize,
+        active: usize,
+        jobs: usize,
+        by_job: BTreeMap<String, u64>,
+    }
+}
+
+outputs! {
+    struct StagedTasks {
+        counts: TaskCounts,
+        ids: Vec<String>,
+        digest: String,
+        evidence: Option<Value>,
+        table: Option<Value>,
+    }
+}
+
+outputs! {
+    struct StoredTasks {
+        counts: TaskCounts,
+        roles: usize,
+    }
 }
 
 impl Spec for Aurora {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        match self {
-            Self::Stage {
-                url,
-                cluster,
-                backup: third,
-            }
-            | Self::DeleteStaged {
-                url,
-                cluster,
-                tasks: third,
-            } => {
-                give(Slot::Plain(url));
-                give(Slot::Plain(cluster));
-                give(Slot::Plain(third));
-            }
-            Self::Commit {
-                url,
-                cluster,
-                tasks,
-                digest,
-            } => {
-                give(Slot::Plain(url));
-                give(Slot::Plain(cluster));
-                give(Slot::Plain(tasks));
-                digest.iter_mut().for_each(|text| give(Slot::Plain(text)));
-            }
-            Self::Unload { url, cluster } | Self::Backup { url, cluster } => {
-                give(Slot::Plain(url));
-                give(Slot::Plain(cluster));
-            }
-            Self::Staged {
-                url,
-                cluster,
-                tasks,
-                digest,
-            } => {
-                give(Slot::Plain(url));
-                give(Slot::Plain(cluster));
-                tasks
-                    .iter_mut()
-                    .chain(digest.iter_mut())
-                    .for_each(|text| give(Slot::Plain(text)));
-            }
-            Self::Ready {
-                url,
-                cluster,
-                tasks,
-            } => {
-                give(Slot::Plain(url));
-                give(Slot::Plain(cluster));
-                tasks.iter_mut().for_each(|text| give(Slot::Plain(text)));
-            }
-            Self::Committed {
-                url,
-                cluster,
-                digest,
-                snapshot,
-                after,
-                quorum,
-                among: _,
-                path_var: _,
-            } => {
-                [url, cluster, digest, snapshot, after, quorum]
-                    .into_iter()
-                    .for_each(|text| give(Slot::Plain(text)));
-            }
-        }
-    }
-
     fn change(&self) -> Option<Change> {
         Some(match self {
             // The steps after a lost `stage` or `commit` show whether it happened: they check what is staged, and
@@ -244,100 +184,50 @@ impl Spec for Aurora {
         })
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
+    fn outputs(&self) -> Option<Vec<String>> {
         match self {
-            Self::Staged { .. } => Some(&[
-                "tasks", "active", "jobs", "by_job", "ids", "digest", "evidence", "table",
-            ]),
-            Self::Ready { .. } => Some(&["tasks", "active", "by_job", "roles", "jobs"]),
-            Self::Stage { .. }
-            | Self::Unload { .. }
-            | Self::DeleteStaged { .. }
-            | Self::Commit { .. }
-            | Self::Backup { .. }
-            | Self::Committed { .. } => None,
+            Self::Staged { .. } => Some(StagedTasks::names()),
+            Self::Ready { .. } => Some(StoredTasks::names()),
+            _ => None,
         }
     }
 
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        let (Self::Stage { url, .. }
-        | Self::Unload { url, .. }
-        | Self::DeleteStaged { url, .. }
-        | Self::Commit { url, .. }
-        | Self::Backup { url, .. }
-        | Self::Staged { url, .. }
-        | Self::Ready { url, .. }
-        | Self::Committed { url, .. }) = self;
-        give(url, Format::Url);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(address(self).0, Format::Url)]
     }
 
     fn describe(&self) -> String {
-        match self {
-            Self::Stage {
-                url,
-                cluster,
-                backup,
-            } => format!("{} stageRecovery({backup}) in {cluster}", api(url)),
-            Self::Unload { url, cluster } => format!("{} unloadRecovery() in {cluster}", api(url)),
-            Self::DeleteStaged {
-                url,
-                cluster,
-                tasks,
-            } => {
-                format!("{} deleteRecoveryTasks({tasks}) in {cluster}", api(url))
+        let (url, cluster) = address(self);
+        let call = match self {
+            Self::Stage { backup, .. } => format!("stageRecovery({backup}) in {cluster}"),
+            Self::Unload { .. } => format!("unloadRecovery() in {cluster}"),
+            Self::DeleteStaged { tasks, .. } => {
+                format!("deleteRecoveryTasks({tasks}) in {cluster}")
             }
-            Self::Commit {
-                url,
-                cluster,
-                tasks,
-                ..
-            } => {
-                format!(
-                    "{} commitRecovery() in {cluster}, {tasks} tasks staged",
-                    api(url)
-                )
+            Self::Commit { tasks, .. } => {
+                format!("commitRecovery() in {cluster}, {tasks} tasks staged")
             }
-            Self::Backup { url, cluster } => format!("{} performBackup() in {cluster}", api(url)),
-            Self::Staged {
-                url,
-                cluster,
-                tasks,
-                digest,
-            } => {
-                let same = if digest.is_some() {
-                    ", the same tasks as before"
-                } else {
-                    ""
-                };
+            Self::Backup { .. } => format!("performBackup() in {cluster}"),
+            Self::Staged { tasks, digest, .. } => {
+                let same = text_if(digest.is_some(), ", the same tasks as before");
                 format!(
-                    "{} queryRecovery() in {cluster}{}{same}",
-                    api(url),
+                    "queryRecovery() in {cluster}{}{same}",
                     tasks_wanted(tasks.as_ref())
                 )
             }
-            Self::Ready {
-                url,
-                cluster,
-                tasks,
-            } => {
-                format!(
-                    "{} answers reads in {cluster}{}",
-                    api(url),
-                    tasks_wanted(tasks.as_ref())
-                )
+            Self::Ready { tasks, .. } => {
+                format!("answers reads in {cluster}{}", tasks_wanted(tasks.as_ref()))
             }
             Self::Committed {
-                url,
-                cluster,
                 snapshot,
                 after,
                 among,
                 ..
             } => format!(
-                "{} committed in {cluster}: the logs of {among} have the snapshot of {snapshot} ms after position {after}",
-                api(url)
+                "committed in {cluster}: the logs of {among} have the snapshot of {snapshot} ms after position {after}"
             ),
-        }
+        };
+        format!("{} {call}", api(url))
     }
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
@@ -391,7 +281,7 @@ const SILENCE_MAX: Duration = Duration::from_mins(2);
 
 #[async_trait]
 impl Action for Aurora {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         match self {
             Aurora::Staged {
                 url,
@@ -404,40 +294,14 @@ impl Action for Aurora {
                 cluster,
                 tasks,
             } => ready(context, url, cluster, tasks.as_ref()).await,
-            Aurora::Committed {
-                url,
-                cluster,
-                digest,
-                snapshot,
-                after,
-                among,
-                path_var,
-                quorum,
-            } => {
-                let wanted = committed::Wanted {
-                    url,
-                    cluster,
-                    digest,
-                    snapshot,
-                    after,
-                    among,
-                    path_var,
-                    quorum,
-                };
-                committed::look(context, &wanted).await
-            }
-            Aurora::Stage { .. }
-            | Aurora::Unload { .. }
-            | Aurora::DeleteStaged { .. }
-            | Aurora::Commit { .. }
-            | Aurora::Backup { .. } => Err(NOT_A_LOOK.to_owned()),
+            Aurora::Committed { .. } => committed::look(context, self).await,
+            _ => not_a_check(),
         }
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let (url, cluster) = address(self);
-        let client = client(context, url.as_str())
-            .map_err(|error| ActionError::Failed(error.to_string()))?;
+        let client = client(context, url).or_else(|error| failed(error.to_string()))?;
         let caller = Caller {
             context,
             client,
@@ -451,13 +315,11 @@ impl Action for Aurora {
                 caller.commit(tasks.as_str(), digest.as_ref()).await
             }
             Aurora::Backup { .. } => caller.backup().await,
-            Aurora::Staged { .. } | Aurora::Ready { .. } | Aurora::Committed { .. } => {
-                Err(ActionError::Failed(NOT_AN_ACTION.to_owned()))
-            }
+            _ => not_an_action(),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
         let (url, cluster) = address(self);
         let what = match self {
             Aurora::Stage { backup, .. } => format!("stage {backup}"),
@@ -467,24 +329,17 @@ impl Action for Aurora {
                 format!("overwrite the log with the {tasks} staged tasks")
             }
             Aurora::Backup { .. } => "ask for a backup".to_owned(),
-            Aurora::Staged { .. } | Aurora::Ready { .. } | Aurora::Committed { .. } => return None,
+            _ => return Ok(None),
         };
-        let now = staged(context, url, cluster, None, None)
-            .await
-            .unwrap_or_else(Report::unknown);
-        let possible = if now.finding == Finding::Unknown {
-            Finding::Unknown
-        } else {
-            Finding::Holds
-        };
-        Some(Prediction::new(
-            possible,
-            format!("would {what} at {url}; now: {}", now.seen),
+        Ok(Some(
+            match staged(context, url, cluster, None, None).await {
+                Ok(now) => feasible(format!("would {what} at {url}; now: {}", now.seen)),
+                Err(why) => Prediction::new(
+                    Finding::Unknown,
+                    format!("would {what} at {url}; now: {why}"),
+                ),
+            },
         ))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
@@ -492,14 +347,14 @@ impl Action for Aurora {
 const GONE: &str = "that scheduler is not running, so its staged backup is gone";
 
 /// Creates a client for one scheduler with the remaining time.
-pub(super) fn client(context: &Context<'_>, url: &str) -> Result<Client, ClientError> {
+pub(super) fn client(context: &Context<'_>, url: &Text) -> Result<Client, ClientError> {
     let total = context.time_left();
     let connect_timeout = total.mul_f32(0.5).min(Duration::from_secs(5));
     let read_timeout = total.min(SILENCE_MAX);
     let total_timeout = total.mul_f32(0.95);
     let options = client_options(&context.world.inventory.api, &context.world.hosts)?;
     Client::new(
-        url,
+        url.as_str(),
         ClientOptions {
             connect_timeout,
             read_timeout,
@@ -522,14 +377,14 @@ fn is_nothing_staged(error: &ClientError) -> bool {
 }
 
 /// Converts the error of a reading call before a change: nothing was changed.
-fn not_begun(error: &ClientError) -> ActionError {
+fn not_begun(error: ClientError) -> ActionError {
     ActionError::Refused(format!("{error}; nothing was changed"))
 }
 
 /// Converts the error of a changing call.
-fn ended(error: &ClientError) -> ActionError {
+fn call_failed(error: ClientError) -> ActionError {
     let lost = if let ClientError::Status { status, .. } = error {
-        *status >= 500
+        status >= 500
     } else {
         matches!(
             error,
@@ -545,16 +400,15 @@ fn ended(error: &ClientError) -> ActionError {
 }
 
 fn address(aurora: &Aurora) -> (&Text, &Text) {
-    match aurora {
-        Aurora::Stage { url, cluster, .. }
-        | Aurora::Unload { url, cluster }
-        | Aurora::DeleteStaged { url, cluster, .. }
-        | Aurora::Commit { url, cluster, .. }
-        | Aurora::Backup { url, cluster }
-        | Aurora::Staged { url, cluster, .. }
-        | Aurora::Ready { url, cluster, .. }
-        | Aurora::Committed { url, cluster, .. } => (url, cluster),
-    }
+    let (Aurora::Stage { url, cluster, .. }
+    | Aurora::Unload { url, cluster }
+    | Aurora::DeleteStaged { url, cluster, .. }
+    | Aurora::Commit { url, cluster, .. }
+    | Aurora::Backup { url, cluster }
+    | Aurora::Staged { url, cluster, .. }
+    | Aurora::Ready { url, cluster, .. }
+    | Aurora::Committed { url, cluster, .. }) = aurora;
+    (url, cluster)
 }
 
 struct Caller<'a> {
@@ -566,23 +420,18 @@ struct Caller<'a> {
 impl Caller<'_> {
     /// Checks that the storage answers and belongs to the right cluster.
     async fn identify(&self) -> Result<(), ActionError> {
-        let answer = self
-            .client
-            .get_role_summary()
-            .await
-            .map_err(|error| not_begun(&error))?;
-        of_cluster(&answer, self.cluster)
-            .map_err(|why| ActionError::Refused(format!("{why}; nothing was sent")))?;
+        let answer = self.client.get_role_summary().await.map_err(not_begun)?;
+        self.check_cluster(&answer)?;
         self.not_stopped()
     }
 
     fn not_stopped(&self) -> Result<(), ActionError> {
-        if self.context.stop.is_stopped() {
-            return Err(ActionError::Cancelled(
-                "stopped before anything was sent".to_owned(),
-            ));
-        }
-        Ok(())
+        self.context
+            .cancel_if_stopped("stopped before anything was sent")
+    }
+
+    fn check_cluster<T>(&self, answer: &Answer<T>) -> Result<(), ActionError> {
+        of_cluster(answer, self.cluster).or_else(|why| refused(format!("{why}; nothing was sent")))
     }
 
     /// Returns the staged tasks that match a query; `None` if nothing is staged. Refuses the answer of another
@@ -590,12 +439,11 @@ impl Caller<'_> {
     async fn staged(&self, query: &TaskQuery) -> Result<Option<Vec<ScheduledTask>>, ActionError> {
         match self.client.query_recovery(query).await {
             Ok(answer) => {
-                of_cluster(&answer, self.cluster)
-                    .map_err(|why| ActionError::Refused(format!("{why}; nothing was sent")))?;
+                self.check_cluster(&answer)?;
                 Ok(Some(answer.value))
             }
             Err(error) if is_nothing_staged(&error) => Ok(None),
-            Err(error) => Err(not_begun(&error)),
+            Err(error) => Err(not_begun(error)),
         }
     }
 
@@ -603,15 +451,12 @@ impl Caller<'_> {
         self.identify().await?;
         // A scheduler can stage only one backup.
         if self.staged(&TaskQuery::ids([NO_TASK])).await?.is_some() {
-            self.client
-                .unload_recovery()
-                .await
-                .map_err(|error| ended(&error))?;
+            self.client.unload_recovery().await.map_err(call_failed)?;
         }
         self.client
             .stage_recovery(backup)
             .await
-            .map_err(|error| ended(&error))?;
+            .map_err(call_failed)?;
         Ok(Report::holds(format!(
             "staged {backup} at {}",
             self.client.base_url()
@@ -626,12 +471,9 @@ impl Caller<'_> {
                 return Ok(Report::holds("nothing is staged: nothing to unload"));
             }
             Err(error) if error.is_refused() => return Ok(Report::holds(GONE)),
-            Err(error) => return Err(not_begun(&error)),
+            Err(error) => return Err(not_begun(error)),
         }
-        self.client
-            .unload_recovery()
-            .await
-            .map_err(|error| ended(&error))?;
+        self.client.unload_recovery().await.map_err(call_failed)?;
         Ok(Report::holds(format!(
             "unloaded the staged backup at {}",
             self.client.base_url()
@@ -640,14 +482,12 @@ impl Caller<'_> {
 
     async fn delete(&self, tasks: &str) -> ActionResult {
         let selection = Selection::parse(tasks)
-            .map_err(|error| ActionError::Failed(format!("{error}; nothing was sent")))?;
+            .or_else(|error| failed(format!("{error}; nothing was sent")))?;
         let Some(staged) = self.staged(&TaskQuery::default()).await? else {
-            return Err(ActionError::Failed(
-                "nothing is staged; nothing was sent".to_owned(),
-            ));
+            return failed("nothing is staged; nothing was sent");
         };
         if let Selection::Ids(ids) = &selection {
-            let there: BTreeSet<&str> = staged.iter().map(ScheduledTask::id).collect();
+            let there = ids_of(&staged);
             let missing: Vec<&str> = ids
                 .iter()
                 .map(String::as_str)
@@ -655,10 +495,10 @@ impl Caller<'_> {
                 .take(MISSING_SHOWN)
                 .collect();
             if !missing.is_empty() {
-                return Err(ActionError::Failed(format!(
+                return failed(format!(
                     "not staged: {}; nothing was sent",
                     missing.join(", ")
-                )));
+                ));
             }
         }
         let meant: Vec<&str> = staged
@@ -667,9 +507,7 @@ impl Caller<'_> {
             .map(ScheduledTask::id)
             .collect();
         if meant.is_empty() {
-            return Err(ActionError::Failed(
-                "no staged task matches; nothing was sent".to_owned(),
-            ));
+            return failed("no staged task matches; nothing was sent");
         }
         let batches = meant.len().div_ceil(DELETE_BATCH);
         for (at, batch) in meant.chunks(DELETE_BATCH).enumerate() {
@@ -693,51 +531,47 @@ impl Caller<'_> {
     async fn delete_batch(&self, ids: &[&str]) -> Result<(), ActionError> {
         // An empty query would match every task.
         if ids.is_empty() {
-            return Err(ActionError::Failed(
-                "no task was given; nothing was sent".to_owned(),
-            ));
+            return failed("no task was given; nothing was sent");
         }
         let query = TaskQuery::ids(ids.iter().copied());
         self.client
             .delete_recovery_tasks(&query)
             .await
-            .map_err(|error| ended(&error))?;
+            .map_err(call_failed)?;
         match self.staged(&query).await {
             Ok(Some(left)) if left.is_empty() => Ok(()),
-            Ok(Some(left)) => Err(ActionError::Failed(format!(
+            Ok(Some(left)) => failed(format!(
                 "{} of {} tasks are still staged",
                 left.len(),
                 ids.len()
-            ))),
-            Ok(None) => Err(ActionError::Failed("nothing is staged any more".to_owned())),
-            Err(_) => Err(ActionError::InDoubt(
-                "the scheduler accepted the call, but does not say what is staged now".to_owned(),
             )),
+            Ok(None) => failed("nothing is staged any more"),
+            Err(_) => {
+                in_doubt("the scheduler accepted the call, but does not say what is staged now")
+            }
         }
     }
 
     async fn commit(&self, tasks: &str, digest: Option<&Text>) -> ActionResult {
         let Ok(wanted) = tasks.trim().parse::<usize>() else {
-            return Err(ActionError::Refused(format!(
+            return refused(format!(
                 "{tasks:?} is not a number of tasks; nothing was sent"
-            )));
+            ));
         };
         let Some(staged) = self.staged(&TaskQuery::default()).await? else {
-            return Err(ActionError::Refused(
-                "nothing is staged; nothing was sent".to_owned(),
-            ));
+            return refused("nothing is staged; nothing was sent");
         };
         if staged.len() != wanted {
             let why = format!(
                 "{} tasks are staged, not the {wanted} that were confirmed; nothing was sent",
                 staged.len()
             );
-            return Err(ActionError::Refused(why));
+            return refused(why);
         }
         if digest.is_some_and(|wanted| wanted.as_str() != digest_of(&staged)) {
             let why = "the number of staged tasks is the confirmed one, but they are other tasks: someone else has \
                        staged something; nothing was sent";
-            return Err(ActionError::Refused(why.to_owned()));
+            return refused(why);
         }
         self.not_stopped()?;
         self.context.sink.note(&format!(
@@ -748,21 +582,16 @@ impl Caller<'_> {
             Commit::Committed => Ok(Report::holds(format!(
                 "committed {wanted} tasks; the leader steps down"
             ))),
-            Commit::NotCommitted { text } => {
-                Err(ActionError::Failed(format!("not committed: {text}")))
-            }
-            Commit::Unknown { why } => Err(ActionError::InDoubt(format!(
+            Commit::NotCommitted { text } => failed(format!("not committed: {text}")),
+            Commit::Unknown { why } => in_doubt(format!(
                 "{why}; it was probably committed, and is not sent again"
-            ))),
+            )),
         }
     }
 
     async fn backup(&self) -> ActionResult {
         self.identify().await?;
-        self.client
-            .perform_backup()
-            .await
-            .map_err(|error| ended(&error))?;
+        self.client.perform_backup().await.map_err(call_failed)?;
         Ok(Report::holds(
             "asked for a backup; the scheduler's counters and the file show whether it was written",
         ))
@@ -775,13 +604,13 @@ async fn staged(
     cluster: &Text,
     wanted: Option<&Text>,
     digest: Option<&Text>,
-) -> Result<Report, String> {
-    let client = client(context, url.as_str())?;
+) -> LookResult {
+    let client = client(context, url)?;
     let none_wanted = wanted.is_some_and(|text| text.as_str() == "none");
     let answer = match client.query_recovery(&TaskQuery::default()).await {
         Ok(answer) => answer,
         Err(error) if is_nothing_staged(&error) => {
-            return Ok(Report::new(finding(none_wanted), "nothing is staged"));
+            return Ok(passes_if(none_wanted, "nothing is staged"));
         }
         Err(error) if none_wanted && error.is_refused() => return Ok(Report::holds(GONE)),
         Err(error) => return Err(error.to_string()),
@@ -789,49 +618,27 @@ async fn staged(
     of_cluster(&answer, cluster)?;
     let tasks = &answer.value;
     let mut report = judged(tasks.len(), wanted, "staged", "staged tasks")?;
-    let mut outputs = outputs(tasks);
-    let ids = digest_of(tasks);
-    if let Some(wanted) = digest
-        && wanted.as_str() != ids
-    {
+    let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
+    ids.sort_unstable();
+    let mut outputs = StagedTasks {
+        counts: count(tasks),
+        ids: ids.into_iter().take(SAMPLE).map(str::to_owned).collect(),
+        digest: digest_of(tasks),
+        ..StagedTasks::default()
+    };
+    if digest.is_some_and(|wanted| wanted.0 != outputs.digest) {
         report.finding = Finding::Fails;
-        report.seen = format!(
-            "{}; these are not the tasks that you saw: something else was staged",
-            report.seen
-        );
+        report.seen += "; these are not the tasks that you saw: something else was staged";
     }
-    let mut details = Vec::new();
-    if let Some(members) = outputs.as_object_mut() {
-        members.insert("digest".to_owned(), json!(ids));
-        // A check that only compares the number of tasks keeps no evidence.
-        if wanted.is_none() {
-            let ids: BTreeSet<&str> = tasks.iter().map(ScheduledTask::id).collect();
-            let bytes = serde_json::to_vec(&json!({ "ids": ids })).unwrap_or_default();
-            members.insert(
-                "evidence".to_owned(),
-                context
-                    .keep_as_output("staged.json", bytes, &mut details)
-                    .await,
-            );
-            let table = match staged_table::bytes(tasks) {
-                Ok(bytes) => {
-                    context
-                        .keep_as_output(
-                            &format!("staged{}", text::table::FILE_ENDS),
-                            bytes,
-                            &mut details,
-                        )
-                        .await
-                }
-                Err(why) => {
-                    details.push(format!("the task table: {why}"));
-                    Value::Null
-                }
-            };
-            members.insert("table".to_owned(), table);
-        }
+    // A check that only compares the number of tasks keeps no evidence.
+    if wanted.is_none() {
+        let details = &mut report.details;
+        let bytes = serde_json::to_vec(&json!({ "ids": ids_of(tasks) })).unwrap_or_default();
+        outputs.evidence = Some(context.keep_as_output("staged.json", bytes, details).await);
+        let table = keep_table(context, "staged", staged_table::bytes(tasks), details).await;
+        outputs.table = Some(table.unwrap_or_default());
     }
-    Ok(report.with_details(details).with_outputs(outputs))
+    Ok(report.with_outputs(outputs.into()))
 }
 
 /// Whether a scheduler still has the staged backup.
@@ -851,7 +658,7 @@ pub(super) async fn staging(
     cluster: &Text,
     digest: &Text,
 ) -> Staging {
-    let client = match client(context, url.as_str()) {
+    let client = match client(context, url) {
         Ok(client) => client,
         Err(error) => return Staging::Unknown(error.to_string()),
     };
@@ -869,11 +676,14 @@ pub(super) async fn staging(
     }
 }
 
+fn ids_of(tasks: &[ScheduledTask]) -> BTreeSet<&str> {
+    tasks.iter().map(ScheduledTask::id).collect()
+}
+
 /// Returns the SHA-256 of the sorted ids, one per line, to compare two lists of tasks.
 fn digest_of(tasks: &[ScheduledTask]) -> String {
-    let ids: BTreeSet<&str> = tasks.iter().map(ScheduledTask::id).collect();
     let mut digest = Sha256::new();
-    for id in ids {
+    for id in ids_of(tasks) {
         digest.update(id.as_bytes());
         digest.update(b"\n");
     }
@@ -886,7 +696,7 @@ pub(super) async fn staged_tasks(
     url: &Text,
     cluster: Option<&Text>,
 ) -> Result<Vec<ScheduledTask>, String> {
-    let client = client(context, url.as_str())?;
+    let client = client(context, url)?;
     let answer = client.query_recovery(&TaskQuery::default()).await?;
     if let Some(cluster) = cluster {
         of_cluster(&answer, cluster)?;
@@ -895,49 +705,33 @@ pub(super) async fn staged_tasks(
 }
 
 /// Compares a number of tasks with the expected number.
-fn judged(count: usize, wanted: Option<&Text>, verb: &str, noun: &str) -> Result<Report, String> {
+fn judged(count: usize, wanted: Option<&Text>, verb: &str, noun: &str) -> LookResult {
     let Some(wanted) = wanted else {
         return Ok(Report::holds(format!("{count} {noun}")));
     };
     if wanted.as_str() == "none" {
-        return Ok(Report::new(
-            finding(false),
-            format!("{count} tasks are {verb}; there must be none"),
-        ));
+        return Ok(Report::fails(format!(
+            "{count} tasks are {verb}; there must be none"
+        )));
     }
-    let number: usize = wanted
-        .as_str()
-        .trim()
-        .parse()
-        .map_err(|_| format!("{:?} is not a number of tasks", wanted.as_str()))?;
-    let words = if number == count {
-        format!("{count} {noun}")
-    } else {
-        format!("{count} {noun}, not {number}")
-    };
-    Ok(Report::new(finding(number == count), words))
+    let number: usize = parse_number(wanted.as_str(), "a number of tasks")?;
+    let not = text_if(number != count, format!(", not {number}"));
+    Ok(passes_if(number == count, format!("{count} {noun}{not}")))
 }
 
-fn outputs(tasks: &[ScheduledTask]) -> Value {
+fn count(tasks: &[ScheduledTask]) -> TaskCounts {
     let mut by_job: BTreeMap<String, u64> = BTreeMap::new();
     for task in tasks {
-        *by_job
-            .entry(
-                task.job_key()
-                    .map(|key| key.to_string())
-                    .unwrap_or_default(),
-            )
-            .or_default() += 1;
+        *by_job.entry(phrase("", task.job_key(), "")).or_default() += 1;
     }
-    let active = tasks.iter().filter(|task| task.status.is_active()).count();
-    let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
-    ids.sort_unstable();
-    ids.truncate(SAMPLE);
-    let jobs = by_job.len();
-    let mut largest: Vec<(String, u64)> = by_job.into_iter().collect();
+    let mut largest = Vec::from_iter(by_job);
     largest.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    let by_job: BTreeMap<String, u64> = largest.into_iter().take(JOBS_MAX).collect();
-    json!({ "tasks": tasks.len(), "active": active, "jobs": jobs, "by_job": by_job, "ids": ids })
+    TaskCounts {
+        tasks: tasks.len(),
+        active: tasks.iter().filter(|task| task.status.is_active()).count(),
+        jobs: largest.len(),
+        by_job: largest.into_iter().take(JOBS_MAX).collect(),
+    }
 }
 
 async fn ready(
@@ -945,8 +739,8 @@ async fn ready(
     url: &Text,
     cluster: &Text,
     wanted: Option<&Text>,
-) -> Result<Report, String> {
-    let client = client(context, url.as_str())?;
+) -> LookResult {
+    let client = client(context, url)?;
     let roles = match client.get_role_summary().await {
         Ok(answer) => answer,
         Err(error) if error.is_transient() => {
@@ -964,10 +758,9 @@ async fn ready(
         "stored",
         "tasks in the storage, which is ready",
     )?;
-    let mut outputs = outputs(&tasks.value);
-    if let Some(members) = outputs.as_object_mut() {
-        members.insert("roles".to_owned(), json!(roles.value.len()));
-        members.remove("ids");
-    }
-    Ok(report.with_outputs(outputs))
+    let outputs = StoredTasks {
+        counts: count(&tasks.value),
+        roles: roles.value.len(),
+    };
+    Ok(report.with_outputs(outputs.into()))
 }

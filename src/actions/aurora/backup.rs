@@ -1,88 +1,44 @@
 //! `backup`: decodes one backup file. Passes if the backup is safe to restore and has the expected digest.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
-use super::backups::{REASONS_MAX, decode, entry, line};
+use super::backups::{decode, entry, line, problems};
 use crate::{
-    action::Probe,
-    context::{Context, finding},
+    prelude::*,
     remote_look::{self, FileProbe},
 };
-use hosts::{Precondition, clean};
-use runbook::{
-    kind::{Change, Spec},
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Reads one backup file. It passes if the file is safe to restore and has the digest. Its outputs are those of one
-/// entry of `backups`, and `stale`: `yes` if it is older than `max_age`, otherwise `no`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Backup {
-    /// The file.
-    pub path: Text,
-    /// The SHA-256 (hex) that it must have.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sha256: Option<Text>,
-    /// The age at which a backup is stale, such as `2h`. It can still be restored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_age: Option<Text>,
+fields! {
+    /// Reads one backup file. It passes if the file is safe to restore and has the digest. Its outputs are those of one
+    /// entry of `backups`, and `stale`: `yes` if it is older than `max_age`, otherwise `no`.
+    pub struct Backup {
+        /// The file.
+        pub path: Text,
+        /// The SHA-256 (hex) that it must have.
+        pub sha256: Option<Text> = default,
+        /// The age at which a backup is stale, such as `2h`. It can still be restored.
+        pub max_age: Option<Text> = default,
+    }
 }
 
 impl Spec for Backup {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.path));
-        self.sha256
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.max_age
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
     fn describe(&self) -> String {
-        let digest = self
-            .sha256
-            .as_ref()
-            .map(|sha256| format!(", SHA-256 {sha256}"));
-        let age = self
-            .max_age
-            .as_ref()
-            .map(|age| format!(", stale if older than {age}"));
+        let digest = phrase(", SHA-256 ", &self.sha256, "");
+        let age = phrase(", stale if older than ", &self.max_age, "");
         format!(
-            "backup {} is readable and safe to restore{}{}",
-            self.path,
-            digest.unwrap_or_default(),
-            age.unwrap_or_default()
+            "backup {} is readable and safe to restore{digest}{age}",
+            self.path
         )
     }
 }
 
 #[async_trait]
 impl Probe for Backup {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         Ok(remote_look::look(context, FileProbe::Backup(self.clone())).await)
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
 /// Reads the file on the host of the context.
-pub(crate) async fn look_here(context: &Context<'_>, backup: &Backup) -> Result<Report, String> {
+pub(crate) async fn look_here(context: &Context<'_>, backup: &Backup) -> LookResult {
     let path = backup.path.as_str();
     let max_age = match &backup.max_age {
         Some(text) => Some(text::units::duration::read(text.as_str())?),
@@ -105,17 +61,13 @@ pub(crate) async fn look_here(context: &Context<'_>, backup: &Backup) -> Result<
         old.is_none_or(|old| u128::try_from(old).map_or(true, |old| old > max.as_millis()))
     });
     let mut outputs = entry(context, &report, "");
-    outputs.insert("stale".to_owned(), json!(if stale { "yes" } else { "no" }));
-    let mut said = line(&report);
-    if !same {
-        said = format!("{said}; the file has changed since it was listed (SHA-256 {sha256})");
-    }
-    let details = report
-        .problems
-        .iter()
-        .chain(&report.warnings)
-        .take(REASONS_MAX);
-    let details = details.map(|one| clean::line(&one.message)).collect();
-    let report = Report::new(finding(same && report.fit), said).with_details(details);
-    Ok(report.with_outputs(Value::Object(outputs)))
+    add_member(&mut outputs, "stale", yes_no(stale).into());
+    let changed = text_if(
+        !same,
+        format!("; the file has changed since it was listed (SHA-256 {sha256})"),
+    );
+    let checked = passes_if(same && report.fit, line(&report) + &changed);
+    Ok(checked
+        .with_details(problems(&report))
+        .with_outputs(outputs))
 }

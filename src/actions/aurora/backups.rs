@@ -5,81 +5,63 @@
 //! with the one before.
 
 use std::{
+    collections::BTreeMap,
     io::{self, Read},
     sync::Arc,
 };
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
 use tokio::{io::AsyncReadExt as _, sync::mpsc};
 
 use super::impact;
 use crate::{
-    action::Probe,
-    context::Context,
+    prelude::*,
     remote_look::{self, FileProbe},
 };
 use aurora::{
-    backups::{BackupReport, Before, DiffError, Seen, diff, words},
+    backups::{BackupReport, Before, Seen, diff, words},
     snapshot::{BACKUP_NAME_PREFIX, BackupSummary, read_backup_from},
 };
-use hosts::{FileKind, Host, HostError, Precondition, clean};
-use runbook::{
-    kind::{Change, Format, Spec},
-    text::{Slot, Text},
-};
-use session::Report;
+use hosts::{FileKind, Host, HostError};
+use runbook::kind::file_name;
 use text::digest::Sha256;
 
-/// Reads all backups in a directory. Output `backups`: a list with the newest first (by the time inside). Each entry
-/// has `host`, `name`, `path`, `sha256`, `bytes`, `timestamp_ms`, `age`, `fit`, `tasks`, `active`, `jobs`,
-/// `framework_id` and `problems`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Backups {
-    /// The directory.
-    pub dir: Text,
-    /// Base URL of the Mesos master. The newest safe backups are compared with the running tasks, and get `impact`, in
-    /// words.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub master: Option<Text>,
+fields! {
+    /// Reads all backups in a directory. Output `backups`: a list with the newest first (by the time inside). Each entry
+    /// has `host`, `name`, `path`, `sha256`, `bytes`, `timestamp_ms`, `age`, `fit`, `tasks`, `active`, `jobs`,
+    /// `framework_id` and `problems`.
+    pub struct Backups {
+        /// The directory.
+        pub dir: Text,
+        /// Base URL of the Mesos master. The newest safe backups are compared with the running tasks, and get `impact`, in
+        /// words.
+        pub master: Option<Text> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        backups: Vec<Value>,
+    }
 }
 
 impl Spec for Backups {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.dir));
-        self.master
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["backups"])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.dir, Format::Path);
-        if let Some(master) = &self.master {
-            give(master, Format::MasterUrls);
-        }
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        let mut formats = vec![(&self.dir, Format::Path)];
+        formats.extend(
+            self.master
+                .iter()
+                .map(|master| (master, Format::MasterUrls)),
+        );
+        formats
     }
 
     fn describe(&self) -> String {
-        let compared = self
-            .master
-            .as_ref()
-            .map(|url| format!(", and compare the newest with GET {url}/state"));
-        format!(
-            "read every backup in {}{}",
-            self.dir,
-            compared.unwrap_or_default()
-        )
+        let compared = phrase(", and compare the newest with GET ", &self.master, "/state");
+        format!("read every backup in {}{compared}", self.dir)
     }
 }
 
@@ -93,34 +75,29 @@ const COMPARED_MAX: usize = 3;
 /// log writes such backups.
 const WITHOUT_TASKS: i64 = 1 << 60;
 /// Maximum number of reasons per backup.
-pub(super) const REASONS_MAX: usize = 8;
+const REASONS_MAX: usize = 8;
 /// Size of one piece, and number of pieces that wait for the decoder.
 const PIECE_BYTES: usize = 256 << 10;
 const PIECES_WAITING: usize = 4;
 
 #[async_trait]
 impl Probe for Backups {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let report = remote_look::look(context, FileProbe::Backups(self.clone())).await;
         Ok(impact::beside(context, self, report).await)
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
 /// Reads the directory on the host of the context.
-pub(crate) async fn look_here(context: &Context<'_>, backups: &Backups) -> Result<Report, String> {
+pub(crate) async fn look_here(context: &Context<'_>, backups: &Backups) -> LookResult {
     let directory = backups.dir.as_str().trim_end_matches('/');
     if context.host.stat(directory).await?.is_none() {
         return Ok(
             Report::holds(format!("{directory} does not exist: no backups"))
-                .with_outputs(json!({ "backups": [] })),
+                .with_outputs(Outputs::default().into()),
         );
     }
-    let listed = paths_in(&*context.host, directory).await;
-    let (paths, skipped, _) = listed?;
+    let (paths, skipped, _) = paths_in(&*context.host, directory).await?;
     let (mut found, mut unread) = (Vec::new(), Vec::new());
     for path in paths {
         match report_of(&*context.host, &path).await {
@@ -134,31 +111,24 @@ pub(crate) async fn look_here(context: &Context<'_>, backups: &Backups) -> Resul
     }
     found.sort_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
     let fit: Vec<&BackupReport> = found.iter().filter(|report| report.fit).collect();
-    let newest = fit
-        .first()
-        .map(|report| format!(", newest {} old", words::age(report.age_ms)));
-    let usable = if fit.len() < found.len() {
-        format!(", {} usable", fit.len())
-    } else {
-        String::new()
-    };
-    let older = if skipped > 0 {
-        format!("; {skipped} older ones were not read")
-    } else {
-        String::new()
-    };
-    let left = if unread.is_empty() {
-        String::new()
-    } else {
-        format!("; {} could not be read", unread.len())
-    };
+    let newest = phrase(
+        ", newest ",
+        fit.first().map(|report| words::age(report.age_ms)),
+        " old",
+    );
+    let usable = text_if(fit.len() < found.len(), format!(", {} usable", fit.len()));
+    let older = text_if(skipped > 0, format!("; {skipped} older ones were not read"));
+    let left = text_if(
+        !unread.is_empty(),
+        format!("; {} could not be read", unread.len()),
+    );
     let all = if found.is_empty() {
         "no backups".to_owned()
     } else {
         words::count(found.len() as u64, "backup")
     };
-    let said = format!("{all}{usable}{}{older}{left}", newest.unwrap_or_default());
-    let mut changed = std::collections::BTreeMap::new();
+    let said = format!("{all}{usable}{newest}{older}{left}");
+    let mut changed = BTreeMap::new();
     for (after, before) in fit.iter().zip(fit.iter().skip(1)).take(COMPARED_MAX) {
         changed.insert(
             after.path.clone(),
@@ -168,19 +138,19 @@ pub(crate) async fn look_here(context: &Context<'_>, backups: &Backups) -> Resul
     let (mut entries, mut details) = (Vec::new(), Vec::new());
     for report in &found {
         let changes = changed.get(&report.path).map_or("", String::as_str);
-        entries.push(Value::Object(entry(context, report, changes)));
-        details.push(match changes {
-            "" => line(report),
-            _ => format!(
-                "{}; changes since the previous one: {changes}",
-                line(report)
-            ),
-        });
+        entries.push(entry(context, report, changes));
+        details.push(
+            line(report)
+                + &text_if(
+                    !changes.is_empty(),
+                    format!("; changes since the previous one: {changes}"),
+                ),
+        );
     }
     details.extend(unread);
     Ok(Report::holds(said)
         .with_details(details)
-        .with_outputs(json!({ "backups": entries })))
+        .with_outputs(Outputs { backups: entries }.into()))
 }
 
 /// Reads a file of a host for the decoders, piece by piece, so that a large file needs no more memory.
@@ -198,11 +168,7 @@ impl Read for Pieces {
                 None => return Ok(0),
             }
         }
-        let left = self.piece.get(self.at..).unwrap_or_default();
-        let count = left.len().min(into.len());
-        for (to, from) in into.iter_mut().zip(left) {
-            *to = *from;
-        }
+        let count = Read::read(&mut self.piece.get(self.at..).unwrap_or_default(), into)?;
         self.at += count;
         Ok(count)
     }
@@ -315,19 +281,16 @@ pub async fn paths_in(
 }
 
 pub(super) async fn decode(context: &Context<'_>, path: &str) -> Result<BackupReport, String> {
-    report_of(&*context.host, path)
-        .await
-        .map(BackupReport::to_be_staged)
-        .map_err(|error| error.to_string())
+    Ok(report_of(&*context.host, path).await?.to_be_staged())
 }
 
 /// Returns a short summary of the changes from one backup to the next.
 async fn changes(context: &Context<'_>, before: &str, after: &str) -> String {
     let compared = async {
         let read = through(&*context.host, before, Before::read);
-        let before = Arc::new(read.await?.map_err(|error| error.to_string())?);
+        let before = Arc::new(read.await?.map_err(error_text)?);
         let walked = through(&*context.host, after, move |pieces| diff(&before, pieces));
-        walked.await?.map_err(|error: DiffError| error.to_string())
+        walked.await?.map_err(error_text)
     };
     match compared.await {
         Ok(found) => found.headline(),
@@ -336,52 +299,42 @@ async fn changes(context: &Context<'_>, before: &str, after: &str) -> String {
 }
 
 /// Returns the number, or the word "unknown".
-fn known(count: Option<u64>) -> Value {
-    count.map_or_else(|| json!("unknown"), |count| json!(count))
+pub(super) fn known(count: Option<u64>) -> Value {
+    count.map_or(json!("unknown"), Value::from)
 }
 
-pub(super) fn entry(
-    context: &Context<'_>,
-    report: &BackupReport,
-    changes: &str,
-) -> Map<String, Value> {
-    let name = report.path.rsplit('/').next().unwrap_or_default();
-    let problems: Vec<String> = report
-        .problems
-        .iter()
-        .chain(&report.warnings)
-        .take(REASONS_MAX)
+/// Returns the first problems and warnings of a backup.
+pub(super) fn problems(report: &BackupReport) -> Vec<String> {
+    let all = report.problems.iter().chain(&report.warnings);
+    all.take(REASONS_MAX)
         .map(|said| clean::line(&said.message))
-        .collect();
+        .collect()
+}
+
+pub(super) fn entry(context: &Context<'_>, report: &BackupReport, changes: &str) -> Value {
     let newest_first = -report.timestamp_ms.unwrap_or(0);
     let rank = match (report.fit, report.counts.tasks) {
         (false, _) => i64::MAX,
         (true, Some(0)) => newest_first.saturating_add(WITHOUT_TASKS),
         (true, _) => newest_first,
     };
-    let members = json!({
+    json!({
         "host": context.name.0,
-        "name": name,
+        "name": file_name(&report.path),
         "path": report.path,
         "sha256": report.sha256.clone().unwrap_or_default(),
         "bytes": report.size,
         "timestamp_ms": report.timestamp_ms,
         "age": words::age(report.age_ms),
-        "fit": if report.fit { "yes" } else { "no" },
+        "fit": yes_no(report.fit),
         "tasks": known(report.counts.tasks),
         "active": known(report.counts.active_tasks),
         "jobs": known(report.counts.jobs),
         "framework_id": report.framework_id.clone().unwrap_or_default(),
         "version": report.written_by.as_ref().and_then(|writer| writer.version.clone()).unwrap_or_default(),
-        "changes": if changes.is_empty() { String::new() } else { format!("{changes} since the previous one") },
-        "problems": problems,
-        "rank": rank,
-    });
-    if let Value::Object(members) = members {
-        members
-    } else {
-        Map::new()
-    }
+        "changes": text_if(!changes.is_empty(), format!("{changes} since the previous one")),
+        "problems": problems(report),
+        "rank": rank})
 }
 
 fn describe_count(number: Option<u64>, one: &str) -> String {
@@ -392,13 +345,9 @@ fn describe_count(number: Option<u64>, one: &str) -> String {
 }
 
 pub(super) fn line(report: &BackupReport) -> String {
-    let name = clean::line(report.path.rsplit('/').next().unwrap_or_default());
-    let problem = report
-        .problems
-        .first()
-        .map(|said| format!("; not usable: {}", said.message))
-        .unwrap_or_default();
-    let problem = clean::line(&problem);
+    let name = clean::line(file_name(&report.path));
+    let problem = report.problems.first().map(|said| &said.message);
+    let problem = clean::line(phrase("; not usable: ", problem, ""));
     format!(
         "{name}: {} old, {}, {}, {}{problem}",
         words::age(report.age_ms),

@@ -8,8 +8,11 @@ use futures_util::future::join_all;
 use tokio::{net::TcpStream, sync::Notify, time::timeout};
 
 use super::roster::text_var;
-use crate::World;
-use crate::client::mesos::{MasterOptions, running_tasks};
+use crate::{
+    World,
+    client::mesos::{MasterOptions, running_tasks},
+    prelude::*,
+};
 
 /// Host variable with the address of a scheduler's port.
 const PORT_VAR: &str = "http_at";
@@ -30,12 +33,7 @@ pub struct ClusterWatch {
 impl ClusterWatch {
     /// Creates the watch of an inventory; `None` if the inventory names neither schedulers nor a master.
     pub fn of(world: &World) -> Option<Self> {
-        let hosts = world
-            .inventory
-            .groups
-            .values()
-            .flat_map(|group| &group.hosts)
-            .map(|host| &host.name);
+        let hosts = world.host_names();
         let ports: Vec<(String, String)> = hosts
             .filter_map(|host| Some((host.to_string(), text_var(world, host, PORT_VAR)?)))
             .collect();
@@ -68,17 +66,12 @@ impl ClusterWatch {
             .collect();
         let (all, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, they were stopped on purpose, and their names are not useful.
-        let named = if up > down.len() && !down.is_empty() {
-            format!(", {} DOWN", down.join(", "))
-        } else {
-            String::new()
-        };
+        let named = text_if(
+            up > down.len() && !down.is_empty(),
+            format!(", {} DOWN", down.join(", ")),
+        );
         let schedulers = (all > 0).then(|| format!("{up} of {all} up{named}"));
-        schedulers
-            .into_iter()
-            .chain(tasks)
-            .collect::<Vec<_>>()
-            .join(", ")
+        schedulers.into_iter().chain(tasks).joined(", ")
     }
 
     async fn tasks(&self) -> Option<String> {

@@ -6,25 +6,11 @@
 use futures_util::future::join_all;
 
 use super::{
-    api::{Staging, staging},
+    api::{Aurora, Staging, staging},
     log_fits,
 };
-use crate::context::Context;
+use crate::prelude::*;
 use logs::replog::verdict::Replica;
-use runbook::text::Text;
-use session::Report;
-
-/// The snapshot that the commit should have written.
-pub(super) struct Wanted<'a> {
-    pub url: &'a Text,
-    pub cluster: &'a Text,
-    pub digest: &'a Text,
-    pub snapshot: &'a Text,
-    pub after: &'a Text,
-    pub among: &'a str,
-    pub path_var: &'a str,
-    pub quorum: &'a Text,
-}
 
 /// The state of the commit in the log of one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,39 +25,43 @@ enum Log {
     Unread,
 }
 
-pub(super) async fn look(context: &Context<'_>, wanted: &Wanted<'_>) -> Result<Report, String> {
-    let (snapshot, quorum) = (parse_number(wanted.snapshot)?, parse_number(wanted.quorum)?);
-    let after = match wanted.after.as_str().trim() {
-        "none" => None,
-        text => Some(
-            text.parse::<u64>()
-                .map_err(|_| format!("{text:?} is not a position"))?,
-        ),
+pub(super) async fn look(context: &Context<'_>, asked: &Aurora) -> LookResult {
+    let Aurora::Committed {
+        url,
+        cluster,
+        digest,
+        snapshot,
+        after,
+        among,
+        path_var,
+        quorum,
+    } = asked
+    else {
+        return not_a_check();
     };
-    let staging = staging(context, wanted.url, wanted.cluster, wanted.digest).await;
-    let hosts = context.hosts_of(wanted.among);
+    let snapshot = parse_number(snapshot.as_str(), "a number")?;
+    let quorum: i64 = parse_number(quorum.as_str(), "a number")?;
+    let after = match after.as_str().trim() {
+        "none" => None,
+        text => Some(parse_number(text, "a position")?),
+    };
+    let staging = staging(context, url, cluster, digest).await;
+    let hosts = context.hosts_of(among);
     let read = join_all(
         hosts
             .iter()
-            .map(|host| log_fits::read(context, host, wanted.path_var)),
+            .map(|host| log_fits::read(context, host, path_var)),
     )
     .await;
     let logs: Vec<(&str, Log)> = read
         .iter()
         .map(|one| (one.host.as_str(), log(one, snapshot, after)))
         .collect();
-    Ok(told(
+    Ok(judge(
         &logs,
         usize::try_from(quorum).unwrap_or(usize::MAX),
         &staging,
     ))
-}
-
-fn parse_number(text: &Text) -> Result<i64, String> {
-    text.as_str()
-        .trim()
-        .parse()
-        .map_err(|_| format!("{text:?} is not a number"))
 }
 
 fn log(replica: &Replica, snapshot: i64, after: Option<u64>) -> Log {
@@ -98,7 +88,7 @@ fn hosts_with<'a>(logs: &[(&'a str, Log)], wanted: Log) -> Vec<&'a str> {
     found.map(|(host, _)| *host).collect()
 }
 
-fn told(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
+fn judge(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
     let (new, grown, unread) = (
         hosts_with(logs, Log::New),
         hosts_with(logs, Log::Grown),
@@ -111,11 +101,10 @@ fn told(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
         ));
     }
     if !new.is_empty() {
-        let others = if unread.is_empty() {
-            String::new()
-        } else {
-            format!("; {} could not be read", unread.join(", "))
-        };
+        let others = text_if(
+            !unread.is_empty(),
+            format!("; {} could not be read", unread.join(", ")),
+        );
         return Report::unknown(format!(
             "only {} has the backup's snapshot, but {quorum} replicas must have it{others}. The next election \
              decides whether it survives",
@@ -175,7 +164,7 @@ mod tests {
             ([AsBefore, AsBefore, Unread], gone(), Finding::Unknown),
         ] {
             let logs: Vec<(&str, Log)> = ["s1", "s2", "s3"].into_iter().zip(logs).collect();
-            let report = told(&logs, 2, &staging);
+            let report = judge(&logs, 2, &staging);
             assert_eq!(report.finding, wanted, "{logs:?}: {}", report.seen);
         }
     }

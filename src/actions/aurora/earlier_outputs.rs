@@ -3,16 +3,16 @@
 //! Hosts of the same group without a result count as unknown.
 
 use serde::{Deserialize as _, de::DeserializeOwned};
-use serde_json::{Value, json};
 
-use crate::context::Context;
-use logs::logscan::{Election, HostLogSummary};
-use logs::replog::{
-    OldEnds, Summary,
-    verdict::{self, Leadership, Values},
+use crate::prelude::*;
+use logs::{
+    logscan::{Election, HostLogSummary},
+    replog::{
+        OldEnds, Summary,
+        verdict::{self, Leadership, Values},
+    },
 };
-use runbook::model::{HostName, Register};
-use session::{Known, OWN_STOPS};
+use session::OWN_STOPS;
 
 /// Returns the replica of each host that takes part, and what could not be compared. Hosts of the group without
 /// a result are unknown.
@@ -20,36 +20,30 @@ pub(super) async fn replicas(
     context: &Context<'_>,
     register: &str,
 ) -> Result<(Vec<verdict::Replica>, Vec<String>), String> {
-    let known = context
-        .known
-        .get(&Register::from(register))
-        .ok_or_else(|| format!("{register} has no result yet"))?;
+    if context.register(register).is_none() {
+        return Err(format!("{register} has no result yet"));
+    }
     let mut hosts = hosts_beside(context, register);
-    hosts.retain(|host| context.left_out().all(|(out, _)| out != host));
+    hosts.retain(|host| !context.is_left_out(host));
     let (mut found, mut notes) = (Vec::new(), Vec::new());
     for host in &hosts {
-        let outputs = known.get(host);
         let summary = summary_of(context, register, host)?;
-        let live = outputs
-            .and_then(|outputs| outputs.get("lock_holder"))
-            .is_some_and(|holder| !holder.is_null());
-        let values = match outputs
-            .and_then(|outputs| outputs.get("values"))
-            .filter(|kept| !kept.is_null())
-        {
-            Some(kept) => match context.kept(kept).await {
-                Ok(bytes) => Values::from_bytes(&bytes).map_err(|error| error.to_string()),
-                Err(error) => Err(error.to_string()),
-            },
+        let [holder, kept] = ["lock_holder", "values"].map(|name| {
+            context
+                .output_of(register, host, name)
+                .filter(|value| !value.is_null())
+        });
+        let values = match kept {
+            Some(kept) => context.kept(kept).await.map_err(error_text),
             None => Err("its values were not saved".to_owned()),
         };
-        let values = values
-            .map_err(|why| {
-                notes.push(format!(
-                    "it is unknown whether {host} agrees with the others: {why}"
-                ));
-            })
-            .ok();
+        let values = values.and_then(|bytes| Values::from_bytes(&bytes).map_err(error_text));
+        if let Err(why) = &values {
+            notes.push(format!(
+                "it is unknown whether {host} agrees with the others: {why}"
+            ));
+        }
+        let (values, live) = (values.ok(), holder.is_some());
         found.push(verdict::Replica {
             host: host.0.clone(),
             summary,
@@ -65,18 +59,7 @@ pub(super) async fn replicas(
 
 /// Returns the hosts of a register and all other hosts of their groups.
 pub(super) fn hosts_beside(context: &Context<'_>, register: &str) -> Vec<HostName> {
-    let known = context.known.get(&Register::from(register));
-    let groups = context.world.inventory.groups.values();
-    let mut hosts: Vec<HostName> = groups
-        .filter(|group| {
-            group
-                .hosts
-                .iter()
-                .any(|host| known.is_some_and(|known| known.contains_key(&host.name)))
-        })
-        .flat_map(|group| group.hosts.iter().map(|host| host.name.clone()))
-        .collect();
-    hosts.extend(known.into_iter().flat_map(|known| known.keys().cloned()));
+    let mut hosts = context.hosts_around(register);
     hosts.sort();
     hosts.dedup();
     hosts
@@ -88,13 +71,9 @@ pub(super) fn summary_of(
     register: &str,
     host: &HostName,
 ) -> Result<Option<Summary>, String> {
-    let outputs = context
-        .known
-        .get(&Register::from(register))
-        .and_then(|known| known.get(host));
-    let read = outputs.and_then(|outputs| outputs.get("summary"));
-    let read = read
-        .map(|found| serde_json::from_value::<Summary>(found.clone()))
+    let read = context
+        .output_of(register, host, "summary")
+        .map(Summary::deserialize)
         .transpose();
     read.map_err(|error| {
         format!("the earlier result for the replica on {host} cannot be read: {error}")
@@ -113,61 +92,62 @@ pub(super) fn old_ends(context: &Context<'_>, register: &str) -> Result<OldEnds,
     ))
 }
 
-/// Adds the ends of the replicas to the outputs, because a new log must begin after them.
-pub(super) fn add_ends(outputs: &mut Value, old: &OldEnds) {
-    let Some(outputs) = outputs.as_object_mut() else {
-        return;
-    };
-    let all_read = if old.unread.is_empty() { "yes" } else { "no" };
-    outputs.insert("last_position".to_owned(), json!(old.highest.unwrap_or(0)));
-    outputs.insert("all_read".to_owned(), json!(all_read));
-    outputs.insert("unread".to_owned(), json!(old.unread));
-    outputs.insert("new_begin".to_owned(), json!(old.beyond()));
+/// Returns the ends of the replicas as outputs, because a new log must begin after them.
+pub(super) fn ends(context: &Context<'_>, register: &str) -> Result<Ends, String> {
+    let old = old_ends(context, register)?;
+    Ok(Ends {
+        last_position: old.highest.unwrap_or(0),
+        all_read: old.unread.is_empty(),
+        new_begin: json!(old.beyond()),
+        unread: json!(old.unread),
+    })
+}
+
+outputs! {
+    pub(super) struct Ends {
+        last_position: u64,
+        all_read: bool,
+        unread: Value,
+        new_begin: Value,
+    }
 }
 
 /// Returns the path of a host's log.
-pub(super) fn path_of<'a>(known: &'a Known, replicas: &str, host: &str) -> Option<&'a str> {
-    known
-        .get(&Register::from(replicas))?
-        .get(&HostName::from(host))?
-        .get("path")?
-        .as_str()
+pub(super) fn path_of<'a>(context: &Context<'a>, replicas: &str, host: &str) -> Option<&'a str> {
+    context.output_of(replicas, &host.into(), "path")?.as_str()
 }
 
 /// Returns what the log of each host says.
-pub(super) fn logs_of(known: &Known, register: &str) -> Vec<HostLogSummary> {
-    let Some(logs) = known.get(&Register::from(register)) else {
-        return Vec::new();
-    };
-    let each = logs.values().map(|outputs| HostLogSummary {
-        elections: elections_in(known, outputs),
-        from_ms: read(outputs, "from_ms"),
-        lines: read(outputs, "lines"),
-        counts: read(outputs, "counts"),
-    });
+pub(super) fn logs_of(context: &Context<'_>, register: &str) -> Vec<HostLogSummary> {
+    let each = context
+        .results(register)
+        .map(|(_, outputs)| HostLogSummary {
+            elections: elections_in(context, outputs),
+            from_ms: read(outputs, "from_ms"),
+            lines: read(outputs, "lines"),
+            counts: read(outputs, "counts"),
+        });
     each.collect()
 }
 
 /// Returns the leaderships in a log. If this session stopped the leader, that is no sign of trouble.
-pub(super) fn elections_in(known: &Known, outputs: &Value) -> Vec<Election> {
+pub(super) fn elections_in(context: &Context<'_>, outputs: &Value) -> Vec<Election> {
     let mut elections: Vec<Election> = read(outputs, "elections");
-    logs::logscan::ended_by(&own_stops(known), &mut elections);
+    logs::logscan::ended_by(&own_stops(context), &mut elections);
     elections
 }
 
 /// Returns when this session stopped schedulers: begin and end in milliseconds since the epoch.
-pub(super) fn own_stops(known: &Known) -> Vec<(i64, i64)> {
-    let own = known
-        .get(&Register::from(OWN_STOPS))
-        .into_iter()
-        .flat_map(|hosts| hosts.values());
-    own.filter_map(|times| Vec::deserialize(times).ok())
+pub(super) fn own_stops(context: &Context<'_>) -> Vec<(i64, i64)> {
+    context
+        .results(OWN_STOPS)
+        .filter_map(|(_, times)| Vec::deserialize(times).ok())
         .flatten()
         .collect()
 }
 
 /// Reads an output of `log_lines`; the default if it is missing.
-pub(super) fn read<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -> T {
+fn read<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -> T {
     outputs
         .get(name)
         .and_then(|found| T::deserialize(found).ok())
@@ -178,10 +158,10 @@ pub(super) fn read<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -
 /// time with a stable leader does not disprove them.
 pub(super) fn with_watched(
     by_logs: Leadership,
-    known: &Known,
+    context: &Context<'_>,
     watched: Option<&str>,
 ) -> Leadership {
-    let word = watched_output(known, watched, "watched");
+    let word = watched_output(context, watched, "watched");
     match (by_logs, word.as_str()) {
         (Leadership::Stable | Leadership::Unknown, "changing") => Leadership::Flapping,
         (by_logs, _) => by_logs,
@@ -189,12 +169,11 @@ pub(super) fn with_watched(
 }
 
 /// Reads an output of `leadership`; empty if nobody watched.
-pub(super) fn watched_output(known: &Known, register: Option<&str>, name: &str) -> String {
-    let outputs = register.and_then(|register| known.get(&Register::from(register)));
-    let found = outputs.and_then(|hosts| {
-        hosts
-            .values()
-            .find_map(|outputs| outputs.get(name)?.as_str())
+pub(super) fn watched_output(context: &Context<'_>, register: Option<&str>, name: &str) -> String {
+    let found = register.and_then(|register| {
+        context
+            .results(register)
+            .find_map(|(_, outputs)| outputs.get(name)?.as_str())
     });
     found.unwrap_or_default().to_owned()
 }

@@ -1,51 +1,42 @@
 //! `elections`: lists who led when, according to the logs of all hosts.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
-
 use super::earlier_outputs::{elections_in, logs_of, watched_output, with_watched};
-use crate::{action::Probe, context::Context};
+use crate::{declare::registers, prelude::*};
 use aurora::backups::words;
-use hosts::{Precondition, clean};
 use logs::{
     logscan::{Election, End, leadership, recent_elections},
     replog::verdict::Leadership,
 };
-use runbook::{
-    kind::{Change, Spec},
-    model::{HostName, Register},
-    text::Slot,
-};
-use session::Report;
 
-/// Shows who led when, and why each leadership ended, from every host's `log_lines`.
-///
-/// Outputs:
-/// - `leadership`: `stable`, `flapping`, `not_registering` or `unknown`
-/// - `recent`: the number of elections in the last hour of the logs
-/// - `leader`: the host that was elected last
-/// - `story`: one line for each leadership
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Elections {
-    /// The register with each host's `log_lines` outputs.
-    pub logs: String,
-    /// The register with the outputs of `leadership`, if the leader was watched.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub watched: Option<String>,
+fields! {
+    /// Shows who led when, and why each leadership ended, from every host's `log_lines`.
+    ///
+    /// Outputs:
+    /// - `leadership`: `stable`, `flapping`, `not_registering` or `unknown`
+    /// - `recent`: the number of elections in the last hour of the logs
+    /// - `leader`: the host that was elected last
+    /// - `story`: one line for each leadership
+    pub struct Elections {
+        /// The register with each host's `log_lines` outputs.
+        pub logs: String,
+        /// The register with the outputs of `leadership`, if the leader was watched.
+        pub watched: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        leadership: Value,
+        recent: Value,
+        leader: String,
+        story: Vec<String>,
+        page: Vec<String>,
+    }
 }
 
 impl Spec for Elections {
-    fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["leadership", "recent", "leader", "story", "page"])
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
     fn describe(&self) -> String {
@@ -53,10 +44,7 @@ impl Spec for Elections {
     }
 
     fn registers(&self) -> Vec<&str> {
-        std::iter::once(&self.logs)
-            .chain(&self.watched)
-            .map(String::as_str)
-            .collect()
+        registers(&self.logs, &[&self.watched])
     }
 
     fn needs_own_stops(&self) -> bool {
@@ -69,24 +57,24 @@ const STORY: usize = 40;
 
 #[async_trait]
 impl Probe for Elections {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let Some(known) = context.known.get(&Register::from(self.logs.as_str())) else {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let Some(known) = context.register(&self.logs) else {
             return Err(format!("{} has no result yet", self.logs));
         };
         let mut all: Vec<(&HostName, Election)> = Vec::new();
         for (host, outputs) in known {
             all.extend(
-                elections_in(context.known, outputs)
+                elections_in(context, outputs)
                     .into_iter()
                     .map(|election| (host, election)),
             );
         }
         all.sort_by_key(|(_, election)| election.started_ms);
-        let said = logs_of(context.known, &self.logs);
+        let said = logs_of(context, &self.logs);
         let (by_logs, _) = leadership(&said);
-        let leadership = with_watched(by_logs, context.known, self.watched.as_deref());
+        let leadership = with_watched(by_logs, context, self.watched.as_deref());
         let recent = recent_elections(&said);
-        let watched = watched_output(context.known, self.watched.as_deref(), "says");
+        let watched = watched_output(context, self.watched.as_deref(), "says");
         let mut story = story(&all);
         if !watched.is_empty() {
             story.push(format!("ZooKeeper, watched: {watched}"));
@@ -106,14 +94,16 @@ impl Probe for Elections {
             all.len(),
             known.len()
         );
-        let outputs = json!({ "leadership": leadership, "recent": recent, "leader": leader, "story": story, "page": story });
+        let outputs = Outputs {
+            leadership: json!(leadership),
+            recent: json!(recent),
+            leader,
+            story: story.clone(),
+            page: story.clone(),
+        };
         Ok(Report::holds(words)
             .with_details(story)
-            .with_outputs(outputs))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            .with_outputs(outputs.into()))
     }
 }
 
@@ -168,11 +158,7 @@ fn election_line(host: &HostName, election: &Election, lasts: &str) -> String {
         Some(End::Unexplained) => "ended before it registered, for an unknown reason",
         Some(End::Died) => "crashed or was killed",
     };
-    let empty = if election.empty_state {
-        ", with an EMPTY state"
-    } else {
-        ""
-    };
+    let empty = text_if(election.empty_state, ", with an EMPTY state");
     format!("{started} {host} led{lasted}{empty}, {end}")
 }
 

@@ -5,134 +5,113 @@
 //! evidence, in forms that can be sent to others; the outputs contain what the next steps and the engineer
 //! need.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::{
     api::{api, staged_tasks},
     backups::{digested, through},
     earlier_outputs::own_stops,
-    impact_table, master,
+    impact_table::{self, keep_table},
+    master,
 };
-use crate::{
-    action::Probe,
-    context::{Context, finding},
-    kinds::Backups,
-};
+use crate::{kinds::Backups, prelude::*};
 use aurora::{
     brief::TaskBrief,
     impact::{
-        BackupSide, CsvOf, Impact as Assessment, JobGroup, LiveSide, Prediction, TaskTable,
+        BackupSide, CsvOf, Fate, Impact as Assessment, JobGroup, LiveSide, Prediction, TaskTable,
         Verdict, assess, predict,
     },
     types::ScheduledTask,
 };
-use hosts::{Precondition, clean};
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Spec, Told},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::{Finding, Report};
 
-/// Compares a backup, or its staged tasks, with the tasks that the Mesos master knows. It fails if Aurora could adopt
-/// no running task, because the master no longer knows the backup's framework, or if more tasks would be killed than
-/// you confirmed.
-///
-/// Outputs:
-/// - `verdict`, `headline`, `warnings`, `framework_id`
-/// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
-///   reconciliation
-/// - `kills_text`: the tasks killed first, the tasks killed later, and the total
-/// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
-/// - `counts`: tasks by what happens to them
-/// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
-/// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
-/// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
-/// - `reverted`: other changes that are lost
-/// - `evidence` (JSON), `table`, `tasks_csv`, `jobs_csv`, `text`: files with all details; `list` is the path of
-///   `tasks_csv`
-/// - `prediction`: the file for a later `outcome`
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Impact {
-    /// The backup file on the row's host.
-    pub backup: Text,
-    /// The SHA-256 (hex) that it must have.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sha256: Option<Text>,
-    /// Base URL of the Mesos master.
-    pub master: Text,
-    /// Base URL of the scheduler on which the backup is staged. The staged tasks count then, not those in the file.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub staged: Option<Text>,
-    /// The cluster name that must be in that scheduler's answer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster: Option<Text>,
-    /// The number of killed tasks that was confirmed. The check fails if there would be more.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kills_at_most: Option<Text>,
+fields! {
+    /// Compares a backup, or its staged tasks, with the tasks that the Mesos master knows. It fails if Aurora could adopt
+    /// no running task, because the master no longer knows the backup's framework, or if more tasks would be killed than
+    /// you confirmed.
+    ///
+    /// Outputs:
+    /// - `verdict`, `headline`, `warnings`, `framework_id`
+    /// - `kills`, `starts`, `kept`, `unknown`, `running`: numbers of tasks. `kills` are those of the first implicit
+    ///   reconciliation
+    /// - `kills_text`: the tasks killed first, the tasks killed later, and the total
+    /// - `killed_jobs`: the jobs of these tasks, with `first`, `later` and `after` (`GONE` if the job itself is lost)
+    /// - `counts`: tasks by what happens to them
+    /// - `roles`, `jobs`, `owners`, `owners_text`: the most affected ones
+    /// - `gone`, `gone_text`: jobs that are newer than the backup. Someone has to create them again
+    /// - `goes_on`: updates and drains in the backup that continue and may kill more tasks
+    /// - `reverted`: other changes that are lost
+    /// - `evidence` (JSON), `table`, `tasks_csv`, `jobs_csv`, `text`: files with all details; `list` is the path of
+    ///   `tasks_csv`
+    /// - `prediction`: the file for a later `outcome`
+    pub struct Impact {
+        /// The backup file on the row's host.
+        pub backup: Text,
+        /// The SHA-256 (hex) that it must have.
+        pub sha256: Option<Text> = default,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// Base URL of the scheduler on which the backup is staged. The staged tasks count then, not those in the file.
+        pub staged: Option<Text> = default,
+        /// The cluster name that must be in that scheduler's answer.
+        pub cluster: Option<Text> = default,
+        /// The number of killed tasks that was confirmed. The check fails if there would be more.
+        pub kills_at_most: Option<Text> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        besides: String,
+        gone: Vec<String>,
+        gone_text: String,
+        killed_jobs: Vec<Value>,
+        verdict: Value,
+        headline: String,
+        kills: u64,
+        kills_text: String,
+        goes_on: String,
+        starts: u64,
+        kept: u64,
+        unknown: u64,
+        running: Value,
+        counts: Value,
+        roles: Vec<Value>,
+        jobs: Vec<Value>,
+        owners: Vec<Value>,
+        owners_text: String,
+        framework_id: String,
+        warnings: Vec<String>,
+        reverted: Value,
+        files: Option<SavedFiles>,
+    }
+}
+
+outputs! {
+    struct SavedFiles {
+        table: Option<Value>,
+        list: Value,
+        tasks_csv: Value,
+        jobs_csv: Value,
+        text: Value,
+        evidence: Value,
+        prediction: Value,
+    }
 }
 
 impl Spec for Impact {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.backup));
-        give(Slot::Plain(&mut self.master));
-        let rest = [
-            &mut self.sha256,
-            &mut self.staged,
-            &mut self.cluster,
-            &mut self.kills_at_most,
-        ];
-        rest.into_iter()
-            .flatten()
-            .for_each(|text| give(Slot::Plain(text)));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
+    fn first_fields(&self) -> &'static [&'static str] {
+        &["backup", "master"]
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[
-            "verdict",
-            "kills",
-            "kills_text",
-            "goes_on",
-            "gone",
-            "gone_text",
-            "starts",
-            "kept",
-            "unknown",
-            "running",
-            "counts",
-            "roles",
-            "jobs",
-            "owners",
-            "owners_text",
-            "headline",
-            "besides",
-            "killed_jobs",
-            "framework_id",
-            "warnings",
-            "reverted",
-            "list",
-            "evidence",
-            "prediction",
-            "table",
-            "tasks_csv",
-            "jobs_csv",
-            "text",
-        ])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.master, Format::MasterUrls);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.master, Format::MasterUrls)]
     }
 
     fn describe(&self) -> String {
@@ -144,15 +123,8 @@ impl Spec for Impact {
             ),
             None => self.backup.to_string(),
         };
-        let most = self
-            .kills_at_most
-            .as_ref()
-            .map(|most| format!(", at most {most} killed"));
-        format!(
-            "compare {tasks} with GET {}/state{}",
-            self.master,
-            most.unwrap_or_default()
-        )
+        let most = phrase(", at most ", &self.kills_at_most, " killed");
+        format!("compare {tasks} with GET {}/state{most}", self.master)
     }
 
     fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -190,7 +162,7 @@ const BESIDE_BYTES_MAX: u64 = 256 << 20;
 
 #[async_trait]
 impl Probe for Impact {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let path = self.backup.as_str();
         let mut side = backup(context, path, self.sha256.as_ref().map(Text::as_str)).await?;
         if let Some(url) = &self.staged {
@@ -206,17 +178,13 @@ impl Probe for Impact {
         let mut outputs = outputs(&impact);
         // A check that only compares with the confirmed number keeps no evidence.
         if self.kills_at_most.is_none() {
-            keep(context, &impact, &prediction, &mut outputs, &mut details).await;
+            outputs.files = Some(keep(context, &impact, &prediction, &mut details).await);
         }
         let text = impact.to_text(TEXT_WIDTH);
         details.extend(text.lines().take(LINES_MAX).map(clean::line));
         Ok(Report::new(finding, words)
             .with_details(details)
-            .with_outputs(Value::Object(outputs)))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            .with_outputs(outputs.into()))
     }
 }
 
@@ -227,10 +195,7 @@ pub(super) async fn live(context: &Context<'_>, url: &str) -> LiveSide {
         Err(why) => LiveSide::silent(why),
     };
     live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
-    live.stopped_ms = own_stops(context.known)
-        .into_iter()
-        .map(|(from, _)| from)
-        .min();
+    live.stopped_ms = own_stops(context).into_iter().map(|(from, _)| from).min();
     live
 }
 
@@ -266,46 +231,33 @@ async fn keep(
     context: &Context<'_>,
     impact: &Assessment,
     prediction: &Prediction,
-    outputs: &mut Map<String, Value>,
     details: &mut Vec<String>,
-) {
+) -> SavedFiles {
+    let tasks = impact.to_csv(CsvOf::Tasks);
+    let table = keep_table(context, "impact", impact_table::bytes(&tasks), details).await;
+    let tasks_csv = context
+        .keep_as_output("impact-tasks.csv", tasks.into(), details)
+        .await;
+    let (jobs, text) = (impact.to_csv(CsvOf::Jobs), impact.to_text(TEXT_WIDTH));
     let json = serde_json::to_vec(impact).unwrap_or_default();
     let predicted = serde_json::to_vec(prediction).unwrap_or_default();
-    let tasks = impact.to_csv(CsvOf::Tasks);
-    match impact_table::bytes(&tasks) {
-        Ok(bytes) => {
-            let kept = context
-                .keep_as_output(&format!("impact{}", text::table::FILE_ENDS), bytes, details)
-                .await;
-            outputs.insert("table".to_owned(), kept);
-        }
-        Err(why) => details.push(format!("the task table: {why}")),
-    }
-    let files = [
-        ("tasks_csv", "impact-tasks.csv", tasks.into_bytes()),
-        (
-            "jobs_csv",
-            "impact-jobs.csv",
-            impact.to_csv(CsvOf::Jobs).into_bytes(),
-        ),
-        (
-            "text",
-            "impact.txt",
-            impact.to_text(TEXT_WIDTH).into_bytes(),
-        ),
-        ("evidence", "impact.json", json),
-        ("prediction", "prediction.json", predicted),
-    ];
-    for (member, name, bytes) in files {
-        let kept = context.keep_as_output(name, bytes, details).await;
-        if member == "tasks_csv" {
-            let path = kept
-                .get("path")
-                .cloned()
-                .unwrap_or_else(|| json!("nowhere: no file is saved"));
-            outputs.insert("list".to_owned(), path);
-        }
-        outputs.insert(member.to_owned(), kept);
+    SavedFiles {
+        table,
+        list: tasks_csv
+            .get("path")
+            .cloned()
+            .unwrap_or(json!("nowhere: no file is saved")),
+        tasks_csv,
+        jobs_csv: context
+            .keep_as_output("impact-jobs.csv", jobs.into(), details)
+            .await,
+        text: context
+            .keep_as_output("impact.txt", text.into(), details)
+            .await,
+        evidence: context.keep_as_output("impact.json", json, details).await,
+        prediction: context
+            .keep_as_output("prediction.json", predicted, details)
+            .await,
     }
 }
 
@@ -325,19 +277,13 @@ fn judged(impact: &Assessment, at_most: Option<&str>) -> Result<(Finding, String
         let why = impact
             .unknowns
             .first()
-            .map(|note| format!(" {}", clean::line(&note.message)));
-        return Ok((
-            Finding::Unknown,
-            format!("{headline}{}", why.unwrap_or_default()),
-        ));
+            .map(|note| clean::line(&note.message));
+        return Ok((Finding::Unknown, headline + &phrase(" ", why, "")));
     }
     let Some(at_most) = at_most else {
         return Ok((Finding::Holds, headline));
     };
-    let most: u64 = at_most
-        .trim()
-        .parse()
-        .map_err(|_| format!("{at_most:?} is not a number of tasks"))?;
+    let most: u64 = parse_number(at_most, "a number of tasks")?;
     let kills = impact.kills();
     let words = if kills > most {
         format!("{kills} tasks would be killed, but {most} were confirmed")
@@ -347,20 +293,20 @@ fn judged(impact: &Assessment, at_most: Option<&str>) -> Result<(Finding, String
     Ok((finding(kills <= most), words))
 }
 
-fn outputs(impact: &Assessment) -> Map<String, Value> {
+fn outputs(impact: &Assessment) -> Outputs {
     let counts: BTreeMap<&str, u64> = impact
         .counts
         .some()
         .map(|(fate, count)| (fate.name(), count))
         .collect();
     let mut jobs: Vec<_> = impact.affected_jobs().collect();
-    jobs.sort_by_key(|job| std::cmp::Reverse(job.counts.kills()));
+    jobs.sort_by_key(|job| Reverse(job.counts.kills()));
     let mut roles: Vec<_> = impact
         .by_role
         .iter()
         .filter(|role| role.counts.kills() > 0)
         .collect();
-    roles.sort_by_key(|role| std::cmp::Reverse(role.counts.kills()));
+    roles.sort_by_key(|role| Reverse(role.counts.kills()));
     let told = to_tell(impact);
     let reverted = serde_json::to_value(&impact.reverted)
         .map(bounded)
@@ -373,47 +319,52 @@ fn outputs(impact: &Assessment) -> Map<String, Value> {
         .collect();
     let (later, going_on) = impact.besides();
     let gone = gone(impact);
-    let members = json!({
-        "besides": clean::line(format!("{later}{going_on}").trim()),
-        "gone": gone.iter().take(GROUPS_MAX).collect::<Vec<_>>(),
-        "gone_text": gone_in_words(&gone),
-        "killed_jobs": killed_jobs(&told, &gone),
-        "verdict": impact.verdict,
-        "headline": clean::line(impact.headline()),
-        "kills": impact.kills(),
-        "kills_text": impact.kills_in_words(),
-        "goes_on": going_on.trim(),
-        "starts": impact.counts.sum(aurora::impact::Fate::starts),
-        "kept": impact.counts.sum(aurora::impact::Fate::keeps),
-        "unknown": impact.counts.unknown(),
-        "running": impact.live.running,
-        "counts": counts,
-        "roles": roles.iter().take(GROUPS_MAX).map(|role| json!({
-            "name": clean::line(&role.name), "kills": role.counts.kills() })).collect::<Vec<_>>(),
-        "jobs": jobs.iter().take(GROUPS_MAX).map(|job| json!({
+    let roles = roles
+        .iter()
+        .take(GROUPS_MAX)
+        .map(|role| json!({ "name": clean::line(&role.name), "kills": role.counts.kills() }));
+    let jobs = jobs.iter().take(GROUPS_MAX).map(|job| {
+        json!({
             "job": clean::line(&job.job),
             "kills": job.counts.kills(),
-            "starts": job.counts.sum(aurora::impact::Fate::starts),
+            "starts": job.counts.sum(Fate::starts),
             "owners": job.owners,
-        })).collect::<Vec<_>>(),
-        "owners": owner_list,
-        "owners_text": owners_in_words(&told),
-        "framework_id": impact.framework.id.clone().unwrap_or_default(),
-        "warnings": impact.warnings.iter().map(|note| clean::line(&note.message)).collect::<Vec<_>>(),
-        "reverted": reverted,
+        })
     });
-    if let Value::Object(members) = members {
-        members
-    } else {
-        Map::new()
+    Outputs {
+        besides: clean::line(format!("{later}{going_on}").trim()),
+        gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
+        gone_text: gone_in_words(&gone),
+        killed_jobs: killed_jobs(&told, &gone),
+        verdict: json!(impact.verdict),
+        headline: clean::line(impact.headline()),
+        kills: impact.kills(),
+        kills_text: impact.kills_in_words(),
+        goes_on: going_on.trim().to_owned(),
+        starts: impact.counts.sum(Fate::starts),
+        kept: impact.counts.sum(Fate::keeps),
+        unknown: impact.counts.unknown(),
+        running: json!(impact.live.running),
+        counts: json!(counts),
+        roles: roles.collect(),
+        jobs: jobs.collect(),
+        owners: owner_list,
+        owners_text: owners_in_words(&told),
+        framework_id: impact.framework.id.clone().unwrap_or_default(),
+        warnings: impact
+            .warnings
+            .iter()
+            .map(|note| clean::line(&note.message))
+            .collect(),
+        reverted,
+        files: None,
     }
 }
 
 /// Returns the jobs whose tasks will be killed, at the first implicit reconciliation or later, with the number
 /// of kills, most first. Their owners must be told. All lists of people to tell use this function.
 pub(super) fn to_tell(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
-    let killed =
-        |job: &JobGroup| job.counts.kills() + job.counts.of(aurora::impact::Fate::PendingRuns);
+    let killed = |job: &JobGroup| job.counts.kills() + job.counts.of(Fate::PendingRuns);
     let mut told: Vec<_> = impact
         .affected_jobs()
         .map(|job| (job, killed(job)))
@@ -439,12 +390,7 @@ pub(super) fn gone(impact: &Assessment) -> Vec<String> {
 /// Describes these jobs in a sentence; empty if there are none.
 fn gone_in_words(gone: &[String]) -> String {
     let more = gone.len().saturating_sub(GONE_SHOWN);
-    let names = gone
-        .iter()
-        .take(GONE_SHOWN)
-        .map(String::as_str)
-        .collect::<Vec<_>>()
-        .join(", ");
+    let names = gone.iter().take(GONE_SHOWN).joined(", ");
     match (gone.len(), more) {
         (0, _) => String::new(),
         (1, _) => format!("{names} will be GONE: someone has to create it again."),
@@ -467,7 +413,7 @@ pub(super) fn killed_jobs(told: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Val
     let listed = told.iter().take(GROUPS_MAX).map(|(job, kills)| {
         json!({
             "job": clean::line(&job.job),
-            "after": if is_gone(job) { "GONE" } else { "" },
+            "after": text_if(is_gone(job), "GONE"),
             "kills": kills,
             "killed": job.counts.kills(),
             "later": kills - job.counts.kills(),
@@ -485,7 +431,7 @@ pub(super) fn owners_in_words(told: &[(&JobGroup, u64)]) -> String {
         .iter()
         .map(|(owner, (tasks, _))| format!("{owner} ({tasks})"))
         .collect();
-    owners_text(owners.iter().map(String::as_str), nobody)
+    owners_text(owners, nobody)
 }
 
 /// Groups by owner: number of tasks and names of jobs.
@@ -513,34 +459,18 @@ fn bounded(mut reverted: Value) -> Value {
         };
         let cut = items.len().saturating_sub(ITEMS_MAX);
         items.truncate(ITEMS_MAX);
-        let more = section.get("more").and_then(Value::as_u64).unwrap_or(0) + cut as u64;
-        if let Some(section) = section.as_object_mut() {
-            section.insert("more".to_owned(), json!(more));
-        }
+        section["more"] = json!(section["more"].as_u64().unwrap_or(0) + cut as u64);
     }
     reverted
 }
 
 /// Returns the owners in one line; jobs without a known owner are counted.
-pub(super) fn owners_text<'o>(owners: impl Iterator<Item = &'o str>, nobody: usize) -> String {
-    let all: Vec<&str> = owners.collect();
-    let more = all.len().saturating_sub(OWNERS_SHOWN);
-    let mut parts: Vec<String> = all
-        .iter()
-        .take(OWNERS_SHOWN)
-        .map(|owner| (*owner).to_owned())
-        .collect();
-    if more > 0 {
-        parts.push(format!("{more} more"));
-    }
-    if nobody > 0 {
-        parts.push(format!("the owners of {nobody} jobs without a contact"));
-    }
-    if parts.is_empty() {
-        "nobody".to_owned()
-    } else {
-        parts.join(", ")
-    }
+pub(super) fn owners_text(mut owners: Vec<String>, nobody: usize) -> String {
+    let more = owners.len().saturating_sub(OWNERS_SHOWN);
+    owners.truncate(OWNERS_SHOWN);
+    owners.extend((more > 0).then(|| format!("{more} more")));
+    owners.extend((nobody > 0).then(|| format!("the owners of {nobody} jobs without a contact")));
+    owners.iter().joined_or(", ", "nobody")
 }
 
 /// Adds to the list of backups what restoring each of the newest ones would do.
@@ -557,13 +487,10 @@ pub(super) async fn beside(context: &Context<'_>, asked: &Backups, mut report: R
     };
     let live = live(context, master.as_str()).await;
     let (mut compared, mut newest) = (0, String::new());
-    for entry in entries.iter_mut().filter_map(Value::as_object_mut) {
-        let is_fit = entry.get("fit").and_then(Value::as_str) == Some("yes");
-        let bytes = entry
-            .get("bytes")
-            .and_then(Value::as_u64)
-            .unwrap_or(u64::MAX);
-        let words = match entry.get("path").and_then(Value::as_str) {
+    for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
+        let is_fit = entry["fit"] == "yes";
+        let bytes = entry["bytes"].as_u64().unwrap_or(u64::MAX);
+        let words = match entry["path"].as_str() {
             Some(path) if is_fit && compared < BESIDE_MAX && bytes <= BESIDE_BYTES_MAX => {
                 compared += 1;
                 let found = kills_and_restarts(context, path, &live).await;
@@ -580,7 +507,7 @@ pub(super) async fn beside(context: &Context<'_>, asked: &Backups, mut report: R
                 }
                 match found {
                     Ok((kills, restarts)) => {
-                        entry.insert("kills".to_owned(), json!(kills));
+                        entry["kills"] = kills.into();
                         format!("kills {kills}, restarts {restarts}")
                     }
                     Err(why) => why,
@@ -588,7 +515,7 @@ pub(super) async fn beside(context: &Context<'_>, asked: &Backups, mut report: R
             }
             _ => String::new(),
         };
-        entry.insert("impact".to_owned(), json!(words));
+        entry["impact"] = words.into();
     }
     // The cost of restoring it is shown next to its age.
     report.seen += &newest;
@@ -601,17 +528,15 @@ async fn kills_and_restarts(
     path: &str,
     live: &LiveSide,
 ) -> Result<(u64, u64), String> {
-    let side = match backup(context, path, None).await {
-        Ok(side) => side,
-        Err(why) => return Err(format!("unknown: {}", clean::line(&why))),
-    };
+    let side = backup(context, path, None).await;
+    let side = side.map_err(|why| format!("unknown: {}", clean::line(&why)))?;
     let impact = assess(&side, live);
     match impact.verdict {
         Verdict::MustNotRestore => Err("MUST NOT be restored".to_owned()),
         Verdict::Unknown => Err("unknown".to_owned()),
         Verdict::Kills | Verdict::KillsNone => {
-            let kills = impact.kills() + impact.counts.of(aurora::impact::Fate::PendingRuns);
-            Ok((kills, impact.counts.sum(aurora::impact::Fate::starts)))
+            let kills = impact.kills() + impact.counts.of(Fate::PendingRuns);
+            Ok((kills, impact.counts.sum(Fate::starts)))
         }
     }
 }

@@ -1,23 +1,24 @@
 //! Converts the tasks of a prediction to a table for the screen. It has the same rows as the CSV file.
 
+use crate::prelude::*;
 use aurora::impact::Fate;
 use text::table::{self, Column, ColumnKind, Table};
 
 /// Returns the table in the saved format, or the reason why there is none.
 pub(super) fn bytes(csv: &str) -> Result<Vec<u8>, String> {
     let mut rows = csv::Reader::from_reader(csv.as_bytes());
-    let head = rows.headers().map_err(|error| error.to_string())?.clone();
+    let head = rows.headers().map_err(error_text)?.clone();
     let columns = head.iter().skip(1).map(|name| match name {
         "instance" | "cpus" | "ram_mb" | "disk_mb" => {
             Column::of(name, &title(name), ColumnKind::Number)
         }
         _ => Column::grouping(name, &title(name)),
     });
-    let mut table = Table::new("what happens to each task", columns.collect())
-        .map_err(|error| error.to_string())?;
+    let mut table =
+        Table::new("what happens to each task", columns.collect()).map_err(error_text)?;
     let fate = head.iter().position(|name| name == "fate");
     for row in rows.records() {
-        let row = row.map_err(|error| error.to_string())?;
+        let row = row.map_err(error_text)?;
         let cells: Vec<&str> = row.iter().skip(1).collect();
         let named = fate.and_then(|at| row.get(at));
         let fate = Fate::ALL
@@ -26,11 +27,31 @@ pub(super) fn bytes(csv: &str) -> Result<Vec<u8>, String> {
         let means = fate.map(|fate| format!("{}: {}", fate.name(), fate.words()));
         table
             .push(row.get(0).unwrap_or_default(), &cells, means)
-            .map_err(|error| error.to_string())?;
+            .map_err(error_text)?;
     }
     let mut bytes = Vec::new();
-    table::write(&table, &mut bytes).map_err(|error| error.to_string())?;
+    table::write(&table, &mut bytes).map_err(error_text)?;
     Ok(bytes)
+}
+
+/// Saves a table as evidence. If it could not be made, the details get the reason.
+pub(super) async fn keep_table(
+    context: &Context<'_>,
+    name: &str,
+    table: Result<Vec<u8>, String>,
+    details: &mut Vec<String>,
+) -> Option<Value> {
+    match table {
+        Ok(bytes) => Some(
+            context
+                .keep_as_output(&format!("{name}{}", table::FILE_ENDS), bytes, details)
+                .await,
+        ),
+        Err(why) => {
+            details.push(format!("the task table: {why}"));
+            None
+        }
+    }
 }
 
 /// Converts a column name to a heading: `in_backup` to `In backup`.

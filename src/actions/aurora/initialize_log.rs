@@ -8,63 +8,48 @@
 //! The directory must be empty. The only exception is exactly the log that this action would create: a
 //! configuration manager may have initialized it in the meantime. This action never empties a directory.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
 use super::restored_log;
 use crate::{
-    action::{Action, NOT_A_LOOK, Probe},
-    context::{ActionError, ActionResult, Context, nothing_changed, partly_done},
-    kinds::{
-        Files, Replica, ReplicaStatus, Typed,
-        command::{details, ended, last_words, quoted},
-        typed,
-    },
+    kinds::{Files, Replica, ReplicaStatus, files::with_mode},
     left_behind::Standing,
     needs::{self, Need},
+    prelude::*,
+    program::command_line,
 };
-use hosts::{
-    Attributes, End, Entry, FileKind, HostError, Precondition, Run, Stat, above, is_beside,
-};
+use hosts::{Attributes, End, Entry, FileKind, HostError, Run, Stat, above, is_beside};
 use logs::replog::{
     Begin, Severity, Status, begun_files, files_around, initialized_files, inspect,
     verdict::one_line,
 };
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Kind, Spec},
-    model::Register,
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::{Finding, Prediction, Report};
 use text::digest::sha256_hex;
 
 /// The value of `begin` for a log that begins at the start.
 const AT_THE_START: &str = "none";
 
-/// Creates a replica's log in `path`, which must be empty or missing. The replica votes (VOTING) and has no entries.
-/// With `log`, it gets the log that `rebuilt_log` built, the same bytes on every host. Output `begin`: its first
-/// position.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct InitializeLog {
-    /// The directory.
-    pub path: Text,
-    /// The `mesos-log` program, or `none` if it is not installed. Firstlight then writes the same bytes itself.
-    pub with: Text,
-    /// The user that runs `mesos-log` and owns the files.
-    pub user: Text,
-    /// The first position, the same on every host. Use `new_begin` of a `verdict` about the old log: it lies beyond the
-    /// old log, so that no returning replica can restore its old state. Without it, or with `none`, the log begins at
-    /// the start. A later position needs `with: none`, because `mesos-log` cannot set one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub begin: Option<Text>,
-    /// The register of a `rebuilt_log` to write instead of an empty log. `with` is not used then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub log: Option<String>,
+fields! {
+    /// Creates a replica's log in `path`, which must be empty or missing. The replica votes (VOTING) and has no entries.
+    /// With `log`, it gets the log that `rebuilt_log` built, the same bytes on every host. Output `begin`: its first
+    /// position.
+    pub struct InitializeLog {
+        /// The directory.
+        pub path: Text,
+        /// The `mesos-log` program, or `none` if it is not installed. Firstlight then writes the same bytes itself.
+        pub with: Text,
+        /// The user that runs `mesos-log` and owns the files.
+        pub user: Text,
+        /// The first position, the same on every host. Use `new_begin` of a `verdict` about the old log: it lies beyond the
+        /// old log, so that no returning replica can restore its old state. Without it, or with `none`, the log begins at
+        /// the start. A later position needs `with: none`, because `mesos-log` cannot set one.
+        pub begin: Option<Text> = default,
+        /// The register of a `rebuilt_log` to write instead of an empty log. `with` is not used then.
+        pub log: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        begin: u64,
+    }
 }
 
 impl InitializeLog {
@@ -81,21 +66,12 @@ impl InitializeLog {
 }
 
 impl Spec for InitializeLog {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.path));
-        give(Slot::Plain(&mut self.with));
-        give(Slot::Plain(&mut self.user));
-        self.begin
-            .iter_mut()
-            .for_each(|begin| give(Slot::Plain(begin)));
-    }
-
     fn change(&self) -> Option<Change> {
         Some(Change::new("creates a new log"))
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["begin"])
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
     fn keeps(&self) -> Option<&Text> {
@@ -103,8 +79,12 @@ impl Spec for InitializeLog {
     }
 
     fn foreseen(&self) -> Value {
-        self.position()
-            .map_or(Value::Null, |begin| json!({ "begin": begin.unwrap_or(0) }))
+        self.position().map_or(Value::Null, |begin| {
+            Outputs {
+                begin: begin.unwrap_or(0),
+            }
+            .into()
+        })
     }
 
     fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -123,34 +103,24 @@ impl Spec for InitializeLog {
         self.log.iter().map(String::as_str).collect()
     }
 
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.path, Format::Path);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.path, Format::Path)]
     }
 
     fn describe(&self) -> String {
-        if self.log.is_some() {
-            return format!(
-                "write the recovered log to {} as {}, and check the SHA-256 of each file",
-                self.path, self.user
-            );
+        let Self {
+            path, with, user, ..
+        } = self;
+        match &self.begin {
+            _ if self.log.is_some() => format!(
+                "write the recovered log to {path} as {user}, and check the SHA-256 of each file"
+            ),
+            Some(begin) if begin.0 != AT_THE_START => {
+                format!("write a log that begins at position {begin} to {path} as {user}")
+            }
+            _ if with.0 == OURSELVES => format!("write an initialized log to {path} as {user}"),
+            _ => format!("run as {user}: {with} initialize --path={path}"),
         }
-        if let Some(begin) = self
-            .begin
-            .as_ref()
-            .filter(|begin| begin.as_str() != AT_THE_START)
-        {
-            return format!(
-                "write a log that begins at position {begin} to {} as {}",
-                self.path, self.user
-            );
-        }
-        if self.with.as_str() == "none" {
-            return format!("write an initialized log to {} as {}", self.path, self.user);
-        }
-        format!(
-            "run as {}: {} initialize --path={}",
-            self.user, self.with, self.path
-        )
     }
 }
 
@@ -164,10 +134,6 @@ const DIR_MODE: u32 = 0o755;
 
 #[async_trait]
 impl Action for InitializeLog {
-    async fn look(&self, _: &Context<'_>) -> Result<Report, String> {
-        Err(NOT_A_LOOK.to_owned())
-    }
-
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let path = self.path.as_str().trim_end_matches('/');
         let begin = begin(self).map_err(ActionError::Refused)?;
@@ -193,28 +159,24 @@ impl Action for InitializeLog {
             }
             made => made?,
         };
-        Ok(report.with_outputs(json!({ "begin": begin.map_or(0, Begin::position) })))
+        Ok(report.with_outputs(
+            Outputs {
+                begin: begin.map_or(0, Begin::position),
+            }
+            .into(),
+        ))
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
-        let begin = match begin(self) {
-            Ok(begin) => begin,
-            Err(why) => return Some(Prediction::new(Finding::Fails, why)),
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+        let begin = begin(self).map_err(ActionError::Failed)?;
+        let would = match possible(context, self).await {
+            Ok(()) => describe_plan(self, begin),
+            Err(error) => format!(
+                "change nothing: {}",
+                initialized(context, self, begin).await.ok_or(error)?.seen
+            ),
         };
-        Some(match possible(context, self).await {
-            Ok(()) => Prediction::new(Finding::Holds, format!("would {}", shown(self, begin))),
-            Err(error) => match initialized(context, self, begin).await {
-                Some(found) => Prediction::new(
-                    Finding::Holds,
-                    format!("would change nothing: {}", found.seen),
-                ),
-                None => error.into_prediction(),
-            },
-        })
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+        Ok(Some(feasible(format!("would {would}"))))
     }
 
     async fn standing(
@@ -228,10 +190,7 @@ impl Action for InitializeLog {
 }
 
 fn moves_aside(kind: &Kind, path: &str) -> bool {
-    let Typed::Files(Files::MoveAside { path: moved, .. }) = typed(kind) else {
-        return false;
-    };
-    moved.as_str().trim_end_matches('/') == path
+    matches!(kind.get(), Some(Files::MoveAside { path: moved, .. }) if moved.0.trim_end_matches('/') == path)
 }
 
 /// Refuses the request if it cannot succeed after the earlier actions.
@@ -254,7 +213,7 @@ async fn possible(context: &Context<'_>, asked: &InitializeLog) -> Result<(), Ac
         .await?;
     }
     // A directory that replaces another one gets its owner, a new one the owner of its parent.
-    let found = match context.host.stat(path).await.map_err(nothing_changed)? {
+    let found = match context.stat(path).await? {
         Some(found) => found,
         None => directory_above(context, path).await?,
     };
@@ -263,7 +222,7 @@ async fn possible(context: &Context<'_>, asked: &InitializeLog) -> Result<(), Ac
 
 async fn directory_above(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
     let parent = above(path);
-    let found = context.host.stat(parent).await.map_err(nothing_changed)?;
+    let found = context.stat(parent).await?;
     found.ok_or_else(|| HostError::NotFound(parent.to_owned()).into())
 }
 
@@ -273,10 +232,10 @@ fn begin(asked: &InitializeLog) -> Result<Option<Begin>, String> {
         .position()?
         .map(Begin::at)
         .transpose()
-        .map_err(|error| error.to_string())
+        .map_err(error_text)
 }
 
-fn shown(asked: &InitializeLog, begin: Option<Begin>) -> String {
+fn describe_plan(asked: &InitializeLog, begin: Option<Begin>) -> String {
     let (path, user) = (asked.path.as_str(), asked.user.as_str());
     if let Some(begin) = begin.map(Begin::position) {
         return format!(
@@ -298,11 +257,11 @@ fn shown(asked: &InitializeLog, begin: Option<Begin>) -> String {
 
 /// `mesos-log` treats a database that was opened but never initialized like an empty directory.
 async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionError> {
-    let Some(found) = context.host.stat(path).await.map_err(nothing_changed)? else {
+    let Some(found) = context.stat(path).await? else {
         return Ok(());
     };
     if found.kind != FileKind::Directory {
-        return Err(ActionError::Refused(format!("{path} is not a directory")));
+        return refused(format!("{path} is not a directory"));
     }
     let source = context.host.log_source(path);
     let read = tokio::task::spawn_blocking(move || inspect(&*source).summary).await;
@@ -324,10 +283,10 @@ async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionEr
     {
         return Ok(());
     }
-    Err(ActionError::Refused(format!(
+    refused(format!(
         "the log in {path} is not empty ({}): rename it first",
         one_line(&found)
-    )))
+    ))
 }
 
 /// Returns a message if another program has already created exactly this log.
@@ -388,14 +347,8 @@ async fn remove_blank_log(
 }
 
 async fn run(context: &Context<'_>, asked: &InitializeLog, path: &str) -> ActionResult {
-    if context
-        .host
-        .stat(path)
-        .await
-        .map_err(nothing_changed)?
-        .is_none()
-    {
-        made(context, asked, path).await?;
+    if context.stat(path).await?.is_none() {
+        make_directory(context, asked, path).await?;
     }
     let mut argv = vec![
         asked.with.as_str().to_owned(),
@@ -407,18 +360,15 @@ async fn run(context: &Context<'_>, asked: &InitializeLog, path: &str) -> Action
         let sudo = ["sudo", "-n", "-u", user, "--"].map(str::to_owned);
         argv.splice(0..0, sudo);
     }
-    let words: Vec<String> = argv.iter().map(|word| quoted(word)).collect();
-    context.sink.note(&words.join(" "));
+    context.sink.note(&command_line(&argv));
     let mut run = Run::new(argv, context.time_left());
     run.detached = context.detached();
-    let ran = context.host.exec(&run, context.sink, context.stop).await?;
-    let why = format!("{}{}", ended(&ran, &run), last_words(&ran));
+    let ran = context.exec(&run, &context.sink).await?;
+    let why = ended_saying(&ran, &run);
     match ran.end {
-        End::Exited(0) => Ok(Report::holds(ended(&ran, &run)).with_details(details(&ran))),
-        End::Exited(_) => Err(ActionError::Failed(why)),
-        End::Signalled(_) | End::TimedOut | End::Stopped => Err(ActionError::InDoubt(format!(
-            "{why}; it is unknown how far it got"
-        ))),
+        End::Exited(0) => Ok(Report::holds(ended(&ran, &run)).with_details(output_lines(&ran))),
+        End::Exited(_) => failed(why),
+        _ => in_doubt(format!("{why}; it is unknown how far it got")),
     }
 }
 
@@ -426,15 +376,14 @@ async fn run(context: &Context<'_>, asked: &InitializeLog, path: &str) -> Action
 async fn whoami(context: &Context<'_>) -> Result<String, ActionError> {
     let run = Run::new(vec!["id".to_owned(), "-un".to_owned()], context.time_left());
     let ran = context
-        .host
-        .exec(&run, context.sink, context.stop)
+        .exec(&run, &context.sink)
         .await
         .map_err(nothing_changed)?;
     if ran.end != End::Exited(0) {
-        return Err(ActionError::Failed(format!(
+        return failed(format!(
             "the current user is unknown: {}",
             ended(&ran, &run)
-        )));
+        ));
     }
     Ok(String::from_utf8_lossy(&ran.stdout).trim().to_owned())
 }
@@ -443,16 +392,12 @@ type NewFiles = Vec<(&'static str, Vec<u8>)>;
 
 /// Returns the files of the log that an earlier step built.
 async fn recovered(context: &Context<'_>, register: &str) -> Result<NewFiles, ActionError> {
-    let outputs = context
-        .known
-        .get(&Register::from(register))
-        .and_then(|hosts| hosts.values().next());
-    let log = outputs
-        .and_then(|outputs| outputs.get("log"))
-        .filter(|log| !log.is_null());
-    let log = log.ok_or_else(|| {
-        ActionError::Refused("no log was recovered: nothing was written".to_owned())
-    })?;
+    let log = context
+        .first_result(register)
+        .and_then(|outputs| outputs.get("log"));
+    let Some(log) = log.filter(|log| !log.is_null()) else {
+        return refused("no log was recovered: nothing was written");
+    };
     let bytes = context.kept(log).await.map_err(|error| {
         let why =
             "the recovered log is in the session's directory on the machine where it was built";
@@ -472,22 +417,14 @@ async fn write(
     let files = begin.map_or_else(initialized_files, begun_files);
     // Leftovers of LevelDB would be read together with the new files.
     if !names_in(context, path).await?.is_empty() {
-        return Err(ActionError::Refused(format!(
-            "{path} is not empty: rename it first"
-        )));
+        return refused(format!("{path} is not empty: rename it first"));
     }
     fill(context, asked, path, &files).await
 }
 
 /// Lists a directory; empty if it does not exist.
 async fn names_in(context: &Context<'_>, path: &str) -> Result<Vec<Entry>, ActionError> {
-    if context
-        .host
-        .stat(path)
-        .await
-        .map_err(nothing_changed)?
-        .is_none()
-    {
+    if context.stat(path).await?.is_none() {
         return Ok(Vec::new());
     }
     let mut names = context
@@ -512,22 +449,19 @@ async fn fill(
         .iter()
         .find(|entry| !files.iter().any(|(name, _)| *name == entry.name))
     {
-        let name = hosts::clean::line(&other.name);
-        return Err(ActionError::Refused(format!(
+        let name = clean::line(&other.name);
+        return refused(format!(
             "{path} already contains something else ({name}): rename it first"
-        )));
+        ));
     }
-    let like = match host.stat(path).await.map_err(nothing_changed)? {
+    let like = match context.stat(path).await? {
         Some(found) => {
             must_belong(path, &found, asked)?;
             found.attributes
         }
-        None => made(context, asked, path).await?,
+        None => make_directory(context, asked, path).await?,
     };
-    let file = Attributes {
-        mode: FILE_MODE,
-        ..like
-    };
+    let file = with_mode(like, FILE_MODE);
     let mut written = Vec::new();
     let left = format!("the contents of {path} are incomplete, and can be renamed");
     for (name, bytes) in files {
@@ -540,9 +474,9 @@ async fn fill(
                 .map_err(|error| partly_done(error, &left))?
                 != sha256
             {
-                return Err(ActionError::Refused(format!(
+                return refused(format!(
                     "{path} already contains another log: rename it first"
-                )));
+                ));
             }
             written.push(format!("{name}: already there, SHA-256 {sha256}"));
             continue;
@@ -567,23 +501,20 @@ fn must_belong(path: &str, found: &Stat, asked: &InitializeLog) -> Result<(), Ac
     if owner == user {
         return Ok(());
     }
-    Err(ActionError::Refused(format!(
+    refused(format!(
         "{path} belongs to {owner}, not to {user}. Correct the user in the inventory, or the owner of the directory"
-    )))
+    ))
 }
 
 /// Creates a directory with the owner of its parent.
-async fn made(
+async fn make_directory(
     context: &Context<'_>,
     asked: &InitializeLog,
     path: &str,
 ) -> Result<Attributes, ActionError> {
     let found = directory_above(context, path).await?;
     must_belong(above(path), &found, asked)?;
-    let like = Attributes {
-        mode: DIR_MODE,
-        ..found.attributes
-    };
+    let like = with_mode(found.attributes, DIR_MODE);
     context.host.make_dir(path, &like).await?;
     Ok(like)
 }

@@ -4,83 +4,65 @@
 //! nothing, and the result says so. An isolated leader is not advertised, so the election nodes in ZooKeeper
 //! are used instead. The check does not pass for a leader whose storage does not answer yet.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
-
 use super::{
     api::client,
     log_lines, log_source,
-    roster::{learn, roster, text_var},
+    roster::{learn, required_var, roster, text_var},
 };
 use crate::{
     World,
-    action::Probe,
-    context::Context,
+    declare::among,
     kinds::zookeeper::{ENDPOINT, NO_ENSEMBLE, candidates},
+    prelude::*,
 };
 use aurora::leader::{
     Agreement, LogSight, Roster, Sight, Source, VarsSight, Znode, agreement, by_ballots, by_logs,
     by_members, by_vars,
 };
-use hosts::Precondition;
-use runbook::{
-    kind::{Change, Format, Reference, Spec},
-    model::{GroupName, HostName},
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Finds the leader in `/vars`, in the logs and in ZooKeeper. Outputs `name`, `url`, `by_vars`, `by_log`,
-/// `by_zookeeper`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Leader {
-    /// The group of schedulers.
-    pub among: String,
-    /// The host variable with a scheduler's base URL.
-    pub url_var: String,
-    /// The host variable with the path of a scheduler's log.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub log_var: Option<String>,
-    /// The ZooKeeper servers, `host:port,host:port`. Without it, or with `none`, ZooKeeper is not asked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub connect: Option<Text>,
-    /// The path of the serverset, with the chroot.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub path: Option<Text>,
-    /// True if the leader is isolated from Mesos. It is elected, but not registered, and not advertised.
-    #[serde(default)]
-    pub prepared: bool,
-    /// The host that must lead. Without it, any single leader passes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub is: Option<Text>,
+fields! {
+    /// Finds the leader in `/vars`, in the logs and in ZooKeeper. Outputs `name`, `url`, `by_vars`, `by_log`,
+    /// `by_zookeeper`.
+    pub struct Leader {
+        /// The group of schedulers.
+        pub among: String,
+        /// The host variable with a scheduler's base URL.
+        pub url_var: String,
+        /// The host variable with the path of a scheduler's log.
+        pub log_var: Option<String> = default,
+        /// The ZooKeeper servers, `host:port,host:port`. Without it, or with `none`, ZooKeeper is not asked.
+        pub connect: Option<Text> = default,
+        /// The path of the serverset, with the chroot.
+        pub path: Option<Text> = default,
+        /// True if the leader is isolated from Mesos. It is elected, but not registered, and not advertised.
+        #[serde(default)]
+        pub prepared: bool,
+        /// The host that must lead. Without it, any single leader passes.
+        pub is: Option<Text> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        name: String,
+        url: String,
+        by_vars: String,
+        by_log: String,
+        by_zookeeper: String,
+    }
 }
 
 impl Spec for Leader {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
+    }
+
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        let format = Format::ZooKeeper(self.path.as_ref());
         self.connect
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.path
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.is.iter_mut().for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["name", "url", "by_vars", "by_log", "by_zookeeper"])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        if let Some(connect) = &self.connect {
-            give(connect, Format::ZooKeeper(self.path.as_ref()));
-        }
+            .iter()
+            .map(|connect| (connect, format))
+            .collect()
     }
 
     fn describe(&self) -> String {
@@ -90,12 +72,8 @@ impl Spec for Leader {
             (None, Some(_)) => "/vars and ZooKeeper",
             (None, None) => "/vars",
         };
-        let is = self
-            .is
-            .as_ref()
-            .map(|host| format!(", must be {host}"))
-            .unwrap_or_default();
-        let prepared = if self.prepared { " isolated" } else { "" };
+        let is = phrase(", must be ", &self.is, "");
+        let prepared = text_if(self.prepared, " isolated");
         format!(
             "find the{prepared} leader among {}, from {ways}{is}",
             self.among
@@ -104,14 +82,7 @@ impl Spec for Leader {
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         let group = &self.among;
-        give(&["among"], Reference::Group(group));
-        give(
-            &["url_var"],
-            Reference::GroupVar {
-                group,
-                var: &self.url_var,
-            },
-        );
+        among(group, ("url_var", &self.url_var), give);
         self.log_var
             .iter()
             .for_each(|var| give(&["log_var"], Reference::GroupVar { group, var }));
@@ -123,7 +94,7 @@ const LOG_TAIL_BYTES: u64 = 8 * 1024 * 1024;
 
 #[async_trait]
 impl Probe for Leader {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let hosts = context.hosts_of(&self.among);
         if hosts.is_empty() {
             return Err(format!("the inventory has no hosts in {}", self.among));
@@ -131,10 +102,7 @@ impl Probe for Leader {
         let vars = ask_schedulers(context, self, &hosts).await?;
         let logs = read_logs(context, self, &hosts).await;
         // If a host that is excluded as dead leads anyway, the message must name it.
-        let all = context
-            .world
-            .inventory
-            .hosts_of(&GroupName::from(self.among.as_str()));
+        let all = context.all_hosts_of(&self.among);
         let (ballots, members) = ask_ensemble(context, self, &all).await;
         let mut sights = vec![(Source::Vars, by_vars(&vars))];
         sights.extend(ballots.map(|sight| (Source::Ballots, sight)));
@@ -150,7 +118,7 @@ impl Probe for Leader {
             vars.iter()
                 .map(|(host, sight)| format!("{host} says: {}", vars_words(sight))),
         );
-        let lines: Vec<String> = lines.iter().map(hosts::clean::line).collect();
+        let lines: Vec<String> = lines.iter().map(clean::line).collect();
         let said = lines.get(..sights.len()).unwrap_or_default().join("; ");
         let report = match agreement(&outweighed(&sights)) {
             Agreement::Agree(name) => agreed(context, self, &name, &sights, &said).await?,
@@ -162,20 +130,15 @@ impl Probe for Leader {
                     .filter(|(_, sight)| *sight == VarsSight::Refused)
                     .map(|(host, _)| host.as_str())
                     .collect();
-                let shut = if shut.is_empty() {
-                    String::new()
-                } else {
-                    format!("; nothing listens on {}", shut.join(", "))
-                };
+                let shut = text_if(
+                    !shut.is_empty(),
+                    format!("; nothing listens on {}", shut.join(", ")),
+                );
                 Report::fails(format!("no scheduler leads{shut} ({said})"))
             }
             Agreement::Unknown(why) => Report::unknown(format!("{why} ({said})")),
         };
         Ok(report.with_details(lines))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
@@ -195,12 +158,9 @@ fn outweighed(sights: &[(Source, Sight)]) -> Vec<(Source, Sight)> {
 
 fn join_answers(sights: &[(Source, Sight)], wanted: &[Source]) -> String {
     let found = sights.iter().filter(|(source, _)| wanted.contains(source));
-    let found: Vec<String> = found.map(|(_, sight)| words(sight)).collect();
-    if found.is_empty() {
-        "not asked".to_owned()
-    } else {
-        found.join(", ")
-    }
+    found
+        .map(|(_, sight)| words(sight))
+        .joined_or(", ", "not asked")
 }
 
 async fn agreed(
@@ -209,8 +169,8 @@ async fn agreed(
     name: &str,
     sights: &[(Source, Sight)],
     said: &str,
-) -> Result<Report, String> {
-    let url = url(context, leader, &HostName::from(name))?;
+) -> LookResult {
+    let url = Text(required_var(context.world, &name.into(), &leader.url_var)?);
     let telling: Vec<&Source> = sights
         .iter()
         .filter(|(_, sight)| matches!(sight, Sight::Leader(_)))
@@ -220,12 +180,13 @@ async fn agreed(
         [only] => format!("; only {only} says so"),
         _ => String::new(),
     };
-    let outputs = json!({
-        "name": name, "url": url,
-        "by_vars": join_answers(sights, &[Source::Vars]),
-        "by_log": join_answers(sights, &[Source::Logs]),
-        "by_zookeeper": join_answers(sights, &[Source::Members, Source::Ballots]),
-    });
+    let outputs = Outputs {
+        name: name.to_owned(),
+        url: url.0.clone(),
+        by_vars: join_answers(sights, &[Source::Vars]),
+        by_log: join_answers(sights, &[Source::Logs]),
+        by_zookeeper: join_answers(sights, &[Source::Members, Source::Ballots]),
+    };
     if let Some(wanted) = &leader.is
         && wanted.as_str() != name
     {
@@ -245,7 +206,7 @@ async fn agreed(
             Ok(Report::holds(format!(
                 "{name} leads, and its storage answers{alone}{but_for}"
             ))
-            .with_outputs(outputs))
+            .with_outputs(outputs.into()))
         }
         Err(error) if error.is_transient() => Ok(Report::fails(format!(
             "{name} leads, but its storage is not ready"
@@ -295,11 +256,6 @@ fn vars_words(sight: &VarsSight) -> String {
     }
 }
 
-fn url(context: &Context<'_>, leader: &Leader, host: &HostName) -> Result<String, String> {
-    text_var(context.world, host, &leader.url_var)
-        .ok_or_else(|| format!("{host} has no variable {}", leader.url_var))
-}
-
 async fn ask_schedulers(
     context: &Context<'_>,
     leader: &Leader,
@@ -307,7 +263,10 @@ async fn ask_schedulers(
 ) -> Result<Vec<(String, VarsSight)>, String> {
     let mut asked = Vec::new();
     for host in hosts {
-        let client = client(context, &url(context, leader, host)?)?;
+        let client = client(
+            context,
+            &Text(required_var(context.world, host, &leader.url_var)?),
+        )?;
         asked.push((host.0.clone(), client));
     }
     // A scheduler that does not answer must leave time for the logs and for ZooKeeper.
@@ -327,7 +286,7 @@ async fn ask_schedulers(
     });
     let mut seen = Vec::new();
     for answer in answers.collect::<Vec<_>>() {
-        seen.push(answer.await.map_err(|error| error.to_string())?);
+        seen.push(answer.await.map_err(error_text)?);
     }
     Ok(seen)
 }
@@ -340,17 +299,17 @@ async fn read_logs(
     let var = leader.log_var.as_ref()?;
     let mut seen = Vec::new();
     for name in hosts {
-        let path = text_var(context.world, name, var);
-        let host = context.world.hosts.get(name);
-        let scan = match (path, host) {
-            (Some(path), Some(host)) => match log_source::zone_of(&context.world.inventory, name) {
-                Ok(zone) => {
-                    log_lines::scan_end(&*host, &path, zone, LOG_TAIL_BYTES, context.time_left())
-                        .await
-                        .ok()
-                }
-                Err(_) => None,
-            },
+        let zone = log_source::zone_of(&context.world.inventory, name);
+        let scan = match (
+            text_var(context.world, name, var),
+            context.world.host(name),
+            zone,
+        ) {
+            (Some(path), Ok(host), Ok(zone)) => {
+                log_lines::scan_end(&*host, &path, zone, LOG_TAIL_BYTES, context.time_left())
+                    .await
+                    .ok()
+            }
             _ => None,
         };
         let sight = scan.map(|scan| {
@@ -376,7 +335,7 @@ async fn ask_ensemble(
     if connect.as_str().trim() == NO_ENSEMBLE {
         return (None, None);
     }
-    let (roster, nodes) = tokio::join!(
+    let (mut roster, nodes) = tokio::join!(
         roster(context.world, hosts, &leader.url_var),
         candidates(context, connect.as_str(), path.as_str()),
     );
@@ -384,7 +343,7 @@ async fn ask_ensemble(
         Ok(nodes) => nodes.unwrap_or_default(),
         Err(why) => return (Some(Sight::Unknown(why)), None),
     };
-    let mut roster = roster;
+
     let members = members(&mut roster, &nodes).await;
     (Some(by_ballots(&nodes, &roster)), Some(members))
 }
@@ -399,11 +358,7 @@ async fn members(roster: &mut Roster, nodes: &[Znode]) -> Sight {
                 "{name} is advertised, but this machine cannot resolve that name"
             ))
         }
-        sight @ (Sight::Leader(_)
-        | Sight::Stranger(_)
-        | Sight::Nobody
-        | Sight::Several(_)
-        | Sight::Unknown(_)) => sight,
+        sight => sight,
     }
 }
 
@@ -414,7 +369,7 @@ pub async fn advertised(world: &World, hosts: &[HostName], nodes: &[Znode]) -> S
         Sight::Stranger(_) | Sight::Unknown(_) => {
             members(&mut roster(world, hosts, "api_url").await, nodes).await
         }
-        sight @ (Sight::Leader(_) | Sight::Nobody | Sight::Several(_)) => sight,
+        sight => sight,
     }
 }
 

@@ -5,10 +5,6 @@
 
 use std::{convert::Infallible, time::Duration};
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
 use tokio::{
     sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     time::{Instant, sleep_until},
@@ -17,63 +13,57 @@ use tokio::{
 use super::roster::{learn, roster, text_var};
 use crate::{
     World,
-    action::Probe,
     client::{EnsembleAccess, follow},
-    context::{Context, time_text},
-    kinds::zookeeper::{ENDPOINT, NO_ENSEMBLE},
+    declare::among,
+    kinds::zookeeper::{ENDPOINT, NO_ENSEMBLE, access},
+    prelude::*,
     reach::ensemble_access,
 };
 use aurora::leadership::{History, LeaderStanding, Sighting};
 use engine::system_clock;
-use hosts::{Precondition, clean};
-use runbook::{
-    kind::{Change, Format, Reference, Spec},
-    model::{GroupName, HostName},
-    text::{Slot, Text},
-};
-use session::Report;
 use text::units::Stamp;
 
-/// Watches the leader in ZooKeeper for some time.
-///
-/// Outputs:
-/// - `watched`: `steady`, `handed_over`, `changing`, `nobody` or `unknown`
-/// - `elections`: how often the leader changed
-/// - `leader`: the last leader
-/// - `says`: everything in words
-/// - `story`: one line for each change, with its time and how long it lasted
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Leadership {
-    /// The group of schedulers.
-    pub among: String,
-    /// The host variable with a scheduler's base URL.
-    pub url_var: String,
-    /// The ZooKeeper servers, `host:port,host:port`.
-    pub connect: Text,
-    /// The path of the serverset, with the chroot.
-    pub path: Text,
-    /// How long to watch, such as `20s`.
-    pub r#for: Text,
+fields! {
+    /// Watches the leader in ZooKeeper for some time.
+    ///
+    /// Outputs:
+    /// - `watched`: `steady`, `handed_over`, `changing`, `nobody` or `unknown`
+    /// - `elections`: how often the leader changed
+    /// - `leader`: the last leader
+    /// - `says`: everything in words
+    /// - `story`: one line for each change, with its time and how long it lasted
+    pub struct Leadership {
+        /// The group of schedulers.
+        pub among: String,
+        /// The host variable with a scheduler's base URL.
+        pub url_var: String,
+        /// The ZooKeeper servers, `host:port,host:port`.
+        pub connect: Text,
+        /// The path of the serverset, with the chroot.
+        pub path: Text,
+        /// How long to watch, such as `20s`.
+        pub r#for: Text,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        watched: &'static str,
+        elections: u32,
+        leader: String,
+        says: String,
+        story: Vec<String>,
+        page: Vec<String>,
+    }
 }
 
 impl Spec for Leadership {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.connect));
-        give(Slot::Plain(&mut self.path));
-        give(Slot::Plain(&mut self.r#for));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["watched", "elections", "leader", "says", "story", "page"])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.connect, Format::ZooKeeper(Some(&self.path)));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -84,15 +74,7 @@ impl Spec for Leadership {
     }
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        let group = &self.among;
-        give(&["among"], Reference::Group(group));
-        give(
-            &["url_var"],
-            Reference::GroupVar {
-                group,
-                var: &self.url_var,
-            },
-        );
+        among(&self.among, ("url_var", &self.url_var), give);
     }
 }
 
@@ -107,18 +89,11 @@ type Sightings = UnboundedReceiver<(Sighting, Stamp)>;
 
 #[async_trait]
 impl Probe for Leadership {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let connect = self.connect.as_str().trim();
-        if connect == NO_ENSEMBLE || connect.is_empty() {
-            return Err("this cluster has no ZooKeeper".to_owned());
-        }
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let access = access(context, self.connect.as_str())?;
         let window =
             text::units::duration::read(self.r#for.as_str())? / context.world.inventory.pace();
-        let access = ensemble_access(&context.world.inventory, connect)?;
-        let hosts = context
-            .world
-            .inventory
-            .hosts_of(&GroupName::from(self.among.as_str()));
+        let hosts = context.all_hosts_of(&self.among);
         let mut history =
             History::new(roster(context.world, &hosts, &self.url_var).await, ENDPOINT);
         let (to, from) = unbounded_channel();
@@ -128,10 +103,6 @@ impl Probe for Leadership {
             () = gather(context, &mut history, from, window) => {}
         }
         Ok(report(&history, window))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
@@ -182,9 +153,8 @@ async fn gather(
 }
 
 fn report(history: &History, window: Duration) -> Report {
-    let story: Vec<String> = history.story().iter().map(clean::line).collect();
-    let from = story.len().saturating_sub(STORY);
-    let story = story.get(from..).unwrap_or_default().to_vec();
+    let mut story: Vec<String> = history.story().iter().map(clean::line).collect();
+    story.drain(..story.len().saturating_sub(STORY));
     let Some(last) = history.now() else {
         return Report::unknown("ZooKeeper did not answer in time").with_details(story);
     };
@@ -204,11 +174,10 @@ fn report(history: &History, window: Duration) -> Report {
         "steady" => "one stable leader".to_owned(),
         _ => "it is unknown who led all the time".to_owned(),
     };
-    let gap = if blind.is_zero() {
-        String::new()
-    } else {
-        format!(", no contact for {}", time_text(blind))
-    };
+    let gap = text_if(
+        !blind.is_zero(),
+        format!(", no contact for {}", time_text(blind)),
+    );
     let says = format!(
         "{how}, in {} of watching ZooKeeper{gap}; now: {}",
         time_text(window),
@@ -217,17 +186,19 @@ fn report(history: &History, window: Duration) -> Report {
     let says = clean::line(&says);
     let leader = match &last.standing {
         LeaderStanding::Advertised(name) | LeaderStanding::Elected(name) => clean::line(name),
-        LeaderStanding::Nobody
-        | LeaderStanding::Several(_)
-        | LeaderStanding::Unclear(_)
-        | LeaderStanding::Unknown(_) => String::new(),
+        _ => String::new(),
     };
-    let outputs = json!({
-        "watched": watched, "elections": elections, "leader": leader, "says": says, "story": story, "page": story,
-    });
+    let outputs = Outputs {
+        watched,
+        elections,
+        leader,
+        says: says.clone(),
+        story: story.clone(),
+        page: story.clone(),
+    };
     Report::holds(says)
         .with_details(story)
-        .with_outputs(outputs)
+        .with_outputs(outputs.into())
 }
 
 /// Summarizes the period in one word. With a gap, the leader does not count as steady.
@@ -248,10 +219,7 @@ fn watched(history: &History, last: &LeaderStanding) -> &'static str {
         }
         (_, LeaderStanding::Nobody) if history.leaders() == 0 => "nobody",
         // The leader appeared or disappeared within the period.
-        (
-            _,
-            LeaderStanding::Advertised(_) | LeaderStanding::Elected(_) | LeaderStanding::Nobody,
-        ) => "handed_over",
+        _ => "handed_over",
     }
 }
 
@@ -284,25 +252,17 @@ impl LeaderWatch {
         });
         let connect = connect.filter(|connect| !connect.is_empty() && connect != NO_ENSEMBLE)?;
         let path = path?;
-        Some(match ensemble_access(&world.inventory, &connect) {
-            Ok(access) => Ok(Self {
-                access,
-                path,
-                world: world.clone(),
-            }),
-            Err(error) => Err(error.to_string()),
-        })
+        let access = ensemble_access(&world.inventory, &connect).map_err(error_text);
+        Some(access.map(|access| Self {
+            access,
+            path,
+            world: world.clone(),
+        }))
     }
 
     /// Watches until it is dropped, and passes the history after each reading.
     pub async fn run(&self, clock: fn() -> Stamp, tell: impl FnMut(&History)) {
-        let hosts = self
-            .world
-            .inventory
-            .groups
-            .values()
-            .flat_map(|group| &group.hosts)
-            .map(|host| &host.name);
+        let hosts = self.world.host_names();
         let hosts: Vec<HostName> = hosts
             .filter(|host| text_var(&self.world, host, URL_VAR).is_some())
             .cloned()

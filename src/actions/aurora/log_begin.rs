@@ -5,60 +5,48 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
 use super::{
     earlier_outputs::{hosts_beside, old_ends},
     roster::roster,
 };
-use crate::{action::Probe, context::Context};
-use hosts::{Precondition, clean};
+use crate::{declare::registers, prelude::*};
 use logs::replog::{OldEnds, group_size};
-use runbook::{
-    kind::{Change, Spec},
-    model::{HostName, Register},
-    text::Slot,
-};
-use session::{Known, Report};
 
-/// Finds the position at which a new log has to begin. An old replica may still exist on an excluded host, or on one
-/// that the inventory does not know. When it returns, it restores its old state, unless the new log begins beyond its
-/// end.
-///
-/// Outputs:
-/// - `at`: the position for `begin` of `initialize_log`; `none` if every old replica was renamed, so that the log can
-///   begin at the start
-/// - `old`: where an old replica may still be, in words; or `nowhere`
-/// - `sure`: `no` if the end of an old replica is unknown. The position is then a guess, far beyond the known ones
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LogBegin {
-    /// The register with each host's `replica` outputs for the old log.
-    pub replicas: String,
-    /// The register of the action that renamed the old logs. If a host has no such output, its old log may still be
-    /// there. Without this key, all logs that were read will be renamed later.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub aside: Option<String>,
-    /// The register with the outputs of `quorum`, which saw the registered replicas while the schedulers were running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub quorum: Option<String>,
-    /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub logs: Option<String>,
+fields! {
+    /// Finds the position at which a new log has to begin. An old replica may still exist on an excluded host, or on one
+    /// that the inventory does not know. When it returns, it restores its old state, unless the new log begins beyond its
+    /// end.
+    ///
+    /// Outputs:
+    /// - `at`: the position for `begin` of `initialize_log`; `none` if every old replica was renamed, so that the log can
+    ///   begin at the start
+    /// - `old`: where an old replica may still be, in words; or `nowhere`
+    /// - `sure`: `no` if the end of an old replica is unknown. The position is then a guess, far beyond the known ones
+    pub struct LogBegin {
+        /// The register with each host's `replica` outputs for the old log.
+        pub replicas: String,
+        /// The register of the action that renamed the old logs. If a host has no such output, its old log may still be
+        /// there. Without this key, all logs that were read will be renamed later.
+        pub aside: Option<String> = default,
+        /// The register with the outputs of `quorum`, which saw the registered replicas while the schedulers were running.
+        pub quorum: Option<String> = default,
+        /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
+        pub logs: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        at: String,
+        old: String,
+        sure: bool,
+        page: Vec<String>,
+    }
 }
 
 impl Spec for LogBegin {
-    fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["at", "old", "sure", "page"])
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
     fn describe(&self) -> String {
@@ -66,11 +54,7 @@ impl Spec for LogBegin {
     }
 
     fn registers(&self) -> Vec<&str> {
-        let others = self.aside.iter().chain(&self.quorum).chain(&self.logs);
-        std::iter::once(&self.replicas)
-            .chain(others)
-            .map(String::as_str)
-            .collect()
+        registers(&self.replicas, &[&self.aside, &self.quorum, &self.logs])
     }
 }
 
@@ -83,23 +67,24 @@ const URL_VAR: &str = "api_url";
 
 #[async_trait]
 impl Probe for LogBegin {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let hosts = hosts_beside(context, &self.replicas);
         let mut old: Vec<String> = hosts
             .iter()
             .filter(|host| match &self.aside {
-                Some(aside) => !is_known(context.known, aside, host),
-                None => context.left_out().any(|(out, _)| out == *host),
+                Some(aside) => context.results(aside).all(|(moved, _)| moved != *host),
+                None => context.is_left_out(host),
             })
             .map(|host| format!("{host}, whose old log was not renamed"))
             .collect();
-        let strangers = strangers(context, self.quorum.as_deref(), &hosts).await;
-        let only_ours = strangers.is_empty();
-        old.extend(strangers);
-        let quorum = self
+        let counted = self
             .quorum
             .as_deref()
-            .and_then(|register| quorum(context.known, register));
+            .and_then(|register| context.first_result(register));
+        let strangers = strangers(context, counted, &hosts).await;
+        let only_ours = strangers.is_empty();
+        old.extend(strangers);
+        let quorum = counted.and_then(|outputs| usize::try_from(outputs["quorum"].as_u64()?).ok());
         let unnamed = quorum.map_or(0, |quorum| group_size(quorum).saturating_sub(hosts.len()));
         old.extend((unnamed > 0).then(|| {
             format!(
@@ -108,23 +93,24 @@ impl Probe for LogBegin {
         }));
         if old.is_empty() {
             let words = "at the start: every old log was renamed";
-            let outputs = json!({ "at": "none", "old": "nowhere", "sure": "yes", "page": [words] });
-            return Ok(Report::holds(words).with_outputs(outputs));
+            let outputs = Outputs {
+                at: "none".into(),
+                old: "nowhere".into(),
+                sure: true,
+                page: vec![words.into()],
+            };
+            return Ok(Report::holds(words).with_outputs(outputs.into()));
         }
-        let written = self
-            .logs
-            .as_deref()
-            .map(|logs| last_written(context.known, logs))
-            .unwrap_or_default();
+        let written = last_written(context, self.logs.as_deref());
         let mut ends: OldEnds = old_ends(context, &self.replicas)?;
         ends.highest = ends.highest.max(written.values().copied().max());
         // A quorum accepted every write, and any two quorums share a host. Therefore the included hosts know,
         // together, every position that the others can have, and the new log can begin right after. If an
         // excluded replica returns and becomes leader, it fills the gap position by position before it leads.
-        let out: Vec<&HostName> = context.left_out().map(|(host, _)| host).collect();
+
         let heard = hosts
             .iter()
-            .all(|host| out.contains(&host) || written.contains_key(host));
+            .all(|host| context.is_left_out(host) || written.contains_key(host));
         if only_ours && heard && quorum.is_none_or(|quorum| written.len() >= quorum) {
             ends.unread.clear();
         }
@@ -141,51 +127,33 @@ impl Probe for LogBegin {
         };
         let words =
             format!("at position {at}, because an old replica may still exist: {left}; {ends}");
-        let outputs = json!({
-            "at": at.to_string(), "old": left, "sure": if sure { "yes" } else { "no" },
-            "page": [format!("the new log begins at position {at}"), format!("an old replica may still exist: {left}"), ends],
-        });
-        Ok(Report::holds(words).with_outputs(outputs))
+        let page = vec![
+            format!("the new log begins at position {at}"),
+            format!("an old replica may still exist: {left}"),
+            ends,
+        ];
+        let outputs = Outputs {
+            at: at.to_string(),
+            old: left,
+            sure,
+            page,
+        };
+        Ok(Report::holds(words).with_outputs(outputs.into()))
     }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
-    }
-}
-
-fn is_known(known: &Known, register: &str, host: &HostName) -> bool {
-    known
-        .get(&Register::from(register))
-        .is_some_and(|hosts| hosts.contains_key(host))
-}
-
-/// Returns the quorum that the votes were compared with.
-fn quorum(known: &Known, register: &str) -> Option<usize> {
-    known
-        .get(&Register::from(register))?
-        .values()
-        .next()?
-        .get("quorum")?
-        .as_u64()?
-        .try_into()
-        .ok()
 }
 
 /// Returns replicas that were registered in ZooKeeper while the schedulers ran, but whose address belongs to no
 /// host.
-async fn strangers(context: &Context<'_>, quorum: Option<&str>, hosts: &[HostName]) -> Vec<String> {
-    let outputs = quorum.and_then(|register| {
-        context
-            .known
-            .get(&Register::from(register))?
-            .values()
-            .next()
-    });
-    let Some(outputs) = outputs else {
+async fn strangers(
+    context: &Context<'_>,
+    counted: Option<&Value>,
+    hosts: &[HostName],
+) -> Vec<String> {
+    let Some(outputs) = counted else {
         return Vec::new();
     };
-    let Some(registered) = outputs.get("registered").and_then(Value::as_array) else {
-        let asked = outputs.get("group").and_then(Value::as_str) != Some("not_asked");
+    let Some(registered) = outputs["registered"].as_array() else {
+        let asked = outputs["group"] != "not_asked";
         return asked
             .then(|| "unknown replicas that were registered in ZooKeeper".to_owned())
             .into_iter()
@@ -211,8 +179,8 @@ fn parse_position(line: &str) -> Option<u64> {
 }
 
 /// Returns the highest written position in the log of each host.
-pub(super) fn last_written(known: &Known, logs: &str) -> BTreeMap<HostName, u64> {
-    let hosts = known.get(&Register::from(logs)).into_iter().flatten();
+pub(super) fn last_written(context: &Context<'_>, logs: Option<&str>) -> BTreeMap<HostName, u64> {
+    let hosts = logs.into_iter().flat_map(|logs| context.results(logs));
     hosts
         .filter_map(|(host, outputs)| {
             let samples = outputs.get("samples")?;

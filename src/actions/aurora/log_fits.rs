@@ -4,69 +4,53 @@
 //! counts. Otherwise, for example if a scheduler is started a second time, all replicas are read again: this
 //! one while it is stopped, the others even if they run.
 
-use async_trait::async_trait;
-use futures_util::future::join_all;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
+use std::sync::Arc;
 
-use super::{replica, roster::text_var};
+use futures_util::future::join_all;
+
+use super::{
+    replica,
+    roster::{required_var, text_var},
+    verdict::{given_up, parse_quorum, running},
+};
 use crate::{
-    Sink,
-    action::Probe,
-    context::{Context, Programs},
+    declare::{among, registers},
     kinds::{Replica, process::returned},
+    prelude::*,
     remote_look::{self, FileProbe},
 };
-use hosts::{Precondition, clean};
+use hosts::Host;
 use logs::replog::verdict::{self, Answer, Answers, Evidence, Values};
-use runbook::{
-    kind::{Change, Format, Reference, Spec},
-    model::{HostName, Register},
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Checks whether a scheduler can be started with this host's replica. It passes if no replica of the group has changed
-/// since it was judged. If they have changed, it reads them again, and passes if a quorum has one state, and neither
-/// this replica nor one in use has another state that could replace it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LogFits {
-    /// The service that will be started. The check fails if it runs on an excluded host.
-    pub service: Text,
-    /// The group of hosts with a replica each.
-    pub among: String,
-    /// The variable with the directory of a host's replica.
-    pub path_var: String,
-    /// The quorum size.
-    pub quorum: Text,
-    /// The register with each host's `replica` outputs that were judged.
-    pub judged: String,
-    /// The register with the outputs of `master`. An empty log does not count as good while tasks are running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub running: Option<String>,
-    /// As for `verdict`: entries that were already lost before the log was recovered do not count against it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub brought_back: Option<String>,
+fields! {
+    /// Checks whether a scheduler can be started with this host's replica. It passes if no replica of the group has changed
+    /// since it was judged. If they have changed, it reads them again, and passes if a quorum has one state, and neither
+    /// this replica nor one in use has another state that could replace it.
+    pub struct LogFits {
+        /// The service that will be started. The check fails if it runs on an excluded host.
+        pub service: Text,
+        /// The group of hosts with a replica each.
+        pub among: String,
+        /// The variable with the directory of a host's replica.
+        pub path_var: String,
+        /// The quorum size.
+        pub quorum: Text,
+        /// The register with each host's `replica` outputs that were judged.
+        pub judged: String,
+        /// The register with the outputs of `master`. An empty log does not count as good while tasks are running.
+        pub running: Option<String> = default,
+        /// As for `verdict`: entries that were already lost before the log was recovered do not count against it.
+        pub brought_back: Option<String> = default,
+    }
 }
 
 impl Spec for LogFits {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.service));
-        give(Slot::Plain(&mut self.quorum));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.quorum, Format::Quorum(Some(&self.among)));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.quorum, Format::Quorum(Some(&self.among)))]
     }
 
     fn describe(&self) -> String {
@@ -78,23 +62,11 @@ impl Spec for LogFits {
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
         give(&["service"], Reference::Service(&self.service));
-        let group = &self.among;
-        give(&["among"], Reference::Group(group));
-        give(
-            &["path_var"],
-            Reference::GroupVar {
-                group,
-                var: &self.path_var,
-            },
-        );
+        among(&self.among, ("path_var", &self.path_var), give);
     }
 
     fn registers(&self) -> Vec<&str> {
-        std::iter::once(&self.judged)
-            .chain(&self.running)
-            .chain(&self.brought_back)
-            .map(String::as_str)
-            .collect()
+        registers(&self.judged, &[&self.running, &self.brought_back])
     }
 
     fn guards_only_starts(&self) -> bool {
@@ -110,18 +82,15 @@ const NOT_ASKED: Answers = Answers {
 };
 /// Share of the time that may be used for reading; the rest is for the comparison.
 const READING: f64 = 0.8;
-/// The advice if a log does not fit.
-const JUDGE_ALL: &str =
-    "go back (b) to the step that stops every scheduler. From there, all logs are checked again";
 
 #[async_trait]
 impl Probe for LogFits {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let quorum = super::verdict::parse_quorum(&self.quorum)?;
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let quorum = parse_quorum(&self.quorum)?;
         if let Some(back) = returned(context, &self.service, &self.among).await {
             return Ok(Report::fails(back));
         }
-        let path = path_on(context, context.name, &self.path_var)?;
+        let path = required_var(context.world, context.name, &self.path_var)?;
         let held = context.host.lock_holder(&replica::lock_of(&path)).await?;
         if let Some(pid) = held {
             return Ok(Report::fails(format!(
@@ -134,19 +103,13 @@ impl Probe for LogFits {
             return Ok(Report::holds("every log is unchanged since it was checked"));
         }
         let replicas = join_all(hosts.iter().map(|host| read(context, host, &self.path_var))).await;
-        let running = self
-            .running
-            .as_deref()
-            .and_then(|register| super::verdict::running(context.known, register));
-        let left_out = context.left_out().map(|(host, _)| host.0.clone()).collect();
-        let given_up = super::verdict::given_up(context.known, self.brought_back.as_deref());
         let evidence = Evidence {
             replicas,
             quorum,
             answers: NOT_ASKED,
-            left_out,
-            running,
-            given_up,
+            left_out: context.left_out(),
+            running: running(context, self.running.as_deref()),
+            given_up: given_up(context, self.brought_back.as_deref()),
             ..Evidence::default()
         };
         let judged = verdict::judge(&evidence);
@@ -164,14 +127,10 @@ impl Probe for LogFits {
                     .any(|one| one.live && one.host == *host)
         }) {
             let why = format!("the log on {host} could undo what the others have: {reason}");
-            return Ok(Report::fails(format!(
-                "{why}. Nothing is started: {JUDGE_ALL}"
-            )));
+            return Ok(not_started(&why));
         }
         if let Some(why) = disputed(&evidence, own) {
-            return Ok(Report::fails(format!(
-                "{why}. Nothing is started: {JUDGE_ALL}"
-            )));
+            return Ok(not_started(&why));
         }
         let as_judged = hosts
             .iter()
@@ -185,12 +144,8 @@ impl Probe for LogFits {
             Report::holds(format!("its log matches the quorum: {reason}"))
         } else {
             let why = format!("its log has changed since it was checked, and {reason}");
-            Report::fails(format!("{why}. Nothing is started: {JUDGE_ALL}"))
+            not_started(&why)
         })
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
@@ -227,24 +182,32 @@ fn disputed(evidence: &Evidence, own: &str) -> Option<String> {
     ))
 }
 
-fn path_on(context: &Context<'_>, host: &HostName, path_var: &str) -> Result<String, String> {
-    text_var(context.world, host, path_var)
-        .ok_or_else(|| format!("{host} has no variable {path_var}"))
+/// Refuses the start, with the advice for a log that does not fit.
+fn not_started(why: &str) -> Report {
+    Report::fails(format!(
+        "{why}. Nothing is started: go back (b) to the step that stops every scheduler. From there, all logs are \
+         checked again"
+    ))
+}
+
+/// Returns a host and the directory of its replica.
+fn replica_of(
+    context: &Context<'_>,
+    name: &HostName,
+    path_var: &str,
+) -> Option<(Arc<dyn Host>, String)> {
+    Some((
+        context.world.hosts.get(name)?,
+        text_var(context.world, name, path_var)?,
+    ))
 }
 
 /// Returns whether the files of a host's log have not changed since the verdict.
 async fn is_as_judged(fits: &LogFits, context: &Context<'_>, name: &HostName) -> bool {
     let judged = context
-        .known
-        .get(&Register::from(fits.judged.as_str()))
-        .and_then(|hosts| hosts.get(name));
-    let Some(judged) = judged.and_then(|outputs| outputs.get("state")?.as_str()) else {
-        return false;
-    };
-    let (Some(host), Ok(path)) = (
-        context.world.hosts.get(name),
-        path_on(context, name, &fits.path_var),
-    ) else {
+        .output_of(&fits.judged, name, "state")
+        .and_then(Value::as_str);
+    let Some((judged, (host, path))) = judged.zip(replica_of(context, name, &fits.path_var)) else {
         return false;
     };
     replica::state(&*host, &path)
@@ -262,29 +225,17 @@ pub(super) async fn read(
         host: name.0.clone(),
         ..verdict::Replica::default()
     };
-    let (Some(host), Ok(path)) = (
-        context.world.hosts.get(name),
-        path_on(context, name, path_var),
-    ) else {
+    let Some((host, path)) = replica_of(context, name, path_var) else {
         return unread;
     };
-    let (sink, programs) = (Sink::none(), Programs::default());
-    let Context {
-        world, known, stop, ..
-    } = *context;
-    let deadline = Instant::now() + context.time_left().mul_f64(READING);
-    let there = Context {
-        world,
+    let mut there = Context::new(
+        context.world,
         name,
         host,
-        known,
-        sink: &sink,
-        stop,
-        deadline,
-        tag: None,
-        programs,
-        before: None,
-    };
+        context.known,
+        context.time_left().mul_f64(READING),
+    );
+    there.stop = context.stop.clone();
     let found = remote_look::read(&there, FileProbe::Replica(Replica::at(&path))).await;
     let outputs = &found.report.outputs;
     let summary = outputs
@@ -293,9 +244,7 @@ pub(super) async fn read(
     let values = found
         .values
         .and_then(|bytes| Values::from_bytes(&bytes).ok());
-    let live = outputs
-        .get("lock_holder")
-        .is_some_and(|holder| !holder.is_null());
+    let live = !outputs["lock_holder"].is_null();
     verdict::Replica {
         summary,
         values,

@@ -7,73 +7,51 @@
 
 use std::cmp::Ordering;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
-use crate::{
-    action::Probe,
-    context::{Context, finding},
-    kinds::zookeeper,
-};
+use crate::{kinds::zookeeper, prelude::*};
 use aurora::leader::Znode;
-use hosts::{Precondition, clean};
-use runbook::{
-    kind::{Change, Format, Reference, Spec},
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Counts the replicas of the log that are registered in ZooKeeper. There are none while every scheduler is stopped.
-/// Outputs `count` and `registered` (their addresses).
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LogGroup {
-    /// The ZooKeeper servers, `host:port,host:port`.
-    pub connect: Text,
-    /// The path in `-native_log_zk_group_path`. It has no chroot.
-    pub path: Text,
-    /// The check fails if there are more.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_most: Option<Text>,
-    /// The check fails if there are more than this group has included hosts, because an unknown replica would vote.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub among: Option<String>,
+fields! {
+    /// Counts the replicas of the log that are registered in ZooKeeper. There are none while every scheduler is stopped.
+    /// Outputs `count` and `registered` (their addresses).
+    pub struct LogGroup {
+        /// The ZooKeeper servers, `host:port,host:port`.
+        pub connect: Text,
+        /// The path in `-native_log_zk_group_path`. It has no chroot.
+        pub path: Text,
+        /// The check fails if there are more.
+        pub at_most: Option<Text> = default,
+        /// The check fails if there are more than this group has included hosts, because an unknown replica would vote.
+        pub among: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        count: usize,
+        registered: Vec<String>,
+    }
+}
+
+outputs! {
+    /// The part of the outputs of `quorum` that comes from ZooKeeper.
+    pub(super) struct Group {
+        group: &'static str,
+        registered: Value,
+    }
 }
 
 impl Spec for LogGroup {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.connect));
-        give(Slot::Plain(&mut self.path));
-        self.at_most
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["count", "registered"])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.connect, Format::ZooKeeper(Some(&self.path)));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
-        let most = self
-            .at_most
-            .as_ref()
-            .map(|most| format!(", at most {most}"))
-            .unwrap_or_default();
-        let among = self
-            .among
-            .as_ref()
-            .map(|group| format!(", only those of {group}"))
-            .unwrap_or_default();
+        let most = phrase(", at most ", &self.at_most, "");
+        let among = phrase(", only those of ", &self.among, "");
         format!(
             "count the replicas registered under {} in ZooKeeper at {}{most}{among}",
             self.path, self.connect
@@ -92,14 +70,12 @@ const NAMED: usize = 9;
 
 #[async_trait]
 impl Probe for LogGroup {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let path = self.path.as_str();
-        let most = self.at_most.as_ref().map(|most| {
-            most.as_str()
-                .trim()
-                .parse::<usize>()
-                .map_err(|_| format!("{:?} is not a number", most.as_str()))
-        });
+        let most = self
+            .at_most
+            .as_ref()
+            .map(|most| parse_number::<usize>(most.as_str(), "a number"));
         let most = most.transpose()?;
         let part = self
             .among
@@ -126,19 +102,18 @@ impl Probe for LogGroup {
                 )
             }
         };
-        let outputs = json!({ "count": count, "registered": found.addresses });
+        let outputs = Outputs {
+            count,
+            registered: found.addresses,
+        };
         let holds = strangers.is_none() && most.is_none_or(|most| count <= most);
-        Ok(Report::new(finding(holds), words).with_outputs(outputs))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+        Ok(passes_if(holds, words).with_outputs(outputs.into()))
     }
 }
 
 /// The registered replicas.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct RegisteredReplicas {
+#[derive(Default)]
+struct RegisteredReplicas {
     /// Addresses of the replicas (`ip:port`), without duplicates.
     pub addresses: Vec<String>,
     /// Nodes whose data does not describe a replica.
@@ -175,7 +150,7 @@ impl RegisteredReplicas {
 }
 
 /// Returns the replicas that are registered below a path; none if the path does not exist.
-pub(super) async fn registered(
+async fn registered(
     context: &Context<'_>,
     connect: &str,
     path: &str,
@@ -184,19 +159,22 @@ pub(super) async fn registered(
     Ok(RegisteredReplicas::of(&nodes.unwrap_or_default()))
 }
 
-/// Compares the group with the expected number of replicas. Returns a word, a sentence, and outputs.
+/// Compares the group with the expected number of replicas. Returns a sentence and outputs.
 pub(super) async fn beside(
     context: &Context<'_>,
     connect: &str,
     path: &str,
     belong: usize,
-) -> (String, Value) {
+) -> (String, Group) {
     let found = match registered(context, connect, path).await {
         Ok(found) => found,
         Err(why) => {
             return (
                 format!("it is unknown who is registered in ZooKeeper: {why}"),
-                json!({ "group": "unknown", "registered": Value::Null }),
+                Group {
+                    group: "unknown",
+                    registered: Value::Null,
+                },
             );
         }
     };
@@ -230,7 +208,10 @@ pub(super) async fn beside(
     };
     (
         text,
-        json!({ "group": word, "registered": found.addresses }),
+        Group {
+            group: word,
+            registered: found.addresses.into(),
+        },
     )
 }
 

@@ -9,78 +9,42 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
-use super::log_source::{self, LogSource, LogSources};
+use super::log_source::{self, LogSources};
 use crate::{
-    action::Probe,
-    context::{Context, finding},
+    prelude::*,
     remote_look::{self, FileProbe},
 };
 use aurora::backups::words;
-use hosts::{Host, Precondition, clean};
+use hosts::Host;
 use logs::logscan::{
     Clock, Health, HostLogSummary, JavaDate, SNAPSHOT_APPLIED, Sample, Scan, Scanner, timed,
 };
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Spec},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
+use runbook::kind::file_name;
 
-/// Counts lines of a log.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LogLines {
-    /// The log on the host: a file (its rotated files are read, too, also compressed ones), a directory, or
-    /// `journal:UNIT` for the systemd journal. The host's variable `timezone` applies to times without a zone, such as
-    /// `Europe/Berlin` or `+02:00`. Without it, this machine's time zone applies.
-    pub file: Text,
-    /// Only lines that contain this text. Without it, all known patterns are counted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub contains: Option<Text>,
-    /// Only lines since this time (RFC 3339), such as the start of an earlier step.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub since: Option<Text>,
-    /// The check fails if fewer lines match.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_least: Option<u64>,
-    /// The check fails if more lines match.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_most: Option<u64>,
-    /// The time (in milliseconds since 1970 UTC) that the newest line `Applying snapshot taken on …` must name. It is
-    /// compared in whole seconds, in the scheduler's time zone.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub snapshot: Option<Text>,
+fields! {
+    /// Counts lines of a log.
+    pub struct LogLines {
+        /// The log on the host: a file (its rotated files are read, too, also compressed ones), a directory, or
+        /// `journal:UNIT` for the systemd journal. The host's variable `timezone` applies to times without a zone, such as
+        /// `Europe/Berlin` or `+02:00`. Without it, this machine's time zone applies.
+        pub file: Text,
+        /// Only lines that contain this text. Without it, all known patterns are counted.
+        pub contains: Option<Text> = default,
+        /// Only lines since this time (RFC 3339), such as the start of an earlier step.
+        pub since: Option<Text> = default,
+        /// The check fails if fewer lines match.
+        pub at_least: Option<u64> = default,
+        /// The check fails if more lines match.
+        pub at_most: Option<u64> = default,
+        /// The time (in milliseconds since 1970 UTC) that the newest line `Applying snapshot taken on …` must name. It is
+        /// compared in whole seconds, in the scheduler's time zone.
+        pub snapshot: Option<Text> = default,
+    }
 }
 
 impl Spec for LogLines {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.file));
-        self.contains
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.since
-            .iter_mut()
-            .chain(&mut self.snapshot)
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.file, Format::Log);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.file, Format::Log)]
     }
 
     fn describe(&self) -> String {
@@ -94,11 +58,7 @@ impl Spec for LogLines {
             Some(text) => format!("lines with \"{text}\""),
             None => "known lines".to_owned(),
         };
-        let since = self
-            .since
-            .as_ref()
-            .map(|since| format!(" since {since}"))
-            .unwrap_or_default();
+        let since = phrase(" since ", &self.since, "");
         let bounds = match (self.at_least, self.at_most) {
             (None, None) => String::new(),
             (Some(least), None) => format!(", at least {least}"),
@@ -138,17 +98,13 @@ const ELECTIONS: usize = 50;
 const MATCHES: usize = 20;
 #[async_trait]
 impl Probe for LogLines {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         Ok(remote_look::look(context, FileProbe::LogLines(self.clone())).await)
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
 /// Reads the log on the host of the context.
-pub(crate) async fn look_here(context: &Context<'_>, lines: &LogLines) -> Result<Report, String> {
+pub(crate) async fn look_here(context: &Context<'_>, lines: &LogLines) -> LookResult {
     let since_ms = match &lines.since {
         Some(text) => {
             let at: jiff::Timestamp = text
@@ -166,12 +122,7 @@ pub(crate) async fn look_here(context: &Context<'_>, lines: &LogLines) -> Result
         let mut scanner = Scanner::new(clock);
         scanner.within(since_ms, None);
         for place in &sources {
-            let written = if let LogSource::File { written_ms, .. } = place {
-                *written_ms
-            } else {
-                None
-            };
-            scanner.file(&place.name(), written);
+            scanner.file(&place.name(), place.written_ms());
             let note = log_source::read(context, place, since_ms, &mut |bytes| scanner.feed(bytes))
                 .await?;
             notes.extend(note.map(|note| format!("{}: {note}", place.name())));
@@ -312,18 +263,13 @@ fn with_notes(words: String, notes: &[String]) -> String {
 fn counted(lines: &LogLines, scan: &Scan, since_ms: Option<i64>, notes: &[String]) -> Report {
     let from_ms = since_ms.or(HostLogSummary::of(scan).from_ms);
     let words = with_notes(story(scan), notes);
-    let report =
-        Report::new(finding(within(lines, scan.matched)), words).with_details(details(scan));
-    report.with_outputs(outputs(scan.matched, scan, from_ms))
+    let report = passes_if(within(lines, scan.matched), words).with_details(details(scan));
+    report.with_outputs(outputs(scan, from_ms))
 }
 
 /// Reports how many lines contain the text.
 fn contained(lines: &LogLines, found: Finder, notes: &[String]) -> Report {
-    let wanted = lines
-        .contains
-        .as_ref()
-        .map(|text| text.0.clone())
-        .unwrap_or_default();
+    let wanted = found.contains.unwrap_or_default();
     let words = with_notes(
         format!(
             "{} of {} lines contain {wanted:?}",
@@ -332,26 +278,23 @@ fn contained(lines: &LogLines, found: Finder, notes: &[String]) -> Report {
         notes,
     );
     let outputs = json!({ "count": found.matched, "lines": found.lines });
-    Report::new(finding(within(lines, found.matched)), words)
+    passes_if(within(lines, found.matched), words)
         .with_details(found.matches)
         .with_outputs(outputs)
 }
 
 /// Compares the date of the last applied snapshot with the expected time.
-fn snapshot(wanted: &str, applied: Option<&str>) -> Result<Report, String> {
-    let at_ms: i64 = wanted
-        .trim()
-        .parse()
-        .map_err(|_| format!("{wanted:?} is not a number of milliseconds"))?;
-    let at = jiff::Timestamp::from_millisecond(at_ms).map_err(|error| error.to_string())?;
+fn snapshot(wanted: &str, applied: Option<&str>) -> LookResult {
+    let at_ms = parse_number(wanted, "a number of milliseconds")?;
+    let at = jiff::Timestamp::from_millisecond(at_ms).map_err(error_text)?;
     let Some(date) = applied else {
         return Ok(Report::fails("no line shows that a snapshot was applied"));
     };
     let read = JavaDate::parse(date).ok_or_else(|| format!("{date:?} is not a date"))?;
     let so = read.may_be(at_ms);
     let words = if so { "which is" } else { "which is NOT" };
-    Ok(Report::new(
-        finding(so),
+    Ok(passes_if(
+        so,
         format!("the newest snapshot that was applied is of {date}, {words} {at}"),
     ))
 }
@@ -359,11 +302,7 @@ fn snapshot(wanted: &str, applied: Option<&str>) -> Result<Report, String> {
 fn story(scan: &Scan) -> String {
     let elections = words::count(scan.elections.len() as u64, "time");
     let (lines, bad) = (words::count(scan.lines, "line"), scan.bad_lines());
-    let status = scan
-        .last_status
-        .as_ref()
-        .map(|status| format!(", replica last {status}"))
-        .unwrap_or_default();
+    let status = phrase(", replica last ", &scan.last_status, "");
     format!(
         "{lines}, {} known: elected {elections}, {bad} bad{status}",
         scan.matched
@@ -384,8 +323,12 @@ fn details(scan: &Scan) -> Vec<String> {
     lines.iter().map(clean::line).collect()
 }
 
+fn last<T>(items: &[T], count: usize) -> &[T] {
+    items.split_at(items.len().saturating_sub(count)).1
+}
+
 fn sample_line(sample: &Sample) -> String {
-    let file = sample.file.rsplit('/').next().unwrap_or_default();
+    let file = file_name(&sample.file);
     format!("  {file}:{} {}", sample.line, sample.text)
 }
 
@@ -411,8 +354,7 @@ fn page(scan: &Scan) -> Vec<String> {
     });
     for (name, kind) in kinds {
         lines.push(format!("{} {name}: {}", kind.count, kind.meaning));
-        let from = kind.samples.len().saturating_sub(SAMPLES);
-        lines.extend(kind.samples.iter().skip(from).map(sample_line));
+        lines.extend(last(&kind.samples, SAMPLES).iter().map(sample_line));
     }
     if lines.is_empty() {
         lines.push(format!(
@@ -423,27 +365,25 @@ fn page(scan: &Scan) -> Vec<String> {
     lines.iter().map(clean::line).collect()
 }
 
-fn outputs(count: u64, scan: &Scan, from_ms: Option<i64>) -> Value {
-    let samples: serde_json::Map<String, Value> = scan
+fn outputs(scan: &Scan, from_ms: Option<i64>) -> Value {
+    let samples: Map<String, Value> = scan
         .counts
         .iter()
         .map(|(kind, found)| {
-            let from = found.samples.len().saturating_sub(SAMPLES);
-            let last = found
-                .samples
-                .iter()
-                .skip(from)
-                .map(|sample| clean::line(&sample.text));
-            (kind.clone(), last.collect())
+            let lines = last(&found.samples, SAMPLES).iter();
+            (
+                kind.clone(),
+                lines.map(|sample| clean::line(&sample.text)).collect(),
+            )
         })
         .collect();
-    let from = scan.elections.len().saturating_sub(ELECTIONS);
+
     json!({
-        "count": count,
+        "count": scan.matched,
         "lines": scan.lines,
         "counts": HostLogSummary::of(scan).counts,
         "samples": samples,
-        "elections": scan.elections.get(from..).unwrap_or_default(),
+        "elections": last(&scan.elections, ELECTIONS),
         "from_ms": from_ms,
         "bad_lines": scan.bad_lines(),
         "diagnoses": scan.diagnoses(),

@@ -9,13 +9,10 @@ use std::{collections::BTreeSet, sync::Mutex, time::Duration};
 use jiff::tz::TimeZone;
 use tokio::io::AsyncReadExt as _;
 
-use crate::{
-    context::Context,
-    kinds::command::{ended, last_words},
-};
-use hosts::{End, Entry, FileKind, Host, HostError, Output, Ran, Run, Stop, clean, lock};
+use crate::prelude::*;
+use hosts::{End, Entry, FileKind, Host, HostError, Output, Ran, Run, Stop, lock};
 use logs::logscan::{Age, JOURNAL_ARGS, Unpack, is_log, packed, rotated, whole_log};
-use runbook::{inventory::Inventory, model::HostName};
+use runbook::inventory::Inventory;
 use session::Stream;
 
 /// Prefix of a unit's name.
@@ -40,7 +37,6 @@ const READ_BYTES: usize = 256 * 1024;
 const NO_ENTRIES: &[u8] = b"-- No entries --";
 
 /// One place to read from.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum LogSource {
     /// A file, and when it was last written.
     File {
@@ -52,19 +48,22 @@ pub(super) enum LogSource {
 }
 
 impl LogSource {
+    pub(super) fn written_ms(&self) -> Option<i64> {
+        match self {
+            Self::File { written_ms, .. } => *written_ms,
+            Self::Journal(_) => None,
+        }
+    }
+
     pub(super) fn name(&self) -> String {
         match self {
-            Self::File {
-                path,
-                written_ms: _,
-            } => path.clone(),
+            Self::File { path, .. } => path.clone(),
             Self::Journal(unit) => format!("{JOURNAL}{unit}"),
         }
     }
 }
 
 /// The sources to read, oldest first, and a description of what is omitted.
-#[derive(Debug, Default)]
 pub(super) struct LogSources {
     pub sources: Vec<LogSource>,
     pub notes: Vec<String>,
@@ -195,7 +194,7 @@ pub(super) async fn read(
                 &*context.host,
                 argv,
                 context.time_left(),
-                context.stop,
+                &context.stop,
                 &mut |bytes: &[u8]| {
                     lines += memchr::memchr_iter(b'\n', bytes).count();
                     take(bytes);
@@ -248,7 +247,7 @@ async fn file(
         host,
         program.argv(path),
         context.time_left(),
-        context.stop,
+        &context.stop,
         &mut |bytes: &[u8]| {
             given += bytes.len() as u64;
             take(bytes);
@@ -287,10 +286,7 @@ pub(super) async fn end(
             .sources
             .into_iter()
             .rev()
-            .max_by_key(|place| match place {
-                LogSource::File { written_ms, .. } => *written_ms,
-                LogSource::Journal(_) => None,
-            });
+            .max_by_key(LogSource::written_ms);
         let newest = newest.map(|place| place.name()).unwrap_or_default();
         return Ok(host.read_end(&newest, bytes).await?);
     }
@@ -340,11 +336,7 @@ async fn ask(
         return Ok(ran);
     }
     let program = run.argv.first().map_or("", String::as_str);
-    Err(format!(
-        "{program}: {}{}",
-        ended(&ran, &run),
-        last_words(&ran)
-    ))
+    Err(format!("{program}: {}", ended_saying(&ran, &run)))
 }
 
 /// Returns the name of a host's time zone, to send it to another machine; none if the zone of this machine has

@@ -9,75 +9,63 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
 use tokio::time::Instant;
 
 use crate::{
-    action::Probe,
     client::mesos::{MasterOptions, fetch_state},
-    context::{Context, finding},
+    prelude::*,
 };
 use aurora::mesos::state::{Framework, MasterState, Standing};
-use hosts::{Precondition, clean};
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Spec, Told},
-    model::Register,
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Asks the Mesos master for Aurora's running tasks. Outputs `tasks`, `ids` (some of them), `by_job`, `framework_id`
-/// and `registered`. `evidence` is a file with all ids, unless only `registered` is checked.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Master {
-    /// Base URL of the master.
-    pub url: Text,
-    /// True if a scheduler must be registered, false if none may be.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub registered: Option<bool>,
-    /// The framework id. Without it, Aurora's framework is found by its name or its tasks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub framework_id: Option<Text>,
-    /// The register of an earlier `master` to compare with. It adds the outputs `lost` (tasks that no longer run) and
-    /// `new`, with some ids each, and `lost_count` and `new_count`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub since: Option<String>,
+fields! {
+    /// Asks the Mesos master for Aurora's running tasks. Outputs `tasks`, `ids` (some of them), `by_job`, `framework_id`
+    /// and `registered`. `evidence` is a file with all ids, unless only `registered` is checked.
+    pub struct Master {
+        /// Base URL of the master.
+        pub url: Text,
+        /// True if a scheduler must be registered, false if none may be.
+        pub registered: Option<bool> = default,
+        /// The framework id. Without it, Aurora's framework is found by its name or its tasks.
+        pub framework_id: Option<Text> = default,
+        /// The register of an earlier `master` to compare with. It adds the outputs `lost` (tasks that no longer run) and
+        /// `new`, with some ids each, and `lost_count` and `new_count`.
+        pub since: Option<String> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        tasks: usize,
+        ids: Vec<String>,
+        evidence: Option<Value>,
+        by_job: BTreeMap<String, u64>,
+        framework_id: String,
+        registered: bool,
+    }
+}
+
+outputs! {
+    /// The outputs with `since`.
+    struct Compared {
+        lost_count: usize,
+        new_count: usize,
+        lost: Vec<String>,
+        new: Vec<String>,
+        now: Outputs,
+    }
 }
 
 impl Spec for Master {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.url));
-        self.framework_id
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        match self.since {
-            None => Some(&[
-                "tasks",
-                "ids",
-                "by_job",
-                "framework_id",
-                "registered",
-                "evidence",
-            ]),
-            Some(_) => None,
+    fn outputs(&self) -> Option<Vec<String>> {
+        if self.since.is_some() {
+            None
+        } else {
+            Some(Outputs::names())
         }
     }
 
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.url, Format::MasterUrls);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.url, Format::MasterUrls)]
     }
 
     fn describe(&self) -> String {
@@ -86,15 +74,8 @@ impl Spec for Master {
             Some(false) => ", no scheduler may be registered",
             None => "",
         };
-        let since = self
-            .since
-            .as_ref()
-            .map(|since| format!(", compared with `{since}`"));
-        format!(
-            "GET {}/state{registered}{}",
-            self.url,
-            since.unwrap_or_default()
-        )
+        let since = phrase(", compared with `", &self.since, "`");
+        format!("GET {}/state{registered}{since}", self.url)
     }
 
     fn registers(&self) -> Vec<&str> {
@@ -117,7 +98,7 @@ const SAMPLE: usize = 200;
 
 #[async_trait]
 impl Probe for Master {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let state = state(context, self.url.as_str()).await?;
         let found = meant(self, &state)?;
         let registered: Vec<&Framework> = found
@@ -151,62 +132,52 @@ impl Probe for Master {
             }
             None => "the master knows no Aurora framework".to_owned(),
         };
-        let (mut outputs, mut all) = (Map::new(), Map::new());
+
         let framework = chosen.map(|framework| format!("framework {}", clean::line(&framework.id)));
         let jobs = by_job.iter().map(|(job, count)| format!("{count} {job}"));
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
+        let (mut all, mut compared) = (json!({}), None);
         if let Some(register) = &self.since {
-            let compared = compare(context, register, &ids).await?;
-            words = format!(
-                "{words}; {} lost, {} new",
-                compared.lost.len(),
-                compared.new.len()
-            );
-            details.splice(
-                ..0,
-                compared
-                    .lost
-                    .iter()
-                    .take(SHOWN)
-                    .map(|id| format!("lost: {id}")),
-            );
-            outputs.insert("lost_count".to_owned(), json!(compared.lost.len()));
-            outputs.insert("new_count".to_owned(), json!(compared.new.len()));
-            outputs.insert("lost".to_owned(), json!(sample(&compared.lost)));
-            outputs.insert("new".to_owned(), json!(sample(&compared.new)));
-            all.insert("lost".to_owned(), json!(compared.lost));
-            all.insert("new".to_owned(), json!(compared.new));
+            let then = ids_of(context, register).await?;
+            let (lost, new) = (&then - &ids, &ids - &then);
+            words = format!("{words}; {} lost, {} new", lost.len(), new.len());
+            details.splice(..0, lost.iter().take(SHOWN).map(|id| format!("lost: {id}")));
+            all = json!({ "lost": lost, "new": new });
+            compared = Some(Compared {
+                lost_count: lost.len(),
+                new_count: new.len(),
+                lost: sample(&lost),
+                new: sample(&new),
+                now: Outputs::default(),
+            });
         }
-        outputs.insert("tasks".to_owned(), json!(ids.len()));
-        outputs.insert("ids".to_owned(), json!(sample(&ids)));
-        all.insert("ids".to_owned(), json!(ids));
+        let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
+        let mut now = Outputs {
+            tasks: ids.len(),
+            ids: sample(&ids),
+            evidence: None,
+            by_job,
+            framework_id,
+            registered: is_registered,
+        };
         // A check that only asks whether a scheduler is registered keeps no evidence.
         if self.registered.is_none() || self.since.is_some() {
+            add_member(&mut all, "ids", json!(ids));
             let bytes = serde_json::to_vec(&all).unwrap_or_default();
-            outputs.insert(
-                "evidence".to_owned(),
+            now.evidence = Some(
                 context
                     .keep_as_output("running.json", bytes, &mut details)
                     .await,
             );
         }
-        outputs.insert("by_job".to_owned(), json!(by_job));
-        let id = chosen
-            .map(|framework| framework.id.as_str())
-            .unwrap_or_default();
-        outputs.insert("framework_id".to_owned(), json!(id));
-        outputs.insert(
-            "registered".to_owned(),
-            json!(if is_registered { "yes" } else { "no" }),
-        );
+        let outputs = match compared {
+            Some(compared) => Compared { now, ..compared }.into(),
+            None => now.into(),
+        };
         let so = self.registered.is_none_or(|wanted| wanted == is_registered);
-        Ok(Report::new(finding(so), words)
+        Ok(passes_if(so, words)
             .with_details(details)
-            .with_outputs(Value::Object(outputs)))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            .with_outputs(outputs))
     }
 }
 
@@ -290,59 +261,32 @@ fn running(framework: &Framework) -> (BTreeSet<String>, BTreeMap<String, u64>) {
     (ids, by_job)
 }
 
-struct Compared {
-    lost: Vec<String>,
-    new: Vec<String>,
-}
-
-fn sample<'i>(ids: impl IntoIterator<Item = &'i String>) -> Vec<&'i String> {
-    ids.into_iter().take(SAMPLE).collect()
+fn sample(ids: &BTreeSet<String>) -> Vec<String> {
+    ids.iter().take(SAMPLE).cloned().collect()
 }
 
 /// Returns the ids of an earlier check: from its evidence file, or from its outputs if they are complete.
 async fn ids_of(context: &Context<'_>, register: &str) -> Result<BTreeSet<String>, String> {
-    let known = context.known.get(&Register::from(register));
-    let outputs =
-        known.and_then(|known| known.values().find(|outputs| outputs.get("ids").is_some()));
-    let outputs = outputs.ok_or_else(|| format!("{register} has no result to compare with"))?;
-    let shown = outputs
-        .get("ids")
-        .and_then(Value::as_array)
-        .cloned()
-        .unwrap_or_default();
-    let count = outputs
-        .get("tasks")
-        .and_then(Value::as_u64)
-        .unwrap_or(shown.len() as u64);
-    let ids = if count == shown.len() as u64 {
-        shown
-    } else {
-        let evidence = outputs.get("evidence").unwrap_or(&Value::Null);
-        let bytes = context
-            .kept(evidence)
-            .await
-            .map_err(|error| format!("the tasks of {register}: {error}"))?;
-        let all: Value = serde_json::from_slice(&bytes)
-            .map_err(|error| format!("the tasks of {register}: {error}"))?;
-        all.get("ids")
-            .and_then(Value::as_array)
-            .cloned()
-            .unwrap_or_default()
+    let Some((_, outputs)) = context
+        .results(register)
+        .find(|(_, outputs)| outputs.get("ids").is_some())
+    else {
+        return Err(format!("{register} has no result to compare with"));
     };
+    let mut ids = outputs["ids"].clone();
+    let shown = ids.as_array().map_or(0, Vec::len) as u64;
+    if outputs["tasks"]
+        .as_u64()
+        .is_some_and(|count| count != shown)
+    {
+        let bytes = context.kept(&outputs["evidence"]).await.map_err(error_text);
+        let all =
+            bytes.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).map_err(error_text));
+        let all = all.map_err(|error| format!("the tasks of {register}: {error}"))?;
+        ids = all.get("ids").cloned().unwrap_or_default();
+    }
+    let ids = ids.as_array().into_iter().flatten();
     Ok(ids
-        .iter()
         .filter_map(|id| id.as_str().map(str::to_owned))
         .collect())
-}
-
-async fn compare(
-    context: &Context<'_>,
-    register: &str,
-    now: &BTreeSet<String>,
-) -> Result<Compared, String> {
-    let then = ids_of(context, register).await?;
-    Ok(Compared {
-        lost: then.difference(now).cloned().collect(),
-        new: now.difference(&then).cloned().collect(),
-    })
 }

@@ -5,82 +5,61 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
-
 use super::impact::{live, owners_text};
-use crate::{
-    action::Probe,
-    context::{Context, finding},
-};
+use crate::prelude::*;
 use aurora::impact::{Impact, LostJob, Outcome as Observed, Prediction, outcome};
-use hosts::{Precondition, clean};
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Spec, Told},
-    model::Register,
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Compares the prediction of `impact` with the tasks that the Mesos master knows now. It passes when all tasks that
-/// were to be killed are gone and the scheduler is registered with the backup's framework.
-///
-/// Outputs:
-/// - `as_predicted`: `yes` or `no`; `differences` has the differences as sentences
-/// - `killed`, `killed_besides`, `killed_later` (PENDING or ASSIGNED in the backup), `still_alive`, `kept`, `ended`,
-///   `gone_unpredicted`, `restarted`, `not_restarted`, `new`: numbers of tasks
-/// - `lost`: some ids of lost tasks; `lost_text` compares their number with the confirmed one
-/// - `again`, `for_good`: how many of them run again under a new id, and how many are lost for good
-/// - `lost_jobs`, `owners_text`: the lost tasks by job, and their owners
-/// - `evidence`: the file with everything
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Outcome {
-    /// The register of the `impact` that made the prediction.
-    pub prediction: String,
-    /// Base URL of the Mesos master.
-    pub master: Text,
+fields! {
+    /// Compares the prediction of `impact` with the tasks that the Mesos master knows now. It passes when all tasks that
+    /// were to be killed are gone and the scheduler is registered with the backup's framework.
+    ///
+    /// Outputs:
+    /// - `as_predicted`: `yes` or `no`; `differences` has the differences as sentences
+    /// - `killed`, `killed_besides`, `killed_later` (PENDING or ASSIGNED in the backup), `still_alive`, `kept`, `ended`,
+    ///   `gone_unpredicted`, `restarted`, `not_restarted`, `new`: numbers of tasks
+    /// - `lost`: some ids of lost tasks; `lost_text` compares their number with the confirmed one
+    /// - `again`, `for_good`: how many of them run again under a new id, and how many are lost for good
+    /// - `lost_jobs`, `owners_text`: the lost tasks by job, and their owners
+    /// - `evidence`: the file with everything
+    pub struct Outcome {
+        /// The register of the `impact` that made the prediction.
+        pub prediction: String,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        as_predicted: bool,
+        killed: u64,
+        killed_besides: u64,
+        killed_later: u64,
+        lost_text: String,
+        again: u64,
+        for_good: u64,
+        lost_jobs: Vec<Value>,
+        still_alive: u64,
+        kept: u64,
+        ended: u64,
+        gone_unpredicted: u64,
+        restarted: u64,
+        not_restarted: u64,
+        new: u64,
+        lost: Vec<String>,
+        differences: Vec<String>,
+        owners_text: String,
+        evidence: Option<Value>,
+    }
 }
 
 impl Spec for Outcome {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.master));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[
-            "as_predicted",
-            "killed",
-            "killed_besides",
-            "killed_later",
-            "still_alive",
-            "kept",
-            "ended",
-            "gone_unpredicted",
-            "restarted",
-            "not_restarted",
-            "new",
-            "lost",
-            "lost_text",
-            "again",
-            "for_good",
-            "lost_jobs",
-            "differences",
-            "owners_text",
-            "evidence",
-        ])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.master, Format::MasterUrls);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.master, Format::MasterUrls)]
     }
 
     fn describe(&self) -> String {
@@ -110,15 +89,12 @@ const JOBS_MAX: usize = 200;
 
 #[async_trait]
 impl Probe for Outcome {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let known = context.known.get(&Register::from(self.prediction.as_str()));
-        let predicted = known.and_then(|known| {
-            known
-                .values()
-                .find(|outputs| outputs.get("prediction").is_some())
-        });
-        let predicted =
-            predicted.ok_or_else(|| format!("there is no prediction in {}", self.prediction))?;
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let mut results = context.results(&self.prediction);
+        let Some((_, predicted)) = results.find(|(_, outputs)| outputs.get("prediction").is_some())
+        else {
+            return Err(format!("there is no prediction in {}", self.prediction));
+        };
         let bytes = context.kept(&predicted["prediction"]).await.map_err(|error| {
             format!(
                 "the prediction is on the machine that ran this session at that time, and cannot be read: {error}. \
@@ -148,21 +124,16 @@ impl Probe for Outcome {
         let mut outputs = observed_outputs(&observed, &prediction, &owners);
         let bytes = serde_json::to_vec(&observed).unwrap_or_default();
         if so {
-            outputs.insert(
-                "evidence".to_owned(),
+            outputs.evidence = Some(
                 context
                     .keep_as_output("outcome.json", bytes, &mut details)
                     .await,
             );
         }
         let seen = in_short(&observed);
-        Ok(Report::new(finding(so), seen)
+        Ok(passes_if(so, seen)
             .with_details(details)
-            .with_outputs(Value::Object(outputs)))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            .with_outputs(outputs.into()))
     }
 }
 
@@ -204,7 +175,7 @@ fn observed_outputs(
     observed: &Observed,
     prediction: &Prediction,
     owners: &BTreeMap<String, Vec<String>>,
-) -> Map<String, Value> {
+) -> Outputs {
     let differ: BTreeSet<&str> = [
         &observed.gone_unpredicted,
         &observed.still_alive,
@@ -219,11 +190,10 @@ fn observed_outputs(
             jobs.insert(job.to_owned());
         }
     });
-    let named: BTreeSet<&str> = jobs
+    let named: BTreeSet<&String> = jobs
         .iter()
         .filter_map(|job| owners.get(job))
         .flatten()
-        .map(String::as_str)
         .collect();
     let nobody = jobs
         .iter()
@@ -256,30 +226,25 @@ fn observed_outputs(
             "owners": owners.get(&lost.job).into_iter().flatten().map(clean::line).collect::<Vec<_>>(),
         })
     });
-    let lost_jobs: Vec<Value> = lost_jobs.collect();
-    let members = json!({
-        "as_predicted": if observed.is_as_predicted() { "yes" } else { "no" },
-        "killed": observed.killed.count,
-        "killed_besides": observed.killed_besides.count,
-        "killed_later": observed.killed_later.count,
-        "lost_text": observed.lost_in_words(),
-        "again": observed.lost_sum(|job| job.again),
-        "for_good": observed.lost_sum(LostJob::for_good),
-        "lost_jobs": lost_jobs,
-        "still_alive": observed.still_alive.count,
-        "kept": observed.kept,
-        "ended": observed.ended,
-        "gone_unpredicted": observed.gone_unpredicted.count,
-        "restarted": observed.restarted.count,
-        "not_restarted": observed.not_restarted.count,
-        "new": observed.new.count,
-        "lost": lost,
-        "differences": differences,
-        "owners_text": owners_text(named.into_iter(), nobody),
-    });
-    if let Value::Object(members) = members {
-        members
-    } else {
-        Map::new()
+    Outputs {
+        as_predicted: observed.is_as_predicted(),
+        killed: observed.killed.count,
+        killed_besides: observed.killed_besides.count,
+        killed_later: observed.killed_later.count,
+        lost_text: observed.lost_in_words(),
+        again: observed.lost_sum(|job| job.again),
+        for_good: observed.lost_sum(LostJob::for_good),
+        lost_jobs: lost_jobs.collect(),
+        still_alive: observed.still_alive.count,
+        kept: observed.kept,
+        ended: observed.ended,
+        gone_unpredicted: observed.gone_unpredicted.count,
+        restarted: observed.restarted.count,
+        not_restarted: observed.not_restarted.count,
+        new: observed.new.count,
+        lost,
+        differences,
+        owners_text: owners_text(named.into_iter().cloned().collect(), nobody),
+        evidence: None,
     }
 }

@@ -5,14 +5,31 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::Sink;
+use crate::{Sink, context::Context};
 use logs::replog::{FileEntry, Source, SourceError};
 
 /// Time between two messages.
 const EVERY: Duration = Duration::from_secs(5);
 
+/// Reads a replica's directory on the host of the context, in a thread of its own.
+pub(super) async fn read_replica<T: Send + 'static>(
+    context: &Context<'_>,
+    path: &str,
+    read: impl FnOnce(&dyn Source) -> T + Send + 'static,
+) -> Result<T, String> {
+    let source = WithProgress {
+        inner: context.host.log_source(path),
+        sink: context.sink.clone(),
+        all: Cell::new(0),
+        read: Cell::new(0),
+        said: Cell::new(Instant::now()),
+    };
+    let read = tokio::task::spawn_blocking(move || read(&source)).await;
+    read.map_err(|error| format!("could not read {path}: {error}"))
+}
+
 /// A replica's directory that reports how much of it was read.
-pub(super) struct WithProgress {
+struct WithProgress {
     inner: Box<dyn Source + Send>,
     sink: Sink,
     /// Total size of the files.
@@ -22,16 +39,6 @@ pub(super) struct WithProgress {
 }
 
 impl WithProgress {
-    pub(super) fn new(inner: Box<dyn Source + Send>, sink: Sink) -> Self {
-        Self {
-            inner,
-            sink,
-            all: Cell::new(0),
-            read: Cell::new(0),
-            said: Cell::new(Instant::now()),
-        }
-    }
-
     fn tell(&self, bytes: usize) {
         let read = self.read.get() + bytes as u64;
         self.read.set(read);

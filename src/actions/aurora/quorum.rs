@@ -1,86 +1,61 @@
 //! `quorum`: counts the votes of all known replicas, and compares them with the replicas that are registered.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
 use super::{
-    earlier_outputs::{add_ends, old_ends, replicas},
-    log_group,
+    earlier_outputs::{Ends, ends, replicas},
+    log_group::{self, Group},
 };
-use crate::{action::Probe, context::Context, kinds::zookeeper::NO_ENSEMBLE};
-use hosts::{Precondition, clean};
+use crate::{kinds::zookeeper::NO_ENSEMBLE, prelude::*};
 use logs::replog::{Status, group_size, verdict::one_line};
-use runbook::{
-    kind::{Change, Format, Spec},
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Counts the voting replicas. A replica that could not be read is unknown.
-///
-/// Outputs:
-/// - `voting`, `unknown`, `replicas`, `quorum`: numbers
-/// - `has_quorum`: `yes`, `no` or `unknown`
-/// - `restart`: what would happen if all schedulers were started now
-/// - `rows`: one line for each replica
-/// - `group`: `whole`, `part`, `strangers`, `unknown` or `not_asked`. It compares the replicas registered in ZooKeeper
-///   with the expected number, 2 × quorum - 1
-/// - `registered`: the addresses of these replicas
-/// - `last_position`, `all_read`, `unread`, `new_begin`: as for `verdict`
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Quorum {
-    /// The register with each host's `replica` outputs.
-    pub replicas: String,
-    /// The quorum size.
-    pub quorum: Text,
-    /// The ZooKeeper servers, `host:port,host:port`. Without it, or with `none`, ZooKeeper is not asked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub connect: Option<Text>,
-    /// The path in `-native_log_zk_group_path`. It has no chroot.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub log_group: Option<Text>,
+fields! {
+    /// Counts the voting replicas. A replica that could not be read is unknown.
+    ///
+    /// Outputs:
+    /// - `voting`, `unknown`, `replicas`, `quorum`: numbers
+    /// - `has_quorum`: `yes`, `no` or `unknown`
+    /// - `restart`: what would happen if all schedulers were started now
+    /// - `rows`: one line for each replica
+    /// - `group`: `whole`, `part`, `strangers`, `unknown` or `not_asked`. It compares the replicas registered in ZooKeeper
+    ///   with the expected number, 2 × quorum - 1
+    /// - `registered`: the addresses of these replicas
+    /// - `last_position`, `all_read`, `unread`, `new_begin`: as for `verdict`
+    pub struct Quorum {
+        /// The register with each host's `replica` outputs.
+        pub replicas: String,
+        /// The quorum size.
+        pub quorum: Text,
+        /// The ZooKeeper servers, `host:port,host:port`. Without it, or with `none`, ZooKeeper is not asked.
+        pub connect: Option<Text> = default,
+        /// The path in `-native_log_zk_group_path`. It has no chroot.
+        pub log_group: Option<Text> = default,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        voting: usize,
+        unknown: usize,
+        replicas: usize,
+        quorum: usize,
+        has_quorum: &'static str,
+        restart: &'static str,
+        rows: Vec<String>,
+        page: Vec<String>,
+        group: Group,
+        ends: Ends,
+    }
 }
 
 impl Spec for Quorum {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.quorum));
-        self.connect
-            .iter_mut()
-            .chain(&mut self.log_group)
-            .for_each(|text| give(Slot::Plain(text)));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[
-            "voting",
-            "unknown",
-            "replicas",
-            "quorum",
-            "has_quorum",
-            "restart",
-            "rows",
-            "group",
-            "registered",
-            "last_position",
-            "all_read",
-            "unread",
-            "new_begin",
-            "page",
-        ])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.quorum, Format::Quorum(None));
-        if let Some(connect) = &self.connect {
-            give(connect, Format::ZooKeeper(self.log_group.as_ref()));
-        }
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        let zookeeper = Format::ZooKeeper(self.log_group.as_ref());
+        let mut formats = vec![(&self.quorum, Format::Quorum(None))];
+        formats.extend(self.connect.iter().map(|connect| (connect, zookeeper)));
+        formats
     }
 
     fn describe(&self) -> String {
@@ -103,7 +78,7 @@ impl Spec for Quorum {
 
 #[async_trait]
 impl Probe for Quorum {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let quorum: usize = super::verdict::parse_quorum(&self.quorum)?;
         let (replicas, _) = replicas(context, &self.replicas).await?;
         let found = replicas
@@ -138,56 +113,51 @@ impl Probe for Quorum {
                     .summary
                     .as_ref()
                     .map_or_else(|| "could not be read".to_owned(), one_line);
-                let live = if replica.live { " (live)" } else { "" };
+                let live = text_if(replica.live, " (live)");
                 clean::line(format!("{}{live}: {said}", replica.host))
             })
             .collect();
-        let (all, but_for) = (
-            replicas.len() + context.left_out().count(),
-            context.but_for(),
-        );
+        let (all, but_for) = (replicas.len() + context.left_out().len(), context.but_for());
         let belong = group_size(quorum);
-        let size = if belong == all {
-            String::new()
-        } else {
-            format!("; a quorum of {quorum} means {belong} replicas")
-        };
+        let size = text_if(
+            belong != all,
+            format!("; a quorum of {quorum} means {belong} replicas"),
+        );
         let words = format!(
             "{voting} of {} vote, {unknown} unknown, {quorum} are needed{size}{but_for}",
             replicas.len()
         );
-        let (group, members) = match (&self.connect, &self.log_group) {
+        let (registered, group) = match (&self.connect, &self.log_group) {
             (Some(connect), Some(path)) if connect.as_str().trim() != NO_ENSEMBLE => {
-                log_group::beside(context, connect.as_str(), path.as_str(), belong).await
+                let (words, group) =
+                    log_group::beside(context, connect.as_str(), path.as_str(), belong).await;
+                (Some(words), group)
             }
             _ => (
-                String::new(),
-                json!({ "group": "not_asked", "registered": Value::Null }),
+                None,
+                Group {
+                    group: "not_asked",
+                    registered: Value::Null,
+                },
             ),
         };
+        let words = words + &phrase("; ", &registered, "");
         let mut details = vec![restart.to_owned()];
-        details.extend((!group.is_empty()).then(|| group.clone()));
-        details.extend(rows.iter().cloned());
-        let mut outputs = json!({
-            "voting": voting, "unknown": unknown, "replicas": replicas.len(), "quorum": quorum,
-            "has_quorum": has, "restart": restart, "rows": rows,
-            "page": details,
-        });
-        if let (Value::Object(outputs), Value::Object(members)) = (&mut outputs, members) {
-            outputs.extend(members);
-        }
-        add_ends(&mut outputs, &old_ends(context, &self.replicas)?);
-        let words = if group.is_empty() {
-            words
-        } else {
-            format!("{words}; {group}")
+        details.extend(registered.into_iter().chain(rows.clone()));
+        let outputs = Outputs {
+            voting,
+            unknown,
+            replicas: replicas.len(),
+            quorum,
+            has_quorum: has,
+            restart,
+            rows,
+            page: details.clone(),
+            group,
+            ends: ends(context, &self.replicas)?,
         };
         Ok(Report::holds(words)
             .with_details(details)
-            .with_outputs(outputs))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            .with_outputs(outputs.into()))
     }
 }

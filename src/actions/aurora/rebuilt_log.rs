@@ -3,102 +3,65 @@
 //! Each host returns the readable entries of its replica; `replog` merges them. The result is saved as
 //! evidence, so that every host gets the same bytes. Nothing on a host is changed.
 
-use std::collections::BTreeMap;
-
-use async_trait::async_trait;
 use futures_util::future::join_all;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::{
-    earlier_outputs::path_of, impact::live, log_begin::last_written, progress::WithProgress,
-    unknown_tasks,
+    backups::known, earlier_outputs::path_of, impact::live, log_begin::last_written,
+    progress::read_replica, unknown_tasks,
 };
 use crate::{
-    action::Probe,
-    context::{Context, Programs},
+    declare::registers,
+    prelude::*,
     remote_look::{self, FileProbe, FileReport},
 };
-use aurora::{
-    impact::{BackupSide, Master, assess},
-    mesos::state::MasterState,
-};
-use hosts::{Precondition, clean};
+use aurora::impact::{BackupSide, Master, assess};
 use logs::replog::{
     Begin, Files, HeldTasks, Inspection, Part, RebuildReport, Rebuilt, describe, files_around,
     positions, readable_files, recover, verdict::one_line,
 };
-use runbook::{
-    checker::Checker,
-    kind::{Change, Spec},
-    model::{HostName, Register},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
 use text::digest::sha256_hex;
 
-/// Builds one log from everything that can still be read in the replicas, damaged ones included. It stays in the
-/// session's directory until `initialize_log` writes it to the hosts. It changes nothing on a host.
-///
-/// Outputs:
-/// - `fit`: `yes` if a scheduler can start with it, otherwise `no`; `why` has the reason
-/// - `log`: the file
-/// - `begin`: its first position, or `none` if it keeps the positions of the old log
-/// - `from`: the hosts that contributed entries
-/// - `loses`: what no replica has
-/// - `newer`: `yes` if an excluded host may have newer entries
-/// - `replicas`: a table with `host`, `holds` and `gives`
-/// - `starts`: the number of tasks in the log that do not run. They are started again
-/// - `kills`, `kills_text`, `spares`, `killed_jobs`, `owners_text`: as for `unknown_tasks`
-/// - `costs`: the same, with everything else to know before choosing this log
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RebuiltLog {
-    /// The register with each host's `replica` outputs, read while the schedulers were stopped.
-    pub replicas: String,
-    /// The host whose log counts if two replicas have different ones.
-    pub around: Text,
-    /// The first position of the new log, from `log_begin`; `none` keeps the positions of the old log.
-    pub begin: Text,
-    /// Base URL of the Mesos master.
-    pub master: Text,
-    /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub logs: Option<String>,
+fields! {
+    /// Builds one log from everything that can still be read in the replicas, damaged ones included. It stays in the
+    /// session's directory until `initialize_log` writes it to the hosts. It changes nothing on a host.
+    ///
+    /// Outputs:
+    /// - `fit`: `yes` if a scheduler can start with it, otherwise `no`; `why` has the reason
+    /// - `log`: the file
+    /// - `begin`: its first position, or `none` if it keeps the positions of the old log
+    /// - `from`: the hosts that contributed entries
+    /// - `loses`: what no replica has
+    /// - `newer`: `yes` if an excluded host may have newer entries
+    /// - `replicas`: a table with `host`, `holds` and `gives`
+    /// - `starts`: the number of tasks in the log that do not run. They are started again
+    /// - `kills`, `kills_text`, `spares`, `killed_jobs`, `owners_text`: as for `unknown_tasks`
+    /// - `costs`: the same, with everything else to know before choosing this log
+    pub struct RebuiltLog {
+        /// The register with each host's `replica` outputs, read while the schedulers were stopped.
+        pub replicas: String,
+        /// The host whose log counts if two replicas have different ones.
+        pub around: Text,
+        /// The first position of the new log, from `log_begin`; `none` keeps the positions of the old log.
+        pub begin: Text,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+        /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
+        pub logs: Option<String> = default,
+    }
 }
 
 impl Spec for RebuiltLog {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.around));
-        give(Slot::Plain(&mut self.begin));
-        give(Slot::Plain(&mut self.master));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[
-            "fit",
-            "why",
-            "log",
-            "begin",
-            "from",
-            "loses",
-            "newer",
-            "replicas",
-            "starts",
-            "kills",
-            "kills_text",
-            "costs",
-            "spares",
-            "killed_jobs",
-            "owners_text",
-            "page",
-        ])
+    fn outputs(&self) -> Option<Vec<String>> {
+        // The order of the members depends on the result, so no struct can describe them.
+        let own = [
+            "fit", "why", "log", "begin", "from", "loses", "newer", "replicas", "starts", "page",
+        ];
+        Some(
+            own.iter()
+                .chain(&unknown_tasks::OUTPUTS)
+                .map(ToString::to_string)
+                .collect(),
+        )
     }
 
     fn describe(&self) -> String {
@@ -109,10 +72,7 @@ impl Spec for RebuiltLog {
     }
 
     fn registers(&self) -> Vec<&str> {
-        std::iter::once(&self.replicas)
-            .chain(&self.logs)
-            .map(String::as_str)
-            .collect()
+        registers(&self.replicas, &[&self.logs])
     }
 
     fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -127,18 +87,20 @@ const IN_PLACE: &str = "none";
 
 #[async_trait]
 impl Probe for RebuiltLog {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let begin = begin(self.begin.as_str())?;
-        let known = context.known.get(&Register::from(self.replicas.as_str()));
-        let hosts: Vec<&HostName> = known.into_iter().flat_map(BTreeMap::keys).collect();
-        let hosts = hosts
-            .into_iter()
-            .filter(|host| context.left_out().all(|(out, _)| out != *host));
-        let read = join_all(hosts.map(|host| readable(context, &self.replicas, host))).await;
+        let hosts = context.results(&self.replicas).map(|(host, _)| host);
+        let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_left_out(host)).collect();
+        let read = join_all(
+            hosts
+                .iter()
+                .map(|host| readable(context, &self.replicas, host)),
+        )
+        .await;
         let (mut sources, mut notes) = (Vec::new(), Vec::new());
-        for (host, found) in read {
+        for (host, found) in hosts.into_iter().zip(read) {
             match found {
-                Ok(files) => sources.extend(files.map(|files| (host, files))),
+                Ok(files) => sources.extend(files.map(|files| (host.clone(), files))),
                 Err(why) => notes.push(format!("{host} could not be read: {why}")),
             }
         }
@@ -149,11 +111,7 @@ impl Probe for RebuiltLog {
                 Ok(built) => built,
                 Err(why) => return Ok(unfit(&why, notes)),
             };
-        let written = self
-            .logs
-            .as_deref()
-            .map(|logs| last_written(context.known, logs))
-            .unwrap_or_default();
+        let written = last_written(context, self.logs.as_deref());
         let lost = Lost::of(&built.report, written.values().copied().max(), context);
         let mut outputs = impact(context, self.master.as_str(), &found).await;
         let mut details = vec![
@@ -166,11 +124,7 @@ impl Probe for RebuiltLog {
             } else {
                 describe(&one.gives)
             };
-            let why = one
-                .refused
-                .as_ref()
-                .map(|why| format!("; NOT USED: {why}"))
-                .unwrap_or_default();
+            let why = phrase("; NOT USED: ", &one.refused, "");
             clean::line(format!(
                 "{}: has {} positions, provided {gives}{why}",
                 one.name, one.count
@@ -196,10 +150,6 @@ impl Probe for RebuiltLog {
             .with_details(details)
             .with_outputs(outputs))
     }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
-    }
 }
 
 /// Returns the position at which the new log begins; none if it keeps the old positions.
@@ -211,9 +161,7 @@ fn begin(text: &str) -> Result<Option<Begin>, String> {
     let position = text
         .parse()
         .map_err(|_| format!("{text:?} is neither a position nor `{IN_PLACE}`"))?;
-    Begin::at(position)
-        .map(Some)
-        .map_err(|error| error.to_string())
+    Begin::at(position).map(Some).map_err(error_text)
 }
 
 fn built(
@@ -229,7 +177,7 @@ fn built(
         })
         .collect();
     let base = Some(around).filter(|around| parts.iter().any(|part| part.name == *around));
-    recover(&parts, base, begin).map_err(|error| error.to_string())
+    recover(&parts, base, begin).map_err(error_text)
 }
 
 /// Returns the readable entries of a host's replica; none if it is empty.
@@ -237,20 +185,12 @@ async fn readable(
     context: &Context<'_>,
     replicas: &str,
     name: &HostName,
-) -> (HostName, Result<Option<Files>, String>) {
-    let (Some(host), Some(path)) = (
-        context.world.hosts.get(name),
-        path_of(context.known, replicas, name.as_str()),
-    ) else {
-        return (name.clone(), Err("its log is unknown".to_owned()));
-    };
-    let there = Context {
-        name,
-        host,
-        programs: Programs::default(),
-        tag: None,
-        ..*context
-    };
+) -> Result<Option<Files>, String> {
+    let host = context.world.hosts.get(name);
+    let (host, path) = host
+        .zip(path_of(context, replicas, name.as_str()))
+        .ok_or("its log is unknown")?;
+    let there = context.on(name, host);
     let found = remote_look::read(
         &there,
         FileProbe::Readable {
@@ -258,26 +198,22 @@ async fn readable(
         },
     )
     .await;
-    let log =
-        match checked(found) {
-            Ok(log) => Ok(log),
-            // The answer was too long for the program on the host, so the files are read over ssh.
-            Err(Missing::Cut) => readable_here(&there, path)
-                .await
-                .and_then(|found| match checked(found) {
-                    Ok(log) => Ok(log),
-                    Err(Missing::Cut) => Err("not everything was transferred".to_owned()),
-                    Err(Missing::Unread(why)) => Err(why),
-                }),
-            Err(Missing::Unread(why)) => Err(why),
-        };
-    let files = log.map(|log| {
-        let files = files_around(log?)
-            .into_iter()
-            .map(|(name, bytes)| (name.to_owned(), bytes));
-        Some(Files::new(path, files.collect()))
-    });
-    (name.clone(), files)
+    let log = match checked(found) {
+        // The answer was too long for the program on the host, so the files are read over ssh.
+        Err(Missing::Cut) => checked(readable_here(&there, path).await?),
+        log => log,
+    };
+    match log {
+        Ok(None) => Ok(None),
+        Ok(Some(log)) => {
+            let files = files_around(log)
+                .into_iter()
+                .map(|(name, bytes)| (name.to_owned(), bytes));
+            Ok(Some(Files::new(path, files.collect())))
+        }
+        Err(Missing::Cut) => Err("not everything was transferred".to_owned()),
+        Err(Missing::Unread(why)) => Err(why),
+    }
 }
 
 enum Missing {
@@ -298,32 +234,23 @@ fn checked(found: FileReport) -> Result<Option<Vec<u8>>, Missing> {
 
 /// Reads the replica on the host of the context.
 pub(crate) async fn readable_here(context: &Context<'_>, path: &str) -> Result<FileReport, String> {
-    let source = WithProgress::new(context.host.log_source(path), context.sink.clone());
     let name = path.to_owned();
-    let read = tokio::task::spawn_blocking(move || {
-        readable_files(&Part {
-            name,
-            source: &source,
-        })
+    let files = read_replica(context, path, |source| {
+        readable_files(&Part { name, source })
     })
-    .await;
-    let read = read.map_err(|error| format!("could not read {path}: {error}"))?;
-    let log = read
-        .map_err(|error| error.to_string())?
-        .and_then(|files| files.into_iter().next());
-    let Some((_, log)) = log else {
-        let report = Report::holds("no entry").with_outputs(json!({ "sha256": "none" }));
-        return Ok(FileReport {
-            report,
-            values: None,
-        });
+    .await?;
+    let values = files
+        .map_err(error_text)?
+        .into_iter()
+        .flatten()
+        .next()
+        .map(|(_, log)| log);
+    let (seen, sha256) = match &values {
+        Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
+        None => ("no entry".to_owned(), "none".to_owned()),
     };
-    let report = Report::holds(format!("{} bytes", log.len()))
-        .with_outputs(json!({ "sha256": sha256_hex(&log) }));
-    Ok(FileReport {
-        report,
-        values: Some(log),
-    })
+    let report = Report::holds(seen).with_outputs(json!({ "sha256": sha256 }));
+    Ok(FileReport { report, values })
 }
 
 /// The entries that are missing in the new log.
@@ -349,14 +276,12 @@ impl Lost {
                 report.end
             ));
         }
-        let loses = if lost.is_empty() {
-            "nothing, as far as is known".to_owned()
-        } else {
-            lost.join(", and ")
-        };
+        let loses = lost
+            .iter()
+            .joined_or(", and ", "nothing, as far as is known");
         Self {
             loses,
-            out: context.left_out().map(|(host, _)| host.0.clone()).collect(),
+            out: context.left_out(),
         }
     }
 
@@ -385,32 +310,21 @@ async fn impact(context: &Context<'_>, master: &str, found: &Inspection) -> Valu
         &live,
     ))
     .outputs;
-    let state = if let Master::Answered(state) = &live.master {
-        Some(state)
-    } else {
-        None
-    };
-    let starts = state.and_then(|state| starts(state, framework.as_deref()?, tasks));
-    if let Some(outputs) = outputs.as_object_mut() {
-        outputs.insert(
-            "starts".to_owned(),
-            starts.map_or_else(|| json!("unknown"), |starts| json!(starts)),
-        );
-    }
+    add_member(
+        &mut outputs,
+        "starts",
+        known(starts(&live.master, framework.as_deref(), tasks)),
+    );
     outputs
 }
 
 /// Returns the number of tasks in the log that are no longer running.
-fn starts(state: &MasterState, framework: &str, tasks: &HeldTasks) -> Option<u64> {
-    Some(
-        tasks.beside(
-            state
-                .framework(framework)?
-                .tasks
-                .alive()
-                .map(|task| task.id),
-        ),
-    )
+fn starts(master: &Master, framework: Option<&str>, tasks: &HeldTasks) -> Option<u64> {
+    let Master::Answered(state) = master else {
+        return None;
+    };
+    let running = state.framework(framework?)?.tasks.alive();
+    Some(tasks.beside(running.map(|task| task.id)))
 }
 
 fn add(outputs: &mut Value, report: &RebuildReport, lost: &Lost, log: Value, details: &[String]) {
@@ -434,8 +348,8 @@ fn add(outputs: &mut Value, report: &RebuildReport, lost: &Lost, log: Value, det
         .begins_at
         .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
     let all = json!({
-        "fit": "yes", "log": log, "begin": begin, "from": givers.collect::<Vec<_>>().join(" and "), "loses": lost.loses,
-        "newer": if lost.out.is_empty() { "no" } else { "yes" }, "replicas": rows.collect::<Vec<_>>(), "page": details,
+        "fit": "yes", "log": log, "begin": begin, "from": givers.joined(" and "), "loses": lost.loses,
+        "newer": yes_no(!lost.out.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
     });
     outputs.extend(all.as_object().cloned().unwrap_or_default());
     let starts = outputs

@@ -6,27 +6,21 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
-use super::progress::WithProgress;
+use super::progress::read_replica;
 use crate::{
-    action::Probe,
-    context::Context,
+    context::worse,
+    prelude::*,
     remote_look::{self, FileProbe, FileReport},
 };
-use hosts::{FileKind, Host, Precondition, is_beside};
+use hosts::{FileKind, Host, is_beside};
 use logs::replog::{
     Severity, Status, Summary, inspect,
     verdict::{self, Values},
 };
-use runbook::{
-    kind::{Change, Format, Spec},
-    text::{Slot, Text},
-};
-use session::{Finding, Report};
+use runbook::kind::Field;
 use text::digest::Sha256;
 
 /// A replica's status in its own log.
@@ -43,39 +37,47 @@ pub enum ReplicaStatus {
     Voting,
 }
 
-/// Reads one replica of the log without changing it. Outputs `path`, `judgement`, `status`, `begin`, `end`, `holes`,
-/// `findings`, `state` (identifies the files as they were read), `start_loses` (`yes` if a scheduler's start would
-/// delete readable data), and the values for `verdict` and `quorum`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Replica {
-    /// The directory.
-    pub path: Text,
-    /// The status that it must have.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<ReplicaStatus>,
-    /// True if the log must be empty.
-    #[serde(default)]
-    pub blank: bool,
-    /// The first position that it must have, from `log_begin`; `none` for the start.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub begins: Option<Text>,
-    /// True if no process may have it open.
-    #[serde(default)]
-    pub unlocked: bool,
-    /// True if it must have no damage.
-    #[serde(default)]
-    pub sound: bool,
-    /// The time (in milliseconds since 1970 UTC) that the newest complete snapshot in the log must have. It proves
-    /// which backup was committed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub snapshot: Option<Text>,
-    /// The user that must own every file.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub owner: Option<Text>,
-    /// The `state` of an earlier check. The files must be the same, with the same sizes and times.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unchanged: Option<Text>,
+impl Field for ReplicaStatus {}
+
+impl From<ReplicaStatus> for Status {
+    fn from(status: ReplicaStatus) -> Self {
+        match status {
+            ReplicaStatus::Empty => Self::Empty,
+            ReplicaStatus::Starting => Self::Starting,
+            ReplicaStatus::Recovering => Self::Recovering,
+            ReplicaStatus::Voting => Self::Voting,
+        }
+    }
+}
+
+fields! {
+    /// Reads one replica of the log without changing it. Outputs `path`, `judgement`, `status`, `begin`, `end`, `holes`,
+    /// `findings`, `state` (identifies the files as they were read), `start_loses` (`yes` if a scheduler's start would
+    /// delete readable data), and the values for `verdict` and `quorum`.
+    pub struct Replica {
+        /// The directory.
+        pub path: Text,
+        /// The status that it must have.
+        pub status: Option<ReplicaStatus> = default,
+        /// True if the log must be empty.
+        #[serde(default)]
+        pub blank: bool,
+        /// The first position that it must have, from `log_begin`; `none` for the start.
+        pub begins: Option<Text> = default,
+        /// True if no process may have it open.
+        #[serde(default)]
+        pub unlocked: bool,
+        /// True if it must have no damage.
+        #[serde(default)]
+        pub sound: bool,
+        /// The time (in milliseconds since 1970 UTC) that the newest complete snapshot in the log must have. It proves
+        /// which backup was committed.
+        pub snapshot: Option<Text> = default,
+        /// The user that must own every file.
+        pub owner: Option<Text> = default,
+        /// The `state` of an earlier check. The files must be the same, with the same sizes and times.
+        pub unchanged: Option<Text> = default,
+    }
 }
 
 impl Replica {
@@ -96,39 +98,14 @@ impl Replica {
 }
 
 impl Spec for Replica {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.path));
-        self.owner
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.begins
-            .iter_mut()
-            .chain(&mut self.snapshot)
-            .chain(&mut self.unchanged)
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.path, Format::Path);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.path, Format::Path)]
     }
 
     fn describe(&self) -> String {
-        let status = self.status.map(|status| match status {
-            ReplicaStatus::Empty => "status EMPTY".to_owned(),
-            ReplicaStatus::Starting => "status STARTING".to_owned(),
-            ReplicaStatus::Recovering => "status RECOVERING".to_owned(),
-            ReplicaStatus::Voting => "status VOTING".to_owned(),
-        });
         let wanted = [
-            status,
+            self.status
+                .map(|status| format!("status {}", Status::from(status))),
             self.blank.then(|| "no actions".to_owned()),
             self.begins
                 .as_ref()
@@ -144,13 +121,13 @@ impl Spec for Replica {
                 .as_ref()
                 .map(|_| "unchanged since it was judged".to_owned()),
         ];
-        let wanted: Vec<String> = wanted.into_iter().flatten().collect();
-        let wanted = if wanted.is_empty() {
-            String::new()
-        } else {
-            format!(": {}", wanted.join(", "))
-        };
-        format!("read the replica in {}{wanted}", self.path)
+        let wanted = wanted.iter().flatten().joined(", ");
+        let colon = text_if(!wanted.is_empty(), ": ");
+        format!("read the replica in {}{colon}{wanted}", self.path)
+    }
+
+    fn first_fields(&self) -> &'static [&'static str] {
+        &["path", "owner"]
     }
 
     fn unchanged_since(&self) -> Option<&Text> {
@@ -169,12 +146,8 @@ const NAMES_MAX: usize = 100_000;
 
 #[async_trait]
 impl Probe for Replica {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         Ok(remote_look::look(context, FileProbe::Replica(self.clone())).await)
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
@@ -187,7 +160,7 @@ pub(crate) async fn look_here(
     let FileReport { report, values } = compared_here(context, replica).await?;
     Ok(FileReport {
         report,
-        values: values.filter(|_| asks_nothing(replica)),
+        values: values.filter(|_| *replica == Replica::at(replica.path.as_str())),
     })
 }
 
@@ -200,15 +173,12 @@ pub(crate) async fn compared_here(
     let (listing, mut summary, values) = loop {
         // The list is read first, so that later changes of the files are noticed.
         let listing = listing(&*context.host, path).await;
-        let source = WithProgress::new(context.host.log_source(path), context.sink.clone());
-        let read = tokio::task::spawn_blocking(move || {
-            let inspection = inspect(&source);
+        let read = read_replica(context, path, |source| {
+            let inspection = inspect(source);
             let values = Values::of(&inspection).map(|values| values.to_bytes());
             (inspection.summary, values)
         });
-        let (summary, values) = read
-            .await
-            .map_err(|error| format!("could not read {path}: {error}"))?;
+        let (summary, values) = read.await?;
         // A starting replica replaces its files within a short time.
         if !summary.has("directory-changing") || context.time_left() < CHANGING_LEFT_MIN {
             break (listing, summary, values);
@@ -216,39 +186,34 @@ pub(crate) async fn compared_here(
         tokio::time::sleep(CHANGING_PAUSE).await;
     };
     summary.findings.truncate(FINDINGS);
-    let holder = match context.host.lock_holder(&lock_of(path)).await {
-        Ok(holder) => Ok(holder),
-        Err(error) => Err(error.to_string()),
-    };
-    let mut worst = Finding::Holds;
-    let mut lines = Vec::new();
-    for (finding, line) in checks(replica, &summary, &holder, &listing) {
-        worst = match (worst, finding) {
-            (Finding::Fails, _) | (_, Finding::Fails) => Finding::Fails,
-            (Finding::Unknown, _) | (_, Finding::Unknown) => Finding::Unknown,
-            (Finding::Holds, Finding::Holds) => Finding::Holds,
-        };
-        lines.push(line);
-    }
+    let holder = context
+        .host
+        .lock_holder(&lock_of(path))
+        .await
+        .map_err(error_text);
+    let (findings, lines): (Vec<_>, Vec<_>) = checks(replica, &summary, &holder, &listing)
+        .into_iter()
+        .unzip();
     let judgement = verdict::one_line(&summary);
-    let mut words = judgement.clone();
-    if !lines.is_empty() {
-        words = format!("{words} ({})", lines.join("; "));
-    }
+    let words = judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
     let details: Vec<String> = summary.findings.iter().map(detail).collect();
     let mut outputs = outputs(&summary, &judgement, holder.ok().flatten());
-    let state = listing.map(|listing| listing.state).ok();
-    if let Some(members) = outputs.as_object_mut() {
-        let page = if details.is_empty() {
-            vec!["no findings".to_owned()]
+    add_member(
+        &mut outputs,
+        "page",
+        if details.is_empty() {
+            json!(["no findings"])
         } else {
-            details.clone()
-        };
-        members.insert("page".to_owned(), json!(page));
-        members.insert("state".to_owned(), json!(state));
-        members.insert("path".to_owned(), json!(replica.path));
-    }
-    let report = Report::new(worst, words)
+            json!(details)
+        },
+    );
+    add_member(
+        &mut outputs,
+        "state",
+        listing.map(|listing| listing.state).ok().into(),
+    );
+    add_member(&mut outputs, "path", path.into());
+    let report = Report::new(findings.into_iter().fold(Finding::Holds, worse), words)
         .with_details(details)
         .with_outputs(outputs);
     Ok(FileReport { report, values })
@@ -261,23 +226,7 @@ fn detail(found: &logs::replog::Finding) -> String {
         Severity::Warning => "warning",
         Severity::Info => "info",
     };
-    hosts::clean::line(format!("{severity} {}", found.in_words()))
-}
-
-fn asks_nothing(replica: &Replica) -> bool {
-    let Replica {
-        path: _,
-        status,
-        blank,
-        begins,
-        unlocked,
-        sound,
-        snapshot,
-        owner,
-        unchanged,
-    } = replica;
-    let texts = begins.is_none() && snapshot.is_none() && owner.is_none() && unchanged.is_none();
-    status.is_none() && texts && !(*blank || *unlocked || *sound)
+    clean::line(format!("{severity} {}", found.in_words()))
 }
 
 /// Returns which requirements are not met or cannot be checked.
@@ -292,13 +241,7 @@ fn checks(
     if !view.certain {
         found.push((Finding::Unknown, "not everything could be read".to_owned()));
     }
-    if let Some(wanted) = replica.status {
-        let wanted = match wanted {
-            ReplicaStatus::Empty => Status::Empty,
-            ReplicaStatus::Starting => Status::Starting,
-            ReplicaStatus::Recovering => Status::Recovering,
-            ReplicaStatus::Voting => Status::Voting,
-        };
+    if let Some(wanted) = replica.status.map(Status::from) {
         // A replica without a directory creates an empty one.
         let status = if summary.exists {
             view.status
@@ -474,7 +417,6 @@ fn outputs(summary: &Summary, judgement: &str, holder: Option<i32>) -> Value {
     let messages: Vec<&str> = summary
         .findings
         .iter()
-        .take(FINDINGS)
         .map(|found| found.message.as_str())
         .collect();
     json!({
@@ -486,7 +428,7 @@ fn outputs(summary: &Summary, judgement: &str, holder: Option<i32>) -> Value {
         "holes": view.holes,
         "findings": messages,
         "lock_holder": holder,
-        "start_loses": if summary.start_loses() { "yes" } else { "no" },
+        "start_loses": yes_no(summary.start_loses()),
         "snapshot": summary.content.snapshots.last().and_then(|snapshot| snapshot.timestamp_ms),
         "summary": summary,
     })

@@ -10,14 +10,14 @@
 use serde::Deserialize as _;
 
 use crate::{
-    context::{ActionError, Context, Programs, nothing_changed},
     kinds::{Replica, files::ENTRIES_MAX},
     left_behind::Standing,
+    prelude::*,
     remote_look::{self, FileProbe},
 };
 use hosts::{FileKind, Host, above};
 use logs::replog::{NOT_A_LOG, Summary, content::Replay};
-use runbook::model::HostName;
+use runbook::kind::file_name;
 
 /// Tells what is at `to`, from which a log was moved to `from`.
 pub(super) async fn standing(
@@ -25,7 +25,7 @@ pub(super) async fn standing(
     from: &str,
     to: &str,
 ) -> Result<Standing, ActionError> {
-    let found = context.host.stat(to).await.map_err(nothing_changed)?;
+    let found = context.stat(to).await?;
     let mut own = Standing::Own;
     if found.is_some_and(|found| found.kind == FileKind::Directory) {
         let summary = log_in(context, to).await.map_err(|why| {
@@ -61,7 +61,7 @@ async fn on_another_host(
     from: &str,
     to: &str,
 ) -> Result<Option<String>, ActionError> {
-    let name = from.rsplit('/').next().unwrap_or_default();
+    let name = file_name(from);
     let Some((_, session)) = name
         .rsplit_once("-a")
         .and_then(|(name, _)| name.split_once(".aside-"))
@@ -79,14 +79,7 @@ async fn on_another_host(
         if !moved {
             continue;
         }
-        let there = Context {
-            host,
-            name: &name,
-            tag: None,
-            programs: Programs::default(),
-            ..*context
-        };
-        let log = log_in(&there, &path)
+        let log = log_in(&context.on(&name, host), &path)
             .await
             .map_err(|why| unknown_log(&name, why))?;
         if let Some(state) = state_in(&log) {
@@ -131,10 +124,7 @@ fn same_place(context: &Context<'_>, other: &HostName, path: &str) -> String {
 
 /// Returns whether this session moved something away from here and has not moved it back.
 async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, ActionError> {
-    let begins = format!(
-        "{}.aside-{session}-a",
-        path.rsplit('/').next().unwrap_or_default()
-    );
+    let begins = format!("{}.aside-{session}-a", file_name(path));
     for directory in [above(path), path] {
         if host
             .stat(directory)

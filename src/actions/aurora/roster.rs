@@ -7,9 +7,8 @@ use std::{net::IpAddr, time::Duration};
 
 use tokio::{net::lookup_host, time::timeout};
 
-use crate::World;
+use crate::{World, prelude::*};
 use aurora::leader::{Member, Roster, RosterEntry, Znode, ballot_host, leading};
-use runbook::model::HostName;
 
 /// Host variables with names that a scheduler may use.
 const NAMES: [&str; 4] = ["hostname", "address", "ip", "advertised"];
@@ -25,6 +24,11 @@ pub(super) fn text_var(world: &World, host: &HostName, name: &str) -> Option<Str
     world
         .render(host, &world.inventory.host_text(host, name)?.into())
         .ok()
+}
+
+/// Does the same for a variable that the host must have.
+pub(super) fn required_var(world: &World, host: &HostName, name: &str) -> Result<String, String> {
+    text_var(world, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
 }
 
 /// Returns all known names of these hosts.
@@ -107,7 +111,7 @@ pub(super) async fn addresses(name: &str) -> Vec<String> {
     }
     match timeout(RESOLVE_MAX, lookup_host((name, 0))).await {
         Ok(Ok(found)) => found.map(|address| address.ip().to_string()).collect(),
-        Ok(Err(_)) | Err(_) => Vec::new(),
+        _ => Vec::new(),
     }
 }
 

@@ -1,23 +1,16 @@
 //! `serverset`: lists the schedulers that are advertised in ZooKeeper. If a member cannot be read, the result
 //! is unknown.
 
-use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::same_host::is_at;
 use crate::{
-    action::Probe,
-    context::{Context, finding},
     kinds::zookeeper::{ENDPOINT, candidates},
+    prelude::*,
 };
 use aurora::leader::Member;
-use hosts::{Precondition, clean};
-use runbook::{
-    kind::{Change, Format, Spec},
-    text::{Slot, Text},
-};
-use session::Report;
+use runbook::kind::Field;
 
 /// The state that a member of the serverset must have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -31,40 +24,25 @@ pub enum Presence {
     Only,
 }
 
-/// Checks which schedulers are advertised in ZooKeeper.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Serverset {
-    /// The ZooKeeper servers, `host:port,host:port`.
-    pub connect: Text,
-    /// The path of the serverset, with the chroot.
-    pub path: Text,
-    /// The scheduler's `host:port`. Without it, any scheduler.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub member: Option<Text>,
-    /// The state that it must have.
-    pub is: Presence,
+impl Field for Presence {}
+
+fields! {
+    /// Checks which schedulers are advertised in ZooKeeper.
+    pub struct Serverset {
+        /// The ZooKeeper servers, `host:port,host:port`.
+        pub connect: Text,
+        /// The path of the serverset, with the chroot.
+        pub path: Text,
+        /// The scheduler's `host:port`. Without it, any scheduler.
+        pub member: Option<Text> = default,
+        /// The state that it must have.
+        pub is: Presence,
+    }
 }
 
 impl Spec for Serverset {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.connect));
-        give(Slot::Plain(&mut self.path));
-        self.member
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.connect, Format::ZooKeeper(Some(&self.path)));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -92,7 +70,7 @@ fn describe_member(member: &Member) -> String {
 
 #[async_trait]
 impl Probe for Serverset {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let path = self.path.as_str();
         let nodes = candidates(context, self.connect.as_str(), path).await?;
         let missing = nodes.is_none();
@@ -132,10 +110,6 @@ impl Probe for Serverset {
                 names.join(", ")
             ),
         };
-        Ok(Report::new(finding(so), words))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+        Ok(passes_if(so, words))
     }
 }

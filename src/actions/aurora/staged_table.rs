@@ -1,7 +1,7 @@
 //! Converts the staged tasks to a table for the screen: one row per task, with details.
 
+use crate::prelude::*;
 use aurora::{types::ScheduledTask, value::Value as Wire};
-use hosts::clean;
 use text::table::{self, Column, ColumnKind, Table};
 
 /// Shown under every task: what happens if it is deleted.
@@ -29,7 +29,7 @@ pub(super) fn bytes(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
         Column::of("cpus", "CPU", ColumnKind::Number),
         Column::of("ram_mb", "RAM MB", ColumnKind::Number),
     ];
-    let mut table = Table::new("staged tasks", columns).map_err(|error| error.to_string())?;
+    let mut table = Table::new("staged tasks", columns).map_err(error_text)?;
     for task in tasks {
         let [whole, role, environment, name] =
             task.job_key().map_or_else(Default::default, |key| {
@@ -47,19 +47,17 @@ pub(super) fn bytes(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
                 .slave_host
                 .as_deref()
                 .map_or_else(String::new, clean::line),
-            task.last_event_ms()
-                .map(|at| at.to_string())
-                .unwrap_or_default(),
-            cpus.map(|cpus| cpus.to_string()).unwrap_or_default(),
-            ram.map(|ram| ram.to_string()).unwrap_or_default(),
+            phrase("", task.last_event_ms(), ""),
+            phrase("", cpus, ""),
+            phrase("", ram, ""),
         ];
         let key = clean::line(task.id());
         table
             .push(&key, &cells, details(task))
-            .map_err(|error| error.to_string())?;
+            .map_err(error_text)?;
     }
     let mut bytes = Vec::new();
-    table::write(&table, &mut bytes).map_err(|error| error.to_string())?;
+    table::write(&table, &mut bytes).map_err(error_text)?;
     Ok(bytes)
 }
 
@@ -99,17 +97,13 @@ fn details(task: &ScheduledTask) -> Vec<String> {
         lines.push(format!("owner: {owner}"));
     }
     let (cpus, ram, disk) = resources(task);
-    let amount =
-        |amount: Option<String>, unit: &str| amount.map(|amount| format!("{amount} {unit}"));
-    let amounts: Vec<String> = [
-        amount(cpus.map(|cpus| cpus.to_string()), "cores"),
-        amount(ram.map(|ram| ram.to_string()), "MB of memory"),
-        amount(disk.map(|disk| disk.to_string()), "MB of disk"),
-    ]
-    .into_iter()
-    .flatten()
-    .collect();
-    lines.push(format!("resources: {}", amounts.join(", ")));
+    let amounts = [
+        phrase("", cpus, " cores"),
+        phrase("", ram, " MB of memory"),
+        phrase("", disk, " MB of disk"),
+    ];
+    let amounts = amounts.iter().filter(|amount| !amount.is_empty());
+    lines.push(format!("resources: {}", amounts.joined(", ")));
     let constraints = config
         .and_then(|config| config.other.get(CONSTRAINTS)?.as_items())
         .unwrap_or_default();
@@ -130,5 +124,5 @@ fn details(task: &ScheduledTask) -> Vec<String> {
             event.message.as_deref().unwrap_or_default()
         )
     }));
-    lines.into_iter().map(|line| clean::line(&line)).collect()
+    lines.iter().map(clean::line).collect()
 }

@@ -8,59 +8,41 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
-
 use super::{api::client, impact, vars::page_of};
-use crate::{
-    action::Probe,
-    context::{Context, time_text},
-};
-use ::aurora::impact::{LiveSide, Master};
+use crate::prelude::*;
 use aurora::{
     flags::{Flags, TimeAmount},
+    impact::{LiveSide, Master},
     mesos::state::Standing,
 };
-use hosts::Precondition;
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Spec, Told},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Calculates the time of the first implicit reconciliation, at which Aurora kills the tasks that it does not know. It
-/// uses the time of the registration and the scheduler's flags. Outputs `at_ms`, `at` and `after` (the delay in words).
-/// Each can be `unknown`, as in Aurora up to 0.8, which has no reconciliation.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Sweep {
-    /// Base URL of the leading scheduler.
-    pub url: Text,
-    /// Base URL of the Mesos master.
-    pub master: Text,
+fields! {
+    /// Calculates the time of the first implicit reconciliation, at which Aurora kills the tasks that it does not know. It
+    /// uses the time of the registration and the scheduler's flags. Outputs `at_ms`, `at` and `after` (the delay in words).
+    /// Each can be `unknown`, as in Aurora up to 0.8, which has no reconciliation.
+    pub struct Sweep {
+        /// Base URL of the leading scheduler.
+        pub url: Text,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        at_ms: Value,
+        at: String,
+        after: String,
+    }
 }
 
 impl Spec for Sweep {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.url));
-        give(Slot::Plain(&mut self.master));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&["at_ms", "at", "after"])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.url, Format::Url);
-        give(&self.master, Format::MasterUrls);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.url, Format::Url), (&self.master, Format::MasterUrls)]
     }
 
     fn describe(&self) -> String {
@@ -92,8 +74,8 @@ const SPEED: &str = "speed";
 
 #[async_trait]
 impl Probe for Sweep {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let client = client(context, self.url.as_str())?;
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let client = client(context, &self.url)?;
         let vars = client.vars().await?;
         let Some(flags) = vars.flags() else {
             return Ok(unknown(
@@ -127,21 +109,27 @@ impl Probe for Sweep {
             "the scheduler kills unknown tasks {} after it registered, at {at}",
             time_text(real)
         );
-        Ok(Report::holds(words)
-            .with_outputs(json!({ "at_ms": at_ms, "at": at, "after": time_text(real) })))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+        Ok(Report::holds(words).with_outputs(
+            Outputs {
+                at_ms: at_ms.into(),
+                at,
+                after: time_text(real),
+            }
+            .into(),
+        ))
     }
 }
 
 fn unknown(why: &str) -> Report {
-    let outputs = json!({ "at_ms": "unknown", "at": "unknown", "after": "unknown" });
+    let outputs = Outputs {
+        at_ms: "unknown".into(),
+        at: "unknown".into(),
+        after: "unknown".into(),
+    };
     Report::holds(format!(
         "it is unknown when the scheduler kills unknown tasks: {why}"
     ))
-    .with_outputs(outputs)
+    .with_outputs(outputs.into())
 }
 
 /// Returns the time of a flag, of which the scheduler only uses whole minutes.

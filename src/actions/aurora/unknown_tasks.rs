@@ -3,70 +3,50 @@
 //! A host whose replica votes says which tasks the log contains, and the Mesos master says which run. If one of
 //! them does not answer, the number of kills is reported as unknown.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
 use super::{
     earlier_outputs::{path_of, summary_of},
     impact::{gone, killed_jobs, live, owners_in_words, to_tell},
-    progress::WithProgress,
+    progress::read_replica,
 };
 use crate::{
-    action::Probe,
-    context::{Context, Programs},
+    prelude::*,
     remote_look::{self, FileProbe, FileReport},
 };
 use aurora::impact::{BackupSide, FrameworkFate, Impact, Verdict, assess};
-use hosts::{Precondition, clean};
 use logs::replog::{HeldTasks, Status, inspect};
-use runbook::{
-    checker::Checker,
-    kind::{Change, Spec},
-    model::Register,
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Finds running tasks that the log does not have. If the schedulers start with this log, Aurora kills these tasks at
-/// its first implicit reconciliation. It uses the voting replica with the highest position, as it is now.
-///
-/// Outputs:
-/// - `kills`: the number of these tasks, or `unknown`
-/// - `kills_text`: the same in words, with the tasks that are killed later
-/// - `costs`: the same text, but only if tasks are killed or the number is unknown
-/// - `spares`: the same text, but only if no task is killed
-/// - `killed_jobs`: the jobs, with `first` and `later`
-/// - `owners_text`: whom to tell
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct UnknownTasks {
-    /// The register with each host's `replica` outputs.
-    pub replicas: String,
-    /// Base URL of the Mesos master.
-    pub master: Text,
+fields! {
+    /// Finds running tasks that the log does not have. If the schedulers start with this log, Aurora kills these tasks at
+    /// its first implicit reconciliation. It uses the voting replica with the highest position, as it is now.
+    ///
+    /// Outputs:
+    /// - `kills`: the number of these tasks, or `unknown`
+    /// - `kills_text`: the same in words, with the tasks that are killed later
+    /// - `costs`: the same text, but only if tasks are killed or the number is unknown
+    /// - `spares`: the same text, but only if no task is killed
+    /// - `killed_jobs`: the jobs, with `first` and `later`
+    /// - `owners_text`: whom to tell
+    pub struct UnknownTasks {
+        /// The register with each host's `replica` outputs.
+        pub replicas: String,
+        /// Base URL of the Mesos master.
+        pub master: Text,
+    }
 }
 
+/// The names of the outputs. Their order depends on the result, so no struct can describe them.
+pub(super) const OUTPUTS: [&str; 6] = [
+    "kills",
+    "kills_text",
+    "costs",
+    "spares",
+    "killed_jobs",
+    "owners_text",
+];
+
 impl Spec for UnknownTasks {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.master));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[
-            "kills",
-            "kills_text",
-            "costs",
-            "spares",
-            "killed_jobs",
-            "owners_text",
-        ])
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(OUTPUTS.map(str::to_owned).into())
     }
 
     fn describe(&self) -> String {
@@ -87,7 +67,7 @@ impl Spec for UnknownTasks {
 
 #[async_trait]
 impl Probe for UnknownTasks {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let (framework, held) = match held(context, &self.replicas).await {
             Ok(held) => held,
             Err(why) => return Ok(unknown(&why)),
@@ -99,10 +79,6 @@ impl Probe for UnknownTasks {
         );
         Ok(report(&impact))
     }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
-    }
 }
 
 /// Returns the framework id and the tasks of the log, from the readable voting replica with the highest
@@ -111,11 +87,10 @@ async fn held(
     context: &Context<'_>,
     replicas: &str,
 ) -> Result<(Option<String>, HeldTasks), String> {
-    let known = context.known.get(&Register::from(replicas));
     let mut voting = Vec::new();
-    for host in known.into_iter().flat_map(|hosts| hosts.keys()) {
+    for (host, _) in context.results(replicas) {
         let view = summary_of(context, replicas, host)?.map(|summary| summary.mesos_view);
-        if let (Some(view), Some(path)) = (view, path_of(context.known, replicas, host.as_str())) {
+        if let (Some(view), Some(path)) = (view, path_of(context, replicas, host.as_str())) {
             voting.extend((view.status == Some(Status::Voting)).then_some((view.end, host, path)));
         }
     }
@@ -125,15 +100,8 @@ async fn held(
         let Some(host) = context.world.hosts.get(name) else {
             continue;
         };
-        let there = Context {
-            name,
-            host,
-            programs: Programs::default(),
-            tag: None,
-            ..*context
-        };
         let found = remote_look::read(
-            &there,
+            &context.on(name, host),
             FileProbe::HeldTasks {
                 path: path.to_owned(),
             },
@@ -154,9 +122,7 @@ async fn held(
 
 /// Reads the log on the host of the context.
 pub(crate) async fn held_here(context: &Context<'_>, path: &str) -> Result<FileReport, String> {
-    let source = WithProgress::new(context.host.log_source(path), context.sink.clone());
-    let read = tokio::task::spawn_blocking(move || inspect(&source)).await;
-    let read = read.map_err(|error| format!("could not read {path}: {error}"))?;
+    let read = read_replica(context, path, inspect).await?;
     if !(read.mesos_view.certain && read.content.held.complete) {
         return Err(format!("{path} could not be read completely"));
     }
@@ -207,17 +173,13 @@ fn adopted(impact: &Impact) -> Report {
         );
     }
     let (told, words) = (to_tell(impact), impact.kills_in_words());
-    let spares = if told.is_empty() {
-        format!("{words}.")
-    } else {
-        String::new()
-    };
+    let spares = text_if(told.is_empty(), format!("{words}."));
     let mut outputs = json!({
         "kills": impact.kills(), "kills_text": words, "spares": spares,
         "killed_jobs": killed_jobs(&told, &gone(impact)), "owners_text": owners_in_words(&told),
     });
-    if let Some(outputs) = outputs.as_object_mut().filter(|_| !told.is_empty()) {
-        outputs.insert("costs".to_owned(), json!(words));
+    if !told.is_empty() {
+        add_member(&mut outputs, "costs", json!(words));
     }
     Report::holds(words).with_outputs(outputs)
 }

@@ -4,21 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
-
 use super::api::client;
-use crate::{action::Probe, client::ClientError, context::Context};
-use hosts::Precondition;
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Spec},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::{Finding, Report};
+use crate::{client::ClientError, context::worse, prelude::*};
 
 /// Returns the base URL of a scheduler's pages. `url` may also be the URL of its API, which is a path below them.
 pub(super) fn page_of(url: &Text) -> &str {
@@ -26,44 +13,23 @@ pub(super) fn page_of(url: &Text) -> &str {
     url.strip_suffix("/api").unwrap_or(url)
 }
 
-/// Checks a scheduler's `/vars`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Vars {
-    /// Base URL.
-    pub url: Text,
-    /// Names, and the values that they must have. Separate several allowed values with `|`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub has: BTreeMap<String, Text>,
-    /// At least one of these must have its value.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub any: BTreeMap<String, Text>,
-    /// Counters, and the number that they must have reached.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub at_least: BTreeMap<String, u64>,
+fields! {
+    /// Checks a scheduler's `/vars`.
+    pub struct Vars {
+        /// Base URL.
+        pub url: Text,
+        /// Names, and the values that they must have. Separate several allowed values with `|`.
+        pub has: BTreeMap<String, Text> = default,
+        /// At least one of these must have its value.
+        pub any: BTreeMap<String, Text> = default,
+        /// Counters, and the number that they must have reached.
+        pub at_least: BTreeMap<String, u64> = default,
+    }
 }
 
 impl Spec for Vars {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.url));
-        self.has
-            .values_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.any
-            .values_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.url, Format::Url);
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.url, Format::Url)]
     }
 
     fn describe(&self) -> String {
@@ -95,13 +61,13 @@ fn listed(pairs: &BTreeMap<String, Text>, between: &str) -> String {
     let pairs = pairs
         .iter()
         .map(|(name, value)| format!("{name} = {value}"));
-    pairs.collect::<Vec<_>>().join(between)
+    pairs.joined(between)
 }
 
 #[async_trait]
 impl Probe for Vars {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let client = client(context, self.url.as_str())?;
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let client = client(context, &self.url)?;
         let found = client.vars().await?;
         let value = |name: &str| found.values.get(name).map(ToString::to_string);
         let fits =
@@ -126,11 +92,7 @@ impl Probe for Vars {
                 }
                 None => {
                     lines.insert(0, format!("{name} is missing"));
-                    worst = if worst == Finding::Fails {
-                        worst
-                    } else {
-                        Finding::Unknown
-                    };
+                    worst = worse(worst, Finding::Unknown);
                 }
             }
         }
@@ -145,15 +107,18 @@ impl Probe for Vars {
                 .collect();
             if !shown.iter().any(|(fits, _)| *fits == Some(true)) {
                 let unseen = shown.iter().all(|(fits, _)| fits.is_none());
-                worst = if unseen && worst != Finding::Fails {
-                    Finding::Unknown
-                } else {
-                    Finding::Fails
-                };
+                worst = worse(
+                    worst,
+                    if unseen {
+                        Finding::Unknown
+                    } else {
+                        Finding::Fails
+                    },
+                );
             }
             lines.extend(shown.into_iter().map(|(_, line)| line));
         }
-        let lines: Vec<String> = lines.iter().map(hosts::clean::line).collect();
+        let lines: Vec<String> = lines.iter().map(clean::line).collect();
         let asked = self.has.keys().chain(self.at_least.keys());
         let outputs: Map<String, Value> = asked
             .filter_map(|name| Some((name.clone(), value(name)?.into())))
@@ -162,10 +127,6 @@ impl Probe for Vars {
             .with_details(lines)
             .with_outputs(outputs.into()))
     }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
-    }
 }
 
 /// Returns the command-line flags that a scheduler exports.
@@ -173,7 +134,7 @@ pub(crate) async fn flags_of(
     context: &Context<'_>,
     url: &Text,
 ) -> Result<aurora::flags::Flags, String> {
-    let client = client(context, url.as_str())?;
+    let client = client(context, url)?;
     let found = client.vars().await?;
     found
         .flags()
@@ -186,5 +147,5 @@ pub(super) async fn build_of(
     context: &Context<'_>,
     url: &Text,
 ) -> Result<Option<String>, ClientError> {
-    Ok(client(context, url.as_str())?.vars().await?.build_version())
+    Ok(client(context, url)?.vars().await?.build_version())
 }

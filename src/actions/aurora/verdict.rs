@@ -1,13 +1,9 @@
 //! `verdict`: weighs the replicas of all hosts, with the results of earlier steps.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde::Deserialize as _;
 
-use super::earlier_outputs::{add_ends, logs_of, old_ends, path_of, replicas, with_watched};
-use crate::{action::Probe, context::Context};
-use hosts::{Precondition, clean};
+use super::earlier_outputs::{Ends, ends, logs_of, path_of, replicas, with_watched};
+use crate::{declare::registers, prelude::*};
 use logs::{
     logscan::{leadership, messages},
     replog::{
@@ -15,118 +11,98 @@ use logs::{
         verdict::{self, Answer, AnswerCheck, Answers, Decision, Evidence, Question},
     },
 };
-use runbook::{
-    kind::{Change, Format, Spec},
-    model::Register,
-    text::{Slot, Text},
-};
-use session::{Known, Report};
 
-/// Judges the replicated log from the results of earlier steps.
-///
-/// Outputs:
-/// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
-/// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
-/// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
-/// - `way`, `way_back`: `restore` or `recover the log`, and what that does
-/// - `copy_loses`: what is lost if the last good copy is written to the others
-/// - `if_left`: what happens to the cluster if nothing is done
-/// - `host`, `path`: the replica that the decision is about, and its log
-/// - `initialize`: `yes` or `no`
-/// - `replicas`: a table with `host`, `log`, `holds` and `fit`
-/// - `flapping`, `messages`, `damaged`: the evidence's answer to each question, `yes`, `no` or `unsure`; `seen` has
-///   them in words
-/// - `contradicted`, `challenge`: `yes` if one of your answers contradicts the evidence, and which one
-/// - `contrary`: `none`, `one` or `several` voting replicas next to a good quorum have another state that could replace
-///   it. `host` is the first of them
-/// - `unnamed`: how many replicas of the quorum are missing from the inventory, or `none`
-/// - `missing`: what could not be read
-/// - `copy_first`: hosts whose log must be backed up first
-/// - `verdict`: everything, each reason with its evidence
-/// - `last_position`, `new_begin`: the highest position that was read, and the `begin` of a new log for
-///   `initialize_log`
-/// - `all_read`, `unread`: `yes` or `no`, and the hosts whose last position is unknown
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Verdict {
-    /// The register with each host's `replica` outputs.
-    pub replicas: String,
-    /// The register with each host's `log_lines` outputs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub logs: Option<String>,
-    /// The register with the outputs of `leadership`, if the leader was watched.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub watched: Option<String>,
-    /// The register with the outputs of `master`. An empty log does not count as good while tasks are running.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub running: Option<String>,
-    /// The register of an earlier `verdict` that found a log to recover. Its missing entries are known to be lost, and
-    /// do not count against the copies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub brought_back: Option<String>,
-    /// The quorum size.
-    pub quorum: Text,
-    /// The engineer's own answer: does the leader keep changing?
-    pub flapping: Text,
-    /// The engineer's own answer: are there unusual replica messages?
-    pub messages: Text,
-    /// The engineer's own answer: is a log missing or corrupt?
-    pub damaged: Text,
-    /// True if the schedulers must be stopped. The check fails if a process had a log open while it was read, because
-    /// positions that less than a quorum has cannot be judged then.
-    #[serde(default)]
-    pub stopped: bool,
+fields! {
+    /// Judges the replicated log from the results of earlier steps.
+    ///
+    /// Outputs:
+    /// - `decision`: `healthy`, `reinitialize`, `survivor`, `one_replica`, `not_the_log` or `cannot_tell`
+    /// - `headline`, `diagnosis`: the decision in words, and the situation in a few words
+    /// - `reason`, `because`, `reasons`: the first reason, its beginning, and all reasons
+    /// - `way`, `way_back`: `restore` or `recover the log`, and what that does
+    /// - `copy_loses`: what is lost if the last good copy is written to the others
+    /// - `if_left`: what happens to the cluster if nothing is done
+    /// - `host`, `path`: the replica that the decision is about, and its log
+    /// - `initialize`: `yes` or `no`
+    /// - `replicas`: a table with `host`, `log`, `holds` and `fit`
+    /// - `flapping`, `messages`, `damaged`: the evidence's answer to each question, `yes`, `no` or `unsure`; `seen` has
+    ///   them in words
+    /// - `contradicted`, `challenge`: `yes` if one of your answers contradicts the evidence, and which one
+    /// - `contrary`: `none`, `one` or `several` voting replicas next to a good quorum have another state that could replace
+    ///   it. `host` is the first of them
+    /// - `unnamed`: how many replicas of the quorum are missing from the inventory, or `none`
+    /// - `missing`: what could not be read
+    /// - `copy_first`: hosts whose log must be backed up first
+    /// - `verdict`: everything, each reason with its evidence
+    /// - `last_position`, `new_begin`: the highest position that was read, and the `begin` of a new log for
+    ///   `initialize_log`
+    /// - `all_read`, `unread`: `yes` or `no`, and the hosts whose last position is unknown
+    pub struct Verdict {
+        /// The register with each host's `replica` outputs.
+        pub replicas: String,
+        /// The register with each host's `log_lines` outputs.
+        pub logs: Option<String> = default,
+        /// The register with the outputs of `leadership`, if the leader was watched.
+        pub watched: Option<String> = default,
+        /// The register with the outputs of `master`. An empty log does not count as good while tasks are running.
+        pub running: Option<String> = default,
+        /// The register of an earlier `verdict` that found a log to recover. Its missing entries are known to be lost, and
+        /// do not count against the copies.
+        pub brought_back: Option<String> = default,
+        /// The quorum size.
+        pub quorum: Text,
+        /// The engineer's own answer: does the leader keep changing?
+        pub flapping: Text,
+        /// The engineer's own answer: are there unusual replica messages?
+        pub messages: Text,
+        /// The engineer's own answer: is a log missing or corrupt?
+        pub damaged: Text,
+        /// True if the schedulers must be stopped. The check fails if a process had a log open while it was read, because
+        /// positions that less than a quorum has cannot be judged then.
+        #[serde(default)]
+        pub stopped: bool,
+    }
+}
+
+outputs! {
+    struct Outputs {
+        decision: &'static str,
+        contrary: &'static str,
+        initialize: bool,
+        reason: String,
+        host: String,
+        path: String,
+        headline: String,
+        diagnosis: Value,
+        way_back: String,
+        way: &'static str,
+        unnamed: String,
+        copy_loses: Value,
+        if_left: Value,
+        because: String,
+        replicas: Value,
+        seen: String,
+        flapping: Value,
+        messages: Value,
+        damaged: Value,
+        reasons: Vec<String>,
+        missing: Vec<String>,
+        contradicted: bool,
+        challenge: String,
+        copy_first: Value,
+        verdict: Value,
+        page: Vec<String>,
+        ends: Ends,
+    }
 }
 
 impl Spec for Verdict {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.quorum));
-        give(Slot::Plain(&mut self.flapping));
-        give(Slot::Plain(&mut self.messages));
-        give(Slot::Plain(&mut self.damaged));
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Outputs::names())
     }
 
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[
-            "decision",
-            "initialize",
-            "contrary",
-            "host",
-            "path",
-            "headline",
-            "diagnosis",
-            "way",
-            "way_back",
-            "copy_loses",
-            "if_left",
-            "unnamed",
-            "flapping",
-            "messages",
-            "damaged",
-            "because",
-            "replicas",
-            "seen",
-            "reason",
-            "reasons",
-            "missing",
-            "contradicted",
-            "challenge",
-            "copy_first",
-            "verdict",
-            "last_position",
-            "all_read",
-            "unread",
-            "new_begin",
-            "page",
-        ])
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.quorum, Format::Quorum(None));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.quorum, Format::Quorum(None))]
     }
 
     fn describe(&self) -> String {
@@ -137,16 +113,10 @@ impl Spec for Verdict {
     }
 
     fn registers(&self) -> Vec<&str> {
-        let others = self
-            .logs
-            .iter()
-            .chain(&self.watched)
-            .chain(&self.running)
-            .chain(&self.brought_back);
-        std::iter::once(&self.replicas)
-            .chain(others)
-            .map(String::as_str)
-            .collect()
+        registers(
+            &self.replicas,
+            &[&self.logs, &self.watched, &self.running, &self.brought_back],
+        )
     }
 
     fn needs_own_stops(&self) -> bool {
@@ -160,13 +130,13 @@ const BY_HAND_ALONE: &str =
 
 #[async_trait]
 impl Probe for Verdict {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let quorum = parse_quorum(&self.quorum)?;
         let (replicas, mut notes) = replicas(context, &self.replicas).await?;
         let said = self
             .logs
             .as_ref()
-            .map(|logs| logs_of(context.known, logs))
+            .map(|logs| logs_of(context, logs))
             .unwrap_or_default();
         let (leadership, leading) = leadership(&said);
         let evidence = Evidence {
@@ -177,15 +147,12 @@ impl Probe for Verdict {
                 unusual_messages: answer(&self.messages)?,
                 log_corrupt: answer(&self.damaged)?,
             },
-            leadership: with_watched(leadership, context.known, self.watched.as_deref()),
+            leadership: with_watched(leadership, context, self.watched.as_deref()),
             leading,
             messages: messages(&said),
-            left_out: context.left_out().map(|(host, _)| host.0.clone()).collect(),
-            running: self
-                .running
-                .as_deref()
-                .and_then(|register| running(context.known, register)),
-            given_up: given_up(context.known, self.brought_back.as_deref()),
+            left_out: context.left_out(),
+            running: running(context, self.running.as_deref()),
+            given_up: given_up(context, self.brought_back.as_deref()),
             ..Evidence::default()
         };
         if let Some(live) = evidence
@@ -200,26 +167,19 @@ impl Probe for Verdict {
         }
         let mut judged = verdict::judge(&evidence);
         judged.missing.append(&mut notes);
-        let word = judged.decision.word();
-        let initialize = if judged.decision == Decision::Reinitialize {
-            "yes"
-        } else {
-            "no"
-        };
-        let reasons: Vec<&str> = judged
+        let (decision, host) = (judged.decision.word(), judged.decision.host());
+        let is_survivor = matches!(judged.decision, Decision::DoNotTouchSurvivor { .. });
+        let reasons: Vec<String> = judged
             .reasons
             .iter()
-            .map(|reason| reason.text.as_str())
+            .map(|reason| reason.text.clone())
             .collect();
-        let reason = reasons.first().copied().unwrap_or("no reason was found");
-        let challenges: Vec<String> = judged.contradicted().map(challenge).collect();
-        let contradicted = if challenges.is_empty() { "no" } else { "yes" };
+        let reason = reasons
+            .first()
+            .map_or("no reason was found", String::as_str);
         let mut details = vec![judged.headline()];
-        if matches!(judged.decision, Decision::DoNotTouchSurvivor { .. }) {
-            details.push(BY_HAND_ALONE.to_owned());
-        }
-        details.extend(judged.answers.iter().map(beside));
-        details.extend(reasons.iter().map(|text| (*text).to_owned()));
+        details.extend(is_survivor.then(|| BY_HAND_ALONE.to_owned()));
+        details.extend(judged.answers.iter().map(beside).chain(reasons.clone()));
         details.extend(
             judged
                 .missing
@@ -228,37 +188,50 @@ impl Probe for Verdict {
         );
         let [flapping, messages, damaged] =
             [Question::A1, Question::A2, Question::A3].map(|asked| {
-                let answer = judged
-                    .answers
-                    .iter()
-                    .find(|beside| beside.question == asked);
-                answer.map(|beside| beside.evidence.word())
+                let answer = judged.answers.iter().find(|check| check.question == asked);
+                answer.map(|check| check.evidence.word()).into()
             });
-        let mut outputs = json!({
-            "decision": word, "contrary": in_a_word(judged.contrary().len()), "initialize": initialize, "reason": reason,
-            "host": judged.decision.host().unwrap_or_default(),
-            "path": judged.decision.host().and_then(|host| path_of(context.known, &self.replicas, host)).unwrap_or_default(),
-            "headline": judged.headline(), "diagnosis": judged.diagnosis(), "way_back": way_back(&judged, &evidence),
-            "way": if matches!(judged.decision, Decision::DoNotTouchSurvivor { .. }) { "recover the log" } else { "restore a backup" },
-            "unnamed": if evidence.unnamed() == 0 { "none".to_owned() } else { evidence.unnamed().to_string() },
-            "copy_loses": judged.copy_loses(), "if_left": judged.if_left(),
-            "because": reason.split(". ").next().unwrap_or_default(), "replicas": judged.replicas,
-            "seen": seen(&judged.answers),
-            "flapping": flapping, "messages": messages, "damaged": damaged,
-            "reasons": reasons, "missing": judged.missing,
-            "contradicted": contradicted, "challenge": challenges.join("; "),
-            "copy_first": judged.copy_first, "verdict": judged, "page": details,
-        });
-        add_ends(&mut outputs, &old_ends(context, &self.replicas)?);
-        Ok(
-            Report::holds(format!("{word}: {reason}{}", context.but_for()))
-                .with_details(details)
-                .with_outputs(outputs),
-        )
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+        let report = Report::holds(format!("{decision}: {reason}{}", context.but_for()));
+        let outputs = Outputs {
+            decision,
+            contrary: in_a_word(judged.contrary().len()),
+            initialize: judged.decision == Decision::Reinitialize,
+            reason: reason.to_owned(),
+            host: host.unwrap_or_default().to_owned(),
+            path: host
+                .and_then(|host| path_of(context, &self.replicas, host))
+                .unwrap_or_default()
+                .to_owned(),
+            headline: judged.headline(),
+            diagnosis: json!(judged.diagnosis()),
+            way_back: way_back(&judged, &evidence),
+            way: if is_survivor {
+                "recover the log"
+            } else {
+                "restore a backup"
+            },
+            unnamed: match evidence.unnamed() {
+                0 => "none".to_owned(),
+                count => count.to_string(),
+            },
+            copy_loses: json!(judged.copy_loses()),
+            if_left: json!(judged.if_left()),
+            because: reason.split(". ").next().unwrap_or_default().to_owned(),
+            replicas: json!(judged.replicas),
+            seen: seen(&judged.answers),
+            flapping,
+            messages,
+            damaged,
+            reasons,
+            missing: judged.missing.clone(),
+            contradicted: judged.contradicted().next().is_some(),
+            challenge: judged.contradicted().map(challenge).joined("; "),
+            copy_first: json!(judged.copy_first),
+            verdict: json!(judged),
+            page: details.clone(),
+            ends: ends(context, &self.replicas)?,
+        };
+        Ok(report.with_details(details).with_outputs(outputs.into()))
     }
 }
 
@@ -287,10 +260,7 @@ fn way_back(judged: &verdict::Verdict, evidence: &Evidence) -> String {
 }
 
 pub(super) fn parse_quorum<T: std::str::FromStr>(text: &Text) -> Result<T, String> {
-    let text = text.as_str();
-    text.trim()
-        .parse()
-        .map_err(|_| format!("the quorum {text:?} is not a number"))
+    parse_number(text.as_str(), "a number").map_err(|why| format!("the quorum {why}"))
 }
 
 /// Returns what the evidence says about each question.
@@ -307,12 +277,7 @@ fn seen(answers: &[AnswerCheck]) -> String {
             Answer::Unsure => unknown.push(finding),
         }
     }
-    found.append(&mut absent);
-    let known = if found.is_empty() {
-        "nothing".to_owned()
-    } else {
-        found.join(", ")
-    };
+    let known = found.iter().chain(&absent).joined_or(", ", "nothing");
     if unknown.is_empty() {
         return known;
     }
@@ -320,11 +285,10 @@ fn seen(answers: &[AnswerCheck]) -> String {
 }
 
 /// Returns how many tasks the Mesos master knew, if it was asked.
-pub(super) fn running(known: &Known, register: &str) -> Option<u64> {
-    known
-        .get(&Register::from(register))?
-        .values()
-        .find_map(|outputs| outputs.get("tasks")?.as_u64())
+pub(super) fn running(context: &Context<'_>, register: Option<&str>) -> Option<u64> {
+    context
+        .results(register?)
+        .find_map(|(_, outputs)| outputs["tasks"].as_u64())
 }
 
 fn in_a_word(number: usize) -> &'static str {
@@ -336,9 +300,8 @@ fn in_a_word(number: usize) -> &'static str {
 }
 
 /// Returns what the recovered log lacks, according to its verdict.
-pub(super) fn given_up(known: &Known, brought_back: Option<&str>) -> Vec<Span> {
-    let found =
-        brought_back.and_then(|register| known.get(&Register::from(register))?.values().next());
+pub(super) fn given_up(context: &Context<'_>, brought_back: Option<&str>) -> Vec<Span> {
+    let found = brought_back.and_then(|register| context.first_result(register));
     let judged =
         found.and_then(|outputs| verdict::Verdict::deserialize(outputs.get("verdict")?).ok());
     judged.map(|judged| judged.lacks).unwrap_or_default()

@@ -3,59 +3,48 @@
 //! At the deadline, its process group is killed and the result is unknown. A later process can take over a
 //! running command, because the host keeps its exit code and output.
 
-use async_trait::async_trait;
-use serde_json::{Map, Value, json};
-
 use crate::{
-    action::Action,
-    context::{ActionError, ActionResult, Context, time_text},
     needs::{self, Need},
+    prelude::*,
+    program::sh,
 };
-use hosts::{End, Output, Precondition, Quiet, Ran, Run, clean};
-use runbook::{
-    kind::{Capture, Command},
-    plan::describe,
-};
-use session::{Finding, Prediction, Report};
+use hosts::{End, Output, Quiet, Ran, Run};
+use runbook::kind::{Capture, Command};
 
 /// Maximum size of standard output for outputs.
 const CAPTURE_BYTES_MAX: usize = 1024 * 1024;
-/// Maximum number of output lines in a report's details.
-const DETAIL_LINES: usize = 20;
 /// Exit codes of shells, and of our helper program, if the program could not be started.
 const NOT_RUN: [i32; 2] = [126, 127];
 
 #[async_trait]
 impl Action for Command {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let run = prepare(context, self)?;
-        let ran = context.host.exec(&run, context.sink, context.stop).await?;
+        let ran = context.exec(&run, &context.sink).await?;
         let shown = context.world.secrets.redact_ran(&ran);
-        let words = format!("{}{}", ended(&ran, &run), last_words(&shown));
+        let words = ended(&ran, &run) + &last_words(&shown);
         Ok(match ran.end {
             End::Exited(code) if ok(self, code) => match outputs(self, &ran) {
                 Ok(outputs) => Report::holds(seen(&outputs).unwrap_or(words))
-                    .with_details(details(&shown))
+                    .with_details(output_lines(&shown))
                     .with_outputs(outputs),
                 Err(why) => Report::unknown(format!("it ran, but {why}")),
             },
             End::Exited(code) if !NOT_RUN.contains(&code) => {
                 let said = outputs(self, &ran).ok().as_ref().and_then(seen);
-                Report::fails(said.unwrap_or(words)).with_details(details(&shown))
+                Report::fails(said.unwrap_or(words)).with_details(output_lines(&shown))
             }
-            End::Exited(_) | End::Signalled(_) | End::TimedOut | End::Stopped => {
-                Report::unknown(words).with_details(details(&shown))
-            }
+            _ => Report::unknown(words).with_details(output_lines(&shown)),
         })
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
         let mut run = prepare(context, self).map_err(ActionError::Failed)?;
         run.detached = context.detached();
-        context.sink.note(&describe(&self.clone().into()));
+        context.sink.note(&self.describe());
         let hidden = may_tell_a_secret(context, self);
-        let output: &dyn Output = if hidden { &Quiet } else { context.sink };
-        let mut ran = context.host.exec(&run, output, context.stop).await?;
+        let output: &dyn Output = if hidden { &Quiet } else { &context.sink };
+        let mut ran = context.exec(&run, output).await?;
         if hidden {
             context.sink.note(
                 "the output is hidden: it may contain a secret that this process does not know",
@@ -63,50 +52,38 @@ impl Action for Command {
             (ran.stdout, ran.stderr) = (Vec::new(), Vec::new());
         }
         let shown = context.world.secrets.redact_ran(&ran);
-        let why = format!("{}{}", ended(&ran, &run), last_words(&shown));
+        let why = ended(&ran, &run) + &last_words(&shown);
         match ran.end {
             End::Exited(code) if ok(self, code) && hidden && self.capture != Capture::Nothing => {
-                Err(ActionError::Failed(
-                    "it ran, but its result may contain a secret that this process does not know"
-                        .to_owned(),
-                ))
+                failed(
+                    "it ran, but its result may contain a secret that this process does not know",
+                )
             }
             End::Exited(code) if ok(self, code) => {
                 let outputs = outputs(self, &ran)
                     .map_err(|why| ActionError::Failed(format!("it ran, but {why}")))?;
                 Ok(
                     Report::holds(seen(&outputs).unwrap_or_else(|| ended(&ran, &run)))
-                        .with_details(details(&shown))
+                        .with_details(output_lines(&shown))
                         .with_outputs(outputs),
                 )
             }
-            End::Exited(_) => Err(ActionError::Failed(why)),
-            End::Signalled(_) | End::TimedOut | End::Stopped => Err(ActionError::InDoubt(format!(
-                "{why}; it is unknown how far it got"
-            ))),
+            End::Exited(_) => failed(why),
+            _ => in_doubt(format!("{why}; it is unknown how far it got")),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
         if self.reads {
-            return None;
+            return Ok(None);
         }
         let programs = self.named_programs();
         let needs: Vec<Need<'_>> = programs
             .iter()
             .map(|program| Need::Program(program))
             .collect();
-        Some(match needs::met(context, &needs).await {
-            Ok(()) => Prediction::new(
-                Finding::Holds,
-                format!("would run {}", describe(&self.clone().into())),
-            ),
-            Err(error) => error.into_prediction(),
-        })
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+        needs::met(context, &needs).await?;
+        Ok(Some(feasible(format!("would run {}", self.describe()))))
     }
 }
 
@@ -117,16 +94,12 @@ fn may_tell_a_secret(context: &Context<'_>, command: &Command) -> bool {
         && command
             .env
             .values()
-            .any(|text| context.world.secrets.reveal(text.as_str()).is_err())
+            .any(|text| context.reveal(text).is_err())
 }
 
 fn prepare(context: &Context<'_>, command: &Command) -> Result<Run, String> {
     let argv: Vec<String> = match (&command.shell, command.argv.as_slice()) {
-        (Some(line), []) => vec![
-            "/bin/sh".to_owned(),
-            "-c".to_owned(),
-            line.as_str().to_owned(),
-        ],
+        (Some(line), []) => sh(line.as_str(), &[]),
         (None, argv @ [_, ..]) => argv.iter().map(|text| text.0.clone()).collect(),
         (None, []) => return Err("neither a program nor a shell line is given".to_owned()),
         (Some(_), _) => return Err("both a program and a shell line are given".to_owned()),
@@ -134,19 +107,11 @@ fn prepare(context: &Context<'_>, command: &Command) -> Result<Run, String> {
     let mut run = Run::new(argv, context.time_left());
     // A command that is already running has its environment.
     for (name, text) in command.env.iter().filter(|_| !context.programs.begun) {
-        let value = context.world.secrets.reveal(text.as_str());
-        let value = value.map_err(|input| {
-            format!("this process does not know the secret {input}: enter it again")
-        })?;
-        run.env.insert(name.clone(), value);
+        run.env.insert(name.clone(), context.reveal(text)?);
     }
     run.cwd = command.cwd.as_ref().map(|text| text.0.clone());
     run.keep_bytes = CAPTURE_BYTES_MAX;
     Ok(run)
-}
-
-pub(crate) fn quoted(text: &str) -> String {
-    shlex::try_quote(text).map_or_else(|_| format!("{text:?}"), std::borrow::Cow::into_owned)
 }
 
 fn ok(command: &Command, code: i32) -> bool {
@@ -155,41 +120,6 @@ fn ok(command: &Command, code: i32) -> bool {
     } else {
         command.ok.contains(&code)
     }
-}
-
-/// Describes how a program ended.
-pub(crate) fn ended(ran: &Ran, run: &Run) -> String {
-    let mut words = match ran.end {
-        End::Exited(code) => format!("exit code {code}"),
-        End::Signalled(signal) => format!("killed by signal {signal}"),
-        End::TimedOut => format!("stopped after {}: it took too long", time_text(run.timeout)),
-        End::Stopped => "stopped on request".to_owned(),
-    };
-    if ran.held {
-        words.push_str("; a process that it started still keeps its output open");
-    }
-    words
-}
-
-/// Returns the last line that a program printed, after a colon.
-pub(crate) fn last_words(ran: &Ran) -> String {
-    let source = if ran.stderr.iter().all(u8::is_ascii_whitespace) {
-        &ran.stdout
-    } else {
-        &ran.stderr
-    };
-    let lines = clean::lines(source, usize::MAX);
-    lines
-        .iter()
-        .rev()
-        .find(|line| !line.trim().is_empty())
-        .map_or_else(String::new, |line| format!(": {line}"))
-}
-
-pub(crate) fn details(ran: &Ran) -> Vec<String> {
-    let mut lines = clean::lines(&ran.stdout, DETAIL_LINES);
-    lines.extend(clean::lines(&ran.stderr, DETAIL_LINES));
-    lines
 }
 
 /// Returns the result line that the command printed itself, if it did.

@@ -6,61 +6,46 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    action::{Action, NOT_A_LOOK, NOT_AN_ACTION},
-    context::{ActionError, ActionResult, Context, finding, nothing_changed},
-};
+use crate::{kinds::files::read_files, prelude::*};
 use aurora::flags_file::diff;
-use hosts::{FileContent, Precondition, Replacement, clean};
-use runbook::{
-    checker::Checker,
-    kind::{Change, Kind, Spec},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::{Finding, Prediction, Report};
+use hosts::{FileContent, Replacement};
 
-/// Lines of a text file on the host.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Edit {
-    /// Change lines, each identified by its beginning. `{ "PORT=": "8080" }` changes the line that begins with `PORT=`
-    /// into `PORT=8080`, also if it is indented, or adds it at the end. A list item such as `- --port=` is added after
-    /// the last similar one. The change is refused if several lines begin like this. You see the difference first, and
-    /// the original is kept next to the file.
-    Set {
-        /// The file.
-        file: Text,
-        /// The beginning of each line, and the text after it.
-        lines: BTreeMap<String, Text>,
-        /// The path of the saved original; set automatically before the action runs.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        keep: Option<Text>,
-    },
-    /// Restore the original, unless someone else changed the file since.
-    Restore {
-        /// The file.
-        file: Text,
-        /// The changed lines.
-        lines: BTreeMap<String, Text>,
-        /// The path of the saved original.
-        keep: Text,
-    },
-    /// Check: the file has these lines.
-    Has {
-        /// The file.
-        file: Text,
-        /// The beginning of each line, and the text after it.
-        lines: BTreeMap<String, Text>,
-    },
+fields! {
+    /// Lines of a text file on the host.
+    pub enum Edit {
+        /// Change lines, each identified by its beginning. `{ "PORT=": "8080" }` changes the line that begins with `PORT=`
+        /// into `PORT=8080`, also if it is indented, or adds it at the end. A list item such as `- --port=` is added after
+        /// the last similar one. The change is refused if several lines begin like this. You see the difference first, and
+        /// the original is kept next to the file.
+        Set {
+            /// The file.
+            file: Text,
+            /// The beginning of each line, and the text after it.
+            lines: BTreeMap<String, Text>,
+            /// The path of the saved original; set automatically before the action runs.
+            keep: Option<Text> = default,
+        },
+        /// Restore the original, unless someone else changed the file since.
+        Restore {
+            /// The file.
+            file: Text,
+            /// The changed lines.
+            lines: BTreeMap<String, Text>,
+            /// The path of the saved original.
+            keep: Text,
+        },
+        /// Check: the file has these lines.
+        Has {
+            /// The file.
+            file: Text,
+            /// The beginning of each line, and the text after it.
+            lines: BTreeMap<String, Text>,
+        },
+    }
 }
 
 impl Edit {
-    fn parts(&self) -> (&Text, &BTreeMap<String, Text>) {
+    fn parts(&self) -> (&Text, &Lines) {
         match self {
             Self::Set { file, lines, .. }
             | Self::Restore { file, lines, .. }
@@ -70,19 +55,6 @@ impl Edit {
 }
 
 impl Spec for Edit {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        let (file, lines, keep) = match self {
-            Self::Set { file, lines, keep } => (file, lines, keep.as_mut()),
-            Self::Restore { file, lines, keep } => (file, lines, Some(keep)),
-            Self::Has { file, lines } => (file, lines, None),
-        };
-        give(Slot::Plain(file));
-        lines
-            .values_mut()
-            .chain(keep)
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
     fn change(&self) -> Option<Change> {
         let (inverse, happened) = match self {
             Self::Set { file, lines, keep } => {
@@ -105,28 +77,26 @@ impl Spec for Edit {
         })
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[])
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
     }
 
     fn describe(&self) -> String {
         let (file, lines) = self.parts();
-        let lines: Vec<String> = lines
+        let lines = lines
             .iter()
             .map(|(begins, rest)| format!("`{begins}{rest}`"))
-            .collect();
+            .joined(", ");
         match self {
-            Self::Set { .. } => format!("edit {file}: {}", lines.join(", ")),
+            Self::Set { .. } => format!("edit {file}: {lines}"),
             Self::Restore { keep, .. } => format!("restore {file} from {keep}"),
-            Self::Has { .. } => format!("{file} has {}", lines.join(", ")),
+            Self::Has { .. } => format!("{file} has {lines}"),
         }
     }
 
     fn settle_names(&mut self, tag: &str) {
-        if let Self::Set { file, keep, .. } = self
-            && keep.is_none()
-        {
-            *keep = Some(Text(format!("{file}.before-{tag}")));
+        if let Self::Set { file, keep, .. } = self {
+            keep.get_or_insert(Text(format!("{file}.before-{tag}")));
         }
     }
 
@@ -145,8 +115,6 @@ impl Spec for Edit {
     }
 }
 
-/// Maximum size of a configuration file.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// Maximum number of shown diff lines.
 const DIFF_LINES: usize = 60;
 
@@ -154,11 +122,11 @@ type Lines = BTreeMap<String, Text>;
 
 #[async_trait]
 impl Action for Edit {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let Self::Has { file, lines } = self else {
-            return Err(NOT_A_LOOK.to_owned());
+            return not_a_check();
         };
-        let [found] = read(context, [file.as_str()]).await?;
+        let [found] = read_files(context, [file.as_str()]).await?;
         let Some(found) = found else {
             return Ok(Report::fails(format!("{file} does not exist")));
         };
@@ -169,7 +137,7 @@ impl Action for Edit {
         } else {
             "does not have the required lines"
         };
-        Ok(Report::new(finding(has), format!("{file} {words}")))
+        Ok(passes_if(has, format!("{file} {words}")))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -179,34 +147,23 @@ impl Action for Edit {
                 lines,
                 keep: Some(keep),
             } => set(context, file, lines, keep.as_str()).await,
-            Self::Set { keep: None, .. } => Err(ActionError::Failed(
-                "it is not defined where the original is kept".to_owned(),
-            )),
+            Self::Set { keep: None, .. } => failed("it is not defined where the original is kept"),
             Self::Restore { file, lines, keep } => {
                 restore(context, file, lines, keep.as_str()).await
             }
-            Self::Has { .. } => Err(ActionError::Failed(NOT_AN_ACTION.to_owned())),
+            Self::Has { .. } => not_an_action(),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
-        let predicted = match self {
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+        Ok(Some(match self {
             Self::Set { file, lines, .. } => {
-                made(context, file, lines).await.map(|(_, _, diff)| {
-                    Prediction::new(Finding::Holds, format!("would edit {file}")).with(diff)
-                })
+                let (_, _, diff) = prepare(context, file, lines).await?;
+                feasible(format!("would edit {file}")).with(diff)
             }
-            Self::Restore { file, .. } => Ok(Prediction::new(
-                Finding::Holds,
-                format!("would restore the original {file}"),
-            )),
-            Self::Has { .. } => return None,
-        };
-        Some(predicted.unwrap_or_else(ActionError::into_prediction))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            Self::Restore { file, .. } => feasible(format!("would restore the original {file}")),
+            Self::Has { .. } => return Ok(None),
+        }))
     }
 }
 
@@ -257,34 +214,21 @@ fn text_of<'a>(file: &Text, found: &'a FileContent) -> Result<&'a str, String> {
     std::str::from_utf8(&found.bytes).map_err(|_| format!("{file} is not UTF-8 text"))
 }
 
-async fn read<const N: usize>(
-    context: &Context<'_>,
-    paths: [&str; N],
-) -> Result<[Option<FileContent>; N], ActionError> {
-    let mut found = context
-        .host
-        .read_files(&paths, FILE_BYTES_MAX)
-        .await
-        .map_err(nothing_changed)?
-        .into_iter();
-    Ok(std::array::from_fn(|_| found.next().flatten()))
-}
-
 /// Returns the file, the edited text and the diff.
-async fn made(
+async fn prepare(
     context: &Context<'_>,
     file: &Text,
     lines: &Lines,
 ) -> Result<(FileContent, String, Vec<String>), ActionError> {
-    let [found] = read(context, [file.as_str()]).await?;
+    let [found] = read_files(context, [file.as_str()]).await?;
     let found = found.ok_or_else(|| ActionError::Refused(format!("{file} does not exist")))?;
     let text = text_of(file, &found).map_err(ActionError::Refused)?;
     let made = edited(text, lines).map_err(|why| ActionError::Refused(format!("{file}: {why}")))?;
-    let diff = shown(text, &made);
+    let diff = diff_lines(text, &made);
     Ok((found, made, diff))
 }
 
-fn shown(one: &str, other: &str) -> Vec<String> {
+fn diff_lines(one: &str, other: &str) -> Vec<String> {
     diff(one, other)
         .lines()
         .take(DIFF_LINES)
@@ -293,40 +237,26 @@ fn shown(one: &str, other: &str) -> Vec<String> {
 }
 
 async fn set(context: &Context<'_>, file: &Text, lines: &Lines, keep: &str) -> ActionResult {
-    let (found, made, diff) = made(context, file, lines).await?;
+    let (found, made, diff) = prepare(context, file, lines).await?;
     if made.as_bytes() == found.bytes {
         return Ok(Report::holds(format!(
             "{file} already has the required lines"
         )));
     }
     context.sink.note(&diff.join("\n"));
-    if context.stop.is_stopped() {
-        return Err(ActionError::Cancelled(
-            "stopped before anything was changed".to_owned(),
-        ));
-    }
-    let (seen, with, like) = (
-        Some(found.bytes.as_slice()),
-        made.as_bytes(),
-        &found.stat.attributes,
-    );
-    context
-        .host
-        .replace(
-            file.as_str(),
-            &Replacement {
-                seen,
-                with,
-                like,
-                keep: Some(keep),
-            },
-        )
-        .await?;
+    context.cancel_if_stopped("stopped before anything was changed")?;
+    let change = Replacement {
+        seen: Some(&found.bytes),
+        with: made.as_bytes(),
+        like: &found.stat.attributes,
+        keep: Some(keep),
+    };
+    context.host.replace(file.as_str(), &change).await?;
     Ok(Report::holds(format!("edited {file}; the original is at {keep}")).with_details(diff))
 }
 
 async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, keep: &str) -> ActionResult {
-    let [current, kept] = read(context, [file.as_str(), keep]).await?;
+    let [current, kept] = read_files(context, [file.as_str(), keep]).await?;
     let Some(kept) = kept else {
         return Ok(Report::holds(format!(
             "{file} was not edited: {keep} does not exist"
@@ -337,10 +267,10 @@ async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, keep: &str) 
     if current != kept.bytes {
         let ours = edited(original, lines).map_err(ActionError::Failed)?;
         if current != ours.as_bytes() {
-            let since = shown(&ours, &String::from_utf8_lossy(&current)).join("\n");
-            return Err(ActionError::Refused(format!(
+            let since = diff_lines(&ours, &String::from_utf8_lossy(&current)).join("\n");
+            return refused(format!(
                 "someone has changed {file} since. It was not touched; the original is at {keep}\n{since}"
-            )));
+            ));
         }
         let change = Replacement {
             seen: Some(&current),

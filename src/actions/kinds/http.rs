@@ -4,59 +4,47 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    action::Action,
-    context::{ActionError, ActionResult, Context},
     kinds::command::captured,
+    prelude::*,
     web::{BODY_BYTES_MAX, HttpError, Request, Response, Tls},
 };
-use hosts::{Output as _, Precondition, clean};
+use hosts::Output as _;
 use runbook::{
-    checker::Checker,
-    kind::{Capture, Change, Spec},
+    kind::{Capture, Field},
     model::Danger,
-    problem::DocPath,
-    text::{Slot, Text},
 };
-use session::{Finding, Prediction, Report, Stream};
+use session::Stream;
 
-/// One HTTP request. Redirects are not followed.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Http {
-    /// `http://host:port/path` or `https://…`. The server's certificate is always checked.
-    pub url: Text,
-    /// With `https`: a PEM file with certificate authorities on your machine, instead of the ones that it trusts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ca: Option<Text>,
-    /// With `https`: your client certificate, a PEM file on your machine.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cert: Option<Text>,
-    /// The key of `cert`, a PEM file on your machine.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<Text>,
-    /// Without it, `GET`.
-    #[serde(default)]
-    pub method: Method,
-    /// Request headers.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub headers: BTreeMap<String, Text>,
-    /// Request body.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub body: Option<Text>,
-    /// Status codes that mean success. Without it, `[200]`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub status: Vec<u16>,
-    /// A text that the answer must contain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub contains: Option<Text>,
-    /// How the answer becomes outputs.
-    #[serde(default)]
-    pub capture: Capture,
+fields! {
+    /// One HTTP request. Redirects are not followed.
+    pub struct Http {
+        /// `http://host:port/path` or `https://…`. The server's certificate is always checked.
+        pub url: Text,
+        /// With `https`: a PEM file with certificate authorities on your machine, instead of the ones that it trusts.
+        pub ca: Option<Text> = default,
+        /// With `https`: your client certificate, a PEM file on your machine.
+        pub cert: Option<Text> = default,
+        /// The key of `cert`, a PEM file on your machine.
+        pub key: Option<Text> = default,
+        /// Without it, `GET`.
+        #[serde(default)]
+        pub method: Method,
+        /// Request headers.
+        pub headers: BTreeMap<String, Text> = default,
+        /// Request body.
+        pub body: Option<Text> = default,
+        /// Status codes that mean success. Without it, `[200]`.
+        pub status: Vec<u16> = default,
+        /// A text that the answer must contain.
+        pub contains: Option<Text> = default,
+        /// How the answer becomes outputs.
+        #[serde(default)]
+        pub capture: Capture,
+    }
 }
 
 /// An HTTP method.
@@ -74,34 +62,24 @@ pub enum Method {
     Delete,
 }
 
-impl Method {
-    /// The word in a request line.
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Get => "GET",
-            Self::Post => "POST",
-            Self::Put => "PUT",
-            Self::Delete => "DELETE",
+impl Field for Method {}
+
+impl Http {
+    fn method(&self) -> reqwest::Method {
+        match self.method {
+            Method::Get => reqwest::Method::GET,
+            Method::Post => reqwest::Method::POST,
+            Method::Put => reqwest::Method::PUT,
+            Method::Delete => reqwest::Method::DELETE,
         }
+    }
+
+    fn request_line(&self) -> String {
+        format!("{} {}", self.method(), self.url)
     }
 }
 
 impl Spec for Http {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.url));
-        [&mut self.ca, &mut self.cert, &mut self.key]
-            .into_iter()
-            .flatten()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.headers
-            .values_mut()
-            .chain(&mut self.body)
-            .for_each(|text| give(Slot::Private(text)));
-        self.contains
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
     fn change(&self) -> Option<Change> {
         let (danger, does) = match self.method {
             Method::Get => return None,
@@ -114,26 +92,17 @@ impl Spec for Http {
         })
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
+    fn describe(&self) -> String {
+        let status = self.status.iter().joined_or(" or ", "200");
+        format!(
+            "{} answers {status}{}",
+            self.request_line(),
+            phrase(" with \"", &self.contains, "\"")
+        )
     }
 
-    fn describe(&self) -> String {
-        let status: Vec<String> = match self.status.as_slice() {
-            [] => vec!["200".to_owned()],
-            several => several.iter().map(u16::to_string).collect(),
-        };
-        let contains = self
-            .contains
-            .as_ref()
-            .map(|text| format!(" with \"{text}\""))
-            .unwrap_or_default();
-        format!(
-            "{} {} answers {}{contains}",
-            self.method.word(),
-            self.url,
-            status.join(" or ")
-        )
+    fn private_fields(&self) -> &'static [&'static str] {
+        &["headers", "body"]
     }
 
     fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -171,22 +140,21 @@ const DETAIL_LINES: usize = 20;
 
 #[async_trait]
 impl Action for Http {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         match send(context, self).await {
             Ok(response) => Ok(judge(context, self, &response)),
-            Err(error) => Err(format!("{}: {}", request_line(self), error.why())),
+            Err(error) => Err(format!("{}: {}", self.request_line(), error.why())),
         }
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let line = request_line(self);
+        let line = self.request_line();
         context.sink.note(&line);
-        let sent = send(context, self);
         let response = tokio::select! {
-            response = sent => response,
-            () = context.stop.stopped() => return Err(ActionError::InDoubt(format!("{line}: stopped before the \
-                                                                                    answer; the request may have \
-                                                                                    been sent"))),
+            response = send(context, self) => response,
+            () = context.stop.stopped() => {
+                return in_doubt(format!("{line}: stopped before the answer; the request may have been sent"));
+            }
         };
         let response = response.map_err(|error| match error {
             HttpError::NotSent(why) => ActionError::Failed(format!("{line}: {why}")),
@@ -199,62 +167,37 @@ impl Action for Http {
         if report.finding == Finding::Holds {
             Ok(report)
         } else {
-            Err(ActionError::Failed(report.seen))
+            failed(report.seen)
         }
     }
 
-    async fn predict(&self, _: &Context<'_>) -> Option<Prediction> {
+    async fn predict(&self, _: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
         let details = self
             .headers
             .keys()
             .map(|name| format!("with the header {name}"))
             .collect();
-        let prediction =
-            Prediction::new(Finding::Holds, format!("would send {}", request_line(self)))
-                .with(details);
-        (self.method != Method::Get).then_some(prediction)
+        let prediction = feasible(format!("would send {}", self.request_line())).with(details);
+        Ok((self.method != Method::Get).then_some(prediction))
     }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
-    }
-}
-
-fn reveal(context: &Context<'_>, text: &Text) -> Result<String, HttpError> {
-    context
-        .world
-        .secrets
-        .reveal(text.as_str())
-        .map_err(|input| {
-            HttpError::NotSent(format!(
-                "this process does not know the secret {input}: enter it again"
-            ))
-        })
 }
 
 async fn send(context: &Context<'_>, http: &Http) -> Result<Response, HttpError> {
-    let headers: BTreeMap<String, String> = http
-        .headers
-        .iter()
-        .map(|(name, text)| Ok((name.clone(), reveal(context, text)?)))
-        .collect::<Result<_, _>>()?;
-    let body = http
-        .body
-        .as_ref()
-        .map(|text| reveal(context, text))
-        .transpose()?;
-    let method = match http.method {
-        Method::Get => reqwest::Method::GET,
-        Method::Post => reqwest::Method::POST,
-        Method::Put => reqwest::Method::PUT,
-        Method::Delete => reqwest::Method::DELETE,
-    };
+    let mut headers = BTreeMap::new();
+    for (name, text) in &http.headers {
+        headers.insert(
+            name.clone(),
+            context.reveal(text).map_err(HttpError::NotSent)?,
+        );
+    }
+    let body = http.body.as_ref().map(|text| context.reveal(text));
+    let body = body.transpose().map_err(HttpError::NotSent)?;
     let within = context.time_left().mul_f32(0.95);
     let [ca, cert, key] =
         [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
     let tls = Tls { ca, cert, key };
     let ask = Request {
-        method,
+        method: http.method(),
         url: http.url.as_str(),
         tls,
         headers: &headers,
@@ -265,22 +208,14 @@ async fn send(context: &Context<'_>, http: &Http) -> Result<Response, HttpError>
     context.world.http.send(ask).await
 }
 
-fn request_line(http: &Http) -> String {
-    format!("{} {}", http.method.word(), http.url)
-}
-
 fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
-    let line = request_line(http);
+    let line = http.request_line();
     let shown = context
         .world
         .secrets
         .redact_beginning(&response.body, response.cut);
     let details = clean::lines(&shown, DETAIL_LINES);
-    let to = response
-        .location
-        .as_ref()
-        .map(|to| format!(" to {to}"))
-        .unwrap_or_default();
+    let to = phrase(" to ", &response.location, "");
     let expected = if http.status.is_empty() {
         response.status == 200
     } else {
@@ -288,29 +223,20 @@ fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
     };
     let words = format!("{line}: {}{to}", response.status);
     if !expected {
-        let first = details
-            .iter()
-            .find(|line| !line.trim().is_empty())
-            .map(|line| format!(": {line}"));
-        return Report::fails(format!("{words}{}", first.unwrap_or_default()))
-            .with_details(details);
+        let first = details.iter().find(|line| !line.trim().is_empty());
+        return Report::fails(words + &phrase(": ", first, "")).with_details(details);
     }
-    if let Some(wanted) = &http.contains {
-        let found = String::from_utf8_lossy(&response.body).contains(wanted.as_str());
-        if !found && response.cut {
-            let why = format!(
-                "{words}; {:?} is not in the first {BODY_BYTES_MAX} bytes",
-                wanted.as_str()
-            );
-            return Report::unknown(why).with_details(details);
-        }
-        if !found {
-            let why = format!(
-                "{words}, but the body does not contain {:?}",
-                wanted.as_str()
-            );
-            return Report::fails(why).with_details(details);
-        }
+    if let Some(Text(wanted)) = &http.contains
+        && !String::from_utf8_lossy(&response.body).contains(wanted)
+    {
+        let report = if response.cut {
+            Report::unknown(format!(
+                "{words}; {wanted:?} is not in the first {BODY_BYTES_MAX} bytes"
+            ))
+        } else {
+            Report::fails(format!("{words}, but the body does not contain {wanted:?}"))
+        };
+        return report.with_details(details);
     }
     if http.capture != Capture::Nothing && response.cut {
         return Report::unknown(format!(

@@ -1,9 +1,9 @@
 //! The list of all kinds of actions and checks, and one file for each general kind. Aurora's kinds are in
 //! [`crate::aurora`].
 //!
-//! A kind's file has its fields, its description (`Spec`) and its implementation (`Probe` for a check, `Action` for a
-//! change). The runbook and the session know a kind only by its description. `command`, `possible` and `undo` are part
-//! of the runbook language, so their fields are in `runbook::kind`.
+//! A kind's file has its fields (`fields!`), its outputs (`outputs!`), its description (`Spec`) and its implementation
+//! (`Probe` for a check, `Action` for a change). The runbook and the session know a kind only by its description.
+//! `command`, `possible` and `undo` are part of the runbook language, so their fields are in `runbook::kind`.
 
 pub(crate) mod command;
 pub(crate) mod edit;

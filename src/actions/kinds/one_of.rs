@@ -1,55 +1,32 @@
 //! `one_of`: runs checks in order until one passes. If none passes and one gave no answer, the result is
 //! unknown.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use crate::{kinds::action_of, prelude::*};
 
-use crate::{action::Probe, context::Context, kinds::action_of};
-use hosts::Precondition;
-use runbook::{
-    checker::Checker,
-    kind::{Change, Format, Kind, Reference, Spec},
-    problem::DocPath,
-    raw::{RawEntry, RawProbe},
-    text::{Slot, Text},
-};
-use session::{Finding, Report};
-
-/// Runs several checks in order until one passes: for example, a member is healthy, or its port is closed. Outputs
-/// `which` (the number of that check, from 1) and its outputs.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct OneOf {
-    /// The checks, written like gates.
-    #[schemars(with = "Vec<RawEntry<RawProbe>>")]
-    pub looks: Vec<Kind>,
+fields! {
+    /// Runs several checks in order until one passes: for example, a member is healthy, or its port is closed. Outputs
+    /// `which` (the number of that check, from 1) and its outputs.
+    pub struct OneOf {
+        /// The checks, written like gates.
+        #[schemars(with = "Vec<runbook::raw::RawEntry<runbook::raw::RawProbe>>")]
+        pub looks: Vec<Kind>,
+    }
 }
 
 impl Spec for OneOf {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.looks.iter_mut().for_each(|look| look.texts(give));
-    }
-
     fn change(&self) -> Option<Change> {
         self.looks.iter().find_map(|look| look.change())
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        self.looks.iter().for_each(|look| look.formats(give));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        self.looks.iter().flat_map(|look| look.formats()).collect()
     }
 
     fn describe(&self) -> String {
         self.looks
             .iter()
             .map(|look| look.describe())
-            .collect::<Vec<_>>()
-            .join(", OR ")
+            .joined(", OR ")
     }
 
     fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -89,7 +66,7 @@ impl Spec for OneOf {
 
 #[async_trait]
 impl Probe for OneOf {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let (mut seen, mut finding) = (Vec::new(), Finding::Fails);
         for (at, look) in self.looks.iter().enumerate() {
             let report = action_of(look)
@@ -97,11 +74,7 @@ impl Probe for OneOf {
                 .await
                 .unwrap_or_else(Report::unknown);
             if report.finding == Finding::Holds {
-                let mut outputs = if let Value::Object(own) = &report.outputs {
-                    own.clone()
-                } else {
-                    Map::new()
-                };
+                let mut outputs = report.outputs.as_object().cloned().unwrap_or_default();
                 outputs.insert("which".to_owned(), json!((at + 1).to_string()));
                 return Ok(report.with_outputs(Value::Object(outputs)));
             }
@@ -111,9 +84,5 @@ impl Probe for OneOf {
             seen.push(report.seen);
         }
         Ok(Report::new(finding, seen.join("; nor: ")))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }

@@ -4,70 +4,36 @@
 //! the others. The checks of those steps also run, so that a wrong inventory is found before anything depends
 //! on it.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
-use async_trait::async_trait;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use crate::{
-    action::Probe,
     ahead::Before,
-    context::{Context, Programs},
+    context::worse,
     kinds::{Flags, Port, Typed, action_of, service::signs, typed},
     needs::{self, Need},
+    prelude::*,
     run::prediction_of,
 };
-use hosts::Precondition;
-use runbook::{
-    kind::{Foreknown, LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, Possible},
-    model::HostName,
+use runbook::kind::{
+    Foreknown, LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, Possible,
 };
-use session::{Finding, Prediction, Report};
 
 /// Longest time to check the programs of one host.
 const PROGRAMS_MAX: Duration = Duration::from_secs(5);
 
 #[async_trait]
 impl Probe for Possible {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let looks = self
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let asked = self
             .actions
             .iter()
             .enumerate()
-            .filter(|(_, action)| !action.unasked)
-            .map(|(at, action)| async move {
-                match &action.known {
-                    Foreknown::Whole(kind) => {
-                        let before = self
-                            .actions
-                            .iter()
-                            .take(at)
-                            .filter_map(|action| match &action.known {
-                                Foreknown::Whole(kind) => {
-                                    Some((context.name.clone(), (**kind).clone()))
-                                }
-                                Foreknown::NotYet(_) | Foreknown::Never(_) => None,
-                            })
-                            .collect();
-                        let before = Before::new(&context.world.hosts, before);
-                        let host = before
-                            .host(context.name)
-                            .unwrap_or_else(|| context.host.clone());
-                        let (programs, before) = (Programs::default(), Some(&before));
-                        let context = Context {
-                            host,
-                            tag: None,
-                            programs,
-                            before,
-                            ..*context
-                        };
-                        Some(prediction_of(&context, kind).await)
-                    }
-                    Foreknown::NotYet(_) => None,
-                    Foreknown::Never(why) => Some(Prediction::new(Finding::Fails, why.clone())),
-                }
-            });
+            .filter(|(_, action)| !action.unasked);
+        let looks =
+            asked.map(|(at, action)| predict(context, action, self.actions.iter().take(at)));
         let compared = async {
             tokio::join!(
                 signs::contradictions(context, &self.checks),
@@ -104,17 +70,15 @@ impl Probe for Possible {
             .iter()
             .flat_map(|(action, prediction)| lines(action, prediction.as_ref()))
             .collect();
-        let finding = match (refused.is_empty(), unseen.is_empty()) {
-            (false, _) => Finding::Fails,
-            (true, false) => Finding::Unknown,
-            (true, true) => Finding::Holds,
-        };
-        let mut said = Vec::new();
-        if !refused.is_empty() {
-            said.push(format!("not possible: {}", refused.join("; ")));
-        }
-        if !unseen.is_empty() {
-            said.push(format!("unknown: {}", unseen.join("; ")));
+        let (mut finding, mut said) = (Finding::Holds, Vec::new());
+        for (found, words, reasons) in [
+            (Finding::Fails, "not possible", refused),
+            (Finding::Unknown, "unknown", unseen),
+        ] {
+            if !reasons.is_empty() {
+                finding = worse(finding, found);
+                said.push(format!("{words}: {}", reasons.join("; ")));
+            }
         }
         if finding == Finding::Holds {
             said.push("the later steps are possible".to_owned());
@@ -131,31 +95,38 @@ impl Probe for Possible {
         }
         Ok(Report::new(finding, said.join("; ")).with_details(details))
     }
+}
 
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+/// Predicts an action after the earlier ones; `None` if its values are not known yet.
+async fn predict<'a>(
+    context: &Context<'_>,
+    action: &LaterAction,
+    earlier: impl Iterator<Item = &'a LaterAction>,
+) -> Option<Prediction> {
+    if let Foreknown::Never(why) = &action.known {
+        return Some(Prediction::new(Finding::Fails, why));
     }
+    let kind = action.kind()?;
+    let earlier = earlier.filter_map(|action| Some((context.name.clone(), action.kind()?.clone())));
+    let before = Before::new(&context.world.hosts, earlier.collect());
+    let host = before
+        .host(context.name)
+        .unwrap_or_else(|_| context.host.clone());
+    let mut ahead = context.on(context.name, host);
+    ahead.before = Some(&before);
+    Some(prediction_of(&ahead, kind).await)
 }
 
 /// Returns the missing programs, each with the first step that needs it. A host that does not answer in time
 /// reports nothing.
 async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Vec<String> {
-    let mut hosts: Vec<&HostName> = needed.iter().map(|needed| &needed.host).collect();
-    hosts.sort();
-    hosts.dedup();
+    let hosts: BTreeSet<&HostName> = needed.iter().map(|needed| &needed.host).collect();
     let looks = hosts.into_iter().map(|name| async move {
         let own: Vec<&NeededProgram> = needed
             .iter()
             .filter(|needed| &needed.host == name)
             .collect();
-        let host = context.host_named(name)?;
-        let there = Context {
-            name,
-            host,
-            tag: None,
-            programs: Programs::default(),
-            ..*context
-        };
+        let there = context.on(name, context.host_named(name).ok()?);
         let needs: Vec<Need<'_>> = own
             .iter()
             .map(|needed| Need::Program(&needed.program))
@@ -189,22 +160,12 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
 /// Runs a check whose result does not depend on earlier steps: if it fails or is unknown now, it would be the
 /// same later.
 async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Finding, String)> {
-    let has_to_hold = if let Typed::Flags(flags @ Flags::File { .. }) = typed(&check.kind) {
-        let wanted = flags.wanted();
-        // An earlier step may still write these flags.
-        if !(wanted.set.is_empty() && wanted.where_known.is_empty() && wanted.unset.is_empty()) {
-            return None;
-        }
-        true
-    } else if matches!(typed(&check.kind), Typed::Port(Port::NoMasterAt(_))) {
-        true
-    } else if matches!(
-        typed(&check.kind),
-        Typed::Master(_) | Typed::Serverset(_) | Typed::LogGroup(_)
-    ) {
-        false
-    } else {
-        return None;
+    let has_to_hold = match typed(&check.kind) {
+        // An earlier step may still write the flags that such a check requires.
+        Typed::Flags(flags @ Flags::File { .. }) if flags.wanted().only_compares() => true,
+        Typed::Port(Port::NoMasterAt(_)) => true,
+        Typed::Master(_) | Typed::Serverset(_) | Typed::LogGroup(_) => false,
+        _ => return None,
     };
     let report = action_of(&check.kind)
         .look(context)
@@ -236,11 +197,7 @@ fn reasons(
 }
 
 fn titled(action: &LaterAction) -> String {
-    let perhaps = if action.perhaps {
-        ", if it is needed"
-    } else {
-        ""
-    };
+    let perhaps = text_if(action.perhaps, ", if it is needed");
     format!("\u{201c}{}\u{201d}{perhaps}", action.step)
 }
 
@@ -248,7 +205,7 @@ fn lines(action: &LaterAction, prediction: Option<&Prediction>) -> Vec<String> {
     let title = titled(action);
     match (&action.known, prediction) {
         (Foreknown::NotYet(why), _) => vec![format!("{title}: not checked, {why}")],
-        (Foreknown::Whole(_) | Foreknown::Never(_), Some(prediction)) => {
+        (_, Some(prediction)) => {
             let word = match prediction.possible {
                 Finding::Holds => "",
                 Finding::Fails => "not possible: ",
@@ -262,6 +219,6 @@ fn lines(action: &LaterAction, prediction: Option<&Prediction>) -> Vec<String> {
                 .chain(more.map(|line| format!("    {line}")))
                 .collect()
         }
-        (Foreknown::Whole(_) | Foreknown::Never(_), None) => Vec::new(),
+        (_, None) => Vec::new(),
     }
 }

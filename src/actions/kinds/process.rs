@@ -5,62 +5,29 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use futures_util::future::join_all;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
-use crate::{
-    action::Probe,
-    context::{Context, finding},
-};
+use crate::{context::worse, prelude::*};
 use hosts::{Host, HostError, PID_FILE_BYTES_MAX, Precondition, Proc};
-use runbook::{
-    kind::{Change, Reference, Role, Spec},
-    model::{GroupName, HostName},
-    text::{Slot, Text},
-};
-use session::{Finding, Report};
 
-/// Checks whether a service's process runs.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Process {
-    /// At least one.
-    Present(Text),
-    /// None.
-    Absent(Text),
-    /// None on any host of a group, all checked at the same moment. If a host cannot be reached, the result is unknown.
-    AbsentEverywhere {
-        /// The service.
-        service: Text,
-        /// The group.
-        group: String,
-    },
+fields! {
+    /// Checks whether a service's process runs.
+    pub enum Process {
+        /// At least one.
+        Present(Text),
+        /// None.
+        Absent(Text),
+        /// None on any host of a group, all checked at the same moment. If a host cannot be reached, the result is unknown.
+        AbsentEverywhere {
+            /// The service.
+            service: Text,
+            /// The group.
+            group: String,
+        },
+    }
 }
 
 impl Spec for Process {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        match self {
-            Self::Present(name)
-            | Self::Absent(name)
-            | Self::AbsentEverywhere {
-                service: name,
-                group: _,
-            } => {
-                give(Slot::Plain(name));
-            }
-        }
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
     fn role(&self) -> Option<Role<'_>> {
         match self {
             Self::Present(service) => Some(Role::ExpectsRunning(service)),
@@ -107,14 +74,12 @@ const SHOWN_CHARS: usize = 160;
 
 #[async_trait]
 impl Probe for Process {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         match self {
-            Process::Present(name) => Ok(processes_of(context, context.name, name)
-                .await?
-                .report(true, name)),
-            Process::Absent(name) => Ok(processes_of(context, context.name, name)
-                .await?
-                .report(false, name)),
+            Process::Present(name) | Process::Absent(name) => {
+                let found = processes_of(context, context.name, name).await?;
+                Ok(found.report(matches!(self, Process::Present(_)), name))
+            }
             Process::AbsentEverywhere { service, group } => {
                 everywhere(context, service, group).await
             }
@@ -123,21 +88,18 @@ impl Probe for Process {
 
     fn preconditions(&self, context: &Context<'_>, _: &Report) -> Vec<Precondition> {
         match self {
-            Process::Absent(service) => no_process(context, service),
-            Process::AbsentEverywhere { service, group } => {
-                let hosts = context.hosts_of(group);
-                if hosts.contains(context.name) {
-                    no_process(context, service)
-                } else {
-                    Vec::new()
-                }
+            Self::Absent(service) => no_process(context, service),
+            Self::AbsentEverywhere { service, group }
+                if context.hosts_of(group).contains(context.name) =>
+            {
+                no_process(context, service)
             }
-            Process::Present(_) => Vec::new(),
+            _ => Vec::new(),
         }
     }
 }
 
-async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Result<Report, String> {
+async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> LookResult {
     let hosts = context.hosts_of(group);
     if hosts.is_empty() {
         return Err(format!("the inventory has no hosts in {group}"));
@@ -159,11 +121,7 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Resul
         reports.extend(join_all(looks).await);
     }
     for (host, report) in hosts.iter().zip(reports) {
-        worst = match (worst, report.finding) {
-            (Finding::Fails, _) | (_, Finding::Fails) => Finding::Fails,
-            (Finding::Unknown, _) | (_, Finding::Unknown) => Finding::Unknown,
-            (Finding::Holds, Finding::Holds) => Finding::Holds,
-        };
+        worst = worse(worst, report.finding);
         if report.finding != Finding::Holds || hosts.len() == 1 {
             lines.insert(0, format!("{host}: {}", report.seen));
         } else {
@@ -185,12 +143,9 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Resul
 /// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
 /// others.
 pub(crate) async fn returned(context: &Context<'_>, service: &Text, group: &str) -> Option<String> {
-    let of_group = context.world.inventory.hosts_of(&GroupName::from(group));
-    let out: Vec<&HostName> = context
-        .left_out()
-        .map(|(host, _)| host)
-        .filter(|host| of_group.contains(host))
-        .collect();
+    let mut out = context.all_hosts_of(group);
+    out.retain(|host| context.is_left_out(host));
+    out.sort();
     let looks = out.iter().map(async |host| {
         let found =
             tokio::time::timeout(ANSWERS_WITHIN, processes_of(context, host, service)).await;
@@ -199,7 +154,7 @@ pub(crate) async fn returned(context: &Context<'_>, service: &Text, group: &str)
     let back = join_all(looks)
         .await
         .into_iter()
-        .zip(out)
+        .zip(&out)
         .find_map(|(runs, host)| runs.then_some(host))?;
     Some(format!(
         "{back} was excluded as dead, but its {service} is running again with a log that nobody has checked: stop it \
@@ -213,8 +168,8 @@ fn no_process(context: &Context<'_>, service: &Text) -> Vec<Precondition> {
     let Ok(templates) = context.world.service(service) else {
         return Vec::new();
     };
-    let known = [&templates.matches, &templates.pid_file]
-        .map(|text| context.world.render(context.name, text.as_ref()?).ok());
+    let known =
+        [&templates.matches, &templates.pid_file].map(|text| context.render(text.as_ref()?).ok());
     match known {
         [Some(text), _] => vec![Precondition::NoProcessWith(text)],
         [None, Some(file)] => vec![Precondition::Ended(file)],
@@ -232,23 +187,19 @@ pub(crate) struct ServiceProcesses {
 impl ServiceProcesses {
     fn report(self, wanted: bool, name: &Text) -> Report {
         let Some(first) = self.alive.first() else {
-            return Report::new(
-                finding(!wanted),
-                format!("no process of {name} ({})", self.note),
-            );
+            return passes_if(!wanted, format!("no process of {name} ({})", self.note));
         };
-        let more = if self.alive.len() > 1 {
-            format!(" and {} more", self.alive.len() - 1)
-        } else {
-            String::new()
-        };
+        let more = text_if(
+            self.alive.len() > 1,
+            format!(" and {} more", self.alive.len() - 1),
+        );
         let words = format!("{name} is process {}{more}", first.pid);
-        Report::new(finding(wanted), words).with_details(self.alive.iter().map(shown).collect())
+        passes_if(wanted, words).with_details(self.alive.iter().map(shown).collect())
     }
 }
 
 pub(crate) fn shown(process: &Proc) -> String {
-    let line = hosts::clean::line(process.command_line());
+    let line = clean::line(process.command_line());
     format!(
         "{}: {}",
         process.pid,
@@ -263,11 +214,7 @@ pub(crate) async fn processes_of(
     service: &Text,
 ) -> Result<ServiceProcesses, String> {
     let templates = context.world.service(service)?;
-    let host = context
-        .world
-        .hosts
-        .get(name)
-        .ok_or_else(|| format!("the inventory has no host {name}"))?;
+    let host = context.world.host(name)?;
     let [pid_file, matches] = [&templates.pid_file, &templates.matches].map(|text| {
         text.as_ref()
             .map(|text| context.world.render(name, text))
@@ -293,8 +240,8 @@ pub(crate) async fn processes_of(
         .filter(|(_, is_own)| *is_own == Some(true))
         .map(|(process, _)| (*process).clone())
         .collect();
-    let note = match &pid_file {
-        Some(path) => {
+    let note = match (&pid_file, &matches) {
+        (Some(path), _) => {
             let (own, note) = by_file(&*host, path, &all, matches.as_deref()).await?;
             if let Some(own) = own
                 && !found.iter().any(|process| process.pid == own.pid)
@@ -303,14 +250,12 @@ pub(crate) async fn processes_of(
             }
             note
         }
-        None => match &matches {
-            Some(text) => format!("no command line contains {text}"),
-            None => {
-                return Err(format!(
-                    "the inventory has neither pid_file nor matches for {service}"
-                ));
-            }
-        },
+        (None, Some(text)) => format!("no command line contains {text}"),
+        (None, None) => {
+            return Err(format!(
+                "the inventory has neither pid_file nor matches for {service}"
+            ));
+        }
     };
     if found.is_empty()
         && let Some((other, _)) = alive.iter().find(|(_, is_own)| is_own.is_none())

@@ -2,44 +2,28 @@
 
 use std::{cmp::Ordering, collections::BTreeMap};
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
-
-use crate::{action::Probe, context::Context};
-use hosts::{Precondition, clean};
-use runbook::{
-    checker::Checker,
-    compare,
-    kind::{Change, Spec},
-    model::{HostName, Register},
-    problem::DocPath,
-    text::{Slot, Text},
-};
-use session::Report;
+use crate::prelude::*;
+use runbook::compare;
 use text::units::meaning;
 
-/// Compares the results of an earlier step on all hosts: counts them, and finds the host with the highest value.
-///
-/// Outputs:
-/// - `hosts`: the number of hosts in the group, excluded ones included; `majority` is more than half of them
-/// - `silent`: the hosts without a result
-/// - `rows`: an entry for each host, with `host` and the results
-/// - `NAME`, `NAME_on`: for each name in `count`, the number of hosts and their names
-/// - `best`, `most`, `tied`: with `most`, the host with the highest value (or `none`), the value, and `yes` if another
-///   host has the same
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Tally {
-    /// The register.
-    pub found: String,
-    /// The hosts to count, by name: those on which each of these outputs has this value.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub count: BTreeMap<String, BTreeMap<String, Text>>,
-    /// The output to compare: a number, a version or a time. The highest wins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub most: Option<String>,
+fields! {
+    /// Compares the results of an earlier step on all hosts: counts them, and finds the host with the highest value.
+    ///
+    /// Outputs:
+    /// - `hosts`: the number of hosts in the group, excluded ones included; `majority` is more than half of them
+    /// - `silent`: the hosts without a result
+    /// - `rows`: an entry for each host, with `host` and the results
+    /// - `NAME`, `NAME_on`: for each name in `count`, the number of hosts and their names
+    /// - `best`, `most`, `tied`: with `most`, the host with the highest value (or `none`), the value, and `yes` if another
+    ///   host has the same
+    pub struct Tally {
+        /// The register.
+        pub found: String,
+        /// The hosts to count, by name: those on which each of these outputs has this value.
+        pub count: BTreeMap<String, BTreeMap<String, Text>> = default,
+        /// The output to compare: a number, a version or a time. The highest wins.
+        pub most: Option<String> = default,
+    }
 }
 
 /// Outputs that always exist.
@@ -48,51 +32,20 @@ const ALWAYS: [&str; 4] = ["hosts", "majority", "silent", "rows"];
 const WITH_MOST: [&str; 3] = ["best", "most", "tied"];
 
 impl Spec for Tally {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.count
-            .values_mut()
-            .flat_map(BTreeMap::values_mut)
-            .for_each(|text| give(Slot::Plain(text)));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&ALWAYS)
-    }
-
-    fn declared(&self) -> Option<Vec<String>> {
-        let with_most = if self.most.is_some() {
-            WITH_MOST.as_slice()
-        } else {
-            &[]
-        };
+    fn outputs(&self) -> Option<Vec<String>> {
         let fixed = ALWAYS
             .iter()
-            .chain(with_most)
-            .map(|name| (*name).to_owned());
-        Some(
-            fixed
-                .chain(
-                    self.count
-                        .keys()
-                        .flat_map(|name| [name.clone(), format!("{name}_on")]),
-                )
-                .collect(),
-        )
+            .chain(WITH_MOST.iter().filter(|_| self.most.is_some()));
+        let counted = self
+            .count
+            .keys()
+            .flat_map(|name| [name.clone(), format!("{name}_on")]);
+        Some(fixed.map(ToString::to_string).chain(counted).collect())
     }
 
     fn describe(&self) -> String {
-        let counted: Vec<&str> = self.count.keys().map(String::as_str).collect();
         let most = self.most.as_ref().map(|most| format!("the highest {most}"));
-        let what: Vec<&str> = counted.into_iter().chain(most.as_deref()).collect();
-        let what = if what.is_empty() {
-            "hosts".to_owned()
-        } else {
-            what.join(", ")
-        };
+        let what = self.count.keys().chain(&most).joined_or(", ", "hosts");
         format!("compare `{}` on all hosts: {what}", self.found)
     }
 
@@ -124,13 +77,12 @@ impl Spec for Tally {
 
 #[async_trait]
 impl Probe for Tally {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let hosts = hosts(context, &self.found)?;
-        let known = context.known.get(&Register::from(self.found.as_str()));
-        let found: Vec<(&HostName, Option<&Value>)> = hosts
-            .iter()
-            .map(|host| (host, known.and_then(|known| known.get(host))))
-            .collect();
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let Some(known) = context.register(&self.found) else {
+            return Err(format!("{} has no result yet", self.found));
+        };
+        let hosts = context.hosts_around(&self.found);
+        let found: Vec<_> = hosts.iter().map(|host| (host, known.get(host))).collect();
         let silent = found
             .iter()
             .filter(|(_, outputs)| outputs.is_none())
@@ -147,11 +99,7 @@ impl Probe for Tally {
                 })
             });
             let on: Vec<&str> = on.map(|(host, _)| host.as_str()).collect();
-            let who = if on.is_empty() {
-                String::new()
-            } else {
-                format!(" ({})", on.join(", "))
-            };
+            let who = text_if(!on.is_empty(), format!(" ({})", on.join(", ")));
             words.push(format!(
                 "{} of {} {}{who}",
                 on.len(),
@@ -169,10 +117,7 @@ impl Probe for Tally {
             );
             outputs.insert("best".to_owned(), best.host.into());
             outputs.insert("most".to_owned(), best.most.into());
-            outputs.insert(
-                "tied".to_owned(),
-                if best.tied { "yes" } else { "no" }.into(),
-            );
+            outputs.insert("tied".to_owned(), yes_no(best.tied).into());
         }
         if silent > 0 {
             words.push(format!("{silent} gave no result"));
@@ -189,10 +134,6 @@ impl Probe for Tally {
             words.push(format!("{} hosts", hosts.len()));
         }
         Ok(Report::holds(clean::line(words.join("; "))).with_outputs(Value::Object(outputs)))
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
     }
 }
 
@@ -241,35 +182,12 @@ fn best(found: &[(&HostName, Option<&Value>)], member: &str) -> Best {
     best
 }
 
-/// Returns every host of the groups with results, in the order of the inventory.
-fn hosts(context: &Context<'_>, register: &str) -> Result<Vec<HostName>, String> {
-    let known = context.known.get(&Register::from(register));
-    let known = known.ok_or_else(|| format!("{register} has no result yet"))?;
-    let groups = context.world.inventory.groups.values();
-    let groups = groups.filter(|group| {
-        group
-            .hosts
-            .iter()
-            .any(|host| known.contains_key(&host.name))
-    });
-    let mut hosts: Vec<HostName> = groups
-        .flat_map(|group| group.hosts.iter().map(|host| host.name.clone()))
-        .collect();
-    let others: Vec<HostName> = known
-        .keys()
-        .filter(|host| !hosts.contains(host))
-        .cloned()
-        .collect();
-    hosts.extend(others);
-    Ok(hosts)
-}
-
 fn text_of(outputs: &Value, member: &str) -> Option<String> {
     match outputs.get(member)? {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),
         Value::Bool(value) => Some(value.to_string()),
-        Value::Null | Value::Array(_) | Value::Object(_) => None,
+        _ => None,
     }
 }
 

@@ -3,53 +3,30 @@
 //! If there is no connection or a node cannot be parsed, the result is unknown. Nothing is written, and the
 //! connection is closed after each check.
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 use crate::{
-    action::Probe,
     client::{EnsembleAccess, EnsembleReader, Node},
-    context::{Context, finding},
+    prelude::*,
     reach::ensemble_access,
 };
 use aurora::leader::Znode;
-use hosts::{Precondition, clean};
-use runbook::{
-    kind::{Change, Format, Spec},
-    text::{Slot, Text},
-};
-use session::Report;
 
-/// Reads one ZooKeeper node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Zookeeper {
-    /// The ZooKeeper servers, `host:port,host:port`.
-    pub connect: Text,
-    /// The node.
-    pub path: Text,
-    /// True if the node must exist, false if it must not. Without it, both pass.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub exists: Option<bool>,
+fields! {
+    /// Reads one ZooKeeper node.
+    pub struct Zookeeper {
+        /// The ZooKeeper servers, `host:port,host:port`.
+        pub connect: Text,
+        /// The node.
+        pub path: Text,
+        /// True if the node must exist, false if it must not. Without it, both pass.
+        pub exists: Option<bool> = default,
+    }
 }
 
 impl Spec for Zookeeper {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(&mut self.connect));
-        give(Slot::Plain(&mut self.path));
-    }
-
-    fn change(&self) -> Option<Change> {
-        None
-    }
-
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
-    fn formats<'a>(&'a self, give: &mut dyn FnMut(&'a Text, Format<'a>)) {
-        give(&self.connect, Format::ZooKeeper(Some(&self.path)));
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        vec![(&self.connect, Format::ZooKeeper(Some(&self.path)))]
     }
 
     fn describe(&self) -> String {
@@ -65,7 +42,7 @@ impl Spec for Zookeeper {
 /// Value of the address if there is no ZooKeeper.
 pub(crate) const NO_ENSEMBLE: &str = "none";
 /// Longest time for one check.
-const LOOK_MAX: std::time::Duration = std::time::Duration::from_secs(8);
+const LOOK_MAX: Duration = Duration::from_secs(8);
 /// Maximum number of shown lines of a node's data.
 const DATA_LINES: usize = 20;
 /// The endpoint name that schedulers use by default.
@@ -73,7 +50,7 @@ pub(crate) const ENDPOINT: &str = "http";
 
 #[async_trait]
 impl Probe for Zookeeper {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let path = self.path.as_str();
         let reader = open(context, &access(context, self.connect.as_str())?).await?;
         match reader.node(path).await? {
@@ -82,22 +59,18 @@ impl Probe for Zookeeper {
                     "{path} exists, with {} bytes and {children} children",
                     data.len()
                 );
-                let report = Report::new(finding(self.exists != Some(false)), words);
+                let report = passes_if(self.exists != Some(false), words);
                 Ok(report.with_details(clean::lines(&data, DATA_LINES)))
             }
-            None => Ok(Report::new(
-                finding(self.exists != Some(true)),
+            None => Ok(passes_if(
+                self.exists != Some(true),
                 format!("{path} does not exist"),
             )),
         }
     }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
-    }
 }
 
-fn access(context: &Context<'_>, connect: &str) -> Result<EnsembleAccess, String> {
+pub(crate) fn access(context: &Context<'_>, connect: &str) -> Result<EnsembleAccess, String> {
     let connect = connect.trim();
     if connect == NO_ENSEMBLE || connect.is_empty() {
         return Err("this cluster has no ZooKeeper".to_owned());

@@ -1,18 +1,18 @@
 //! `command`: runs a program, a shell line or a script.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, iter::once};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Spec};
+use super::{Change, Field, Fields, Spec};
 use crate::{
     checker::Checker,
     describe::{command_line, quoted},
     inventory::OnHost,
     problem::DocPath,
     scripts,
-    text::{ShellText, Slot, Text},
+    text::{ShellText, Text},
 };
 
 /// Runs one program (`argv`), shell line (`shell`) or script (`script`) on the host.
@@ -72,20 +72,19 @@ pub enum Capture {
     Json,
 }
 
-impl Spec for Command {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.argv
-            .iter_mut()
-            .for_each(|text| give(Slot::Plain(text)));
-        self.shell
-            .iter_mut()
-            .for_each(|text| give(Slot::Shell(text)));
-        self.cwd.iter_mut().for_each(|text| give(Slot::Plain(text)));
-        self.env
-            .values_mut()
-            .for_each(|text| give(Slot::Private(text)));
+/// The `args` of a script are a part of `argv` once the runbook is loaded.
+impl Fields for Command {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)> {
+        vec![
+            ("argv", &mut self.argv),
+            ("shell", &mut self.shell),
+            ("cwd", &mut self.cwd),
+            ("env", &mut self.env),
+        ]
     }
+}
 
+impl Spec for Command {
     fn change(&self) -> Option<Change> {
         (!self.reads).then_some(Change {
             can_reattach: true,
@@ -94,16 +93,17 @@ impl Spec for Command {
         })
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
+    fn outputs(&self) -> Option<Vec<String>> {
         match self.capture {
-            Capture::Text => Some(&["text"]),
-            Capture::Lines => Some(&["lines"]),
-            Capture::Nothing | Capture::Json => None,
+            Capture::Text => Some(vec!["text".to_owned()]),
+            Capture::Lines => Some(vec!["lines".to_owned()]),
+            Capture::Json if !self.prints.is_empty() => Some(self.prints.clone()),
+            _ => None,
         }
     }
 
-    fn declared(&self) -> Option<Vec<String>> {
-        (self.capture == Capture::Json && !self.prints.is_empty()).then(|| self.prints.clone())
+    fn private_fields(&self) -> &'static [&'static str] {
+        &["env"]
     }
 
     fn prints_outputs(&self) -> bool {
@@ -119,58 +119,40 @@ impl Spec for Command {
     }
 
     fn describe(&self) -> String {
-        if let Some(name) = &self.r#use {
-            let given: Vec<String> = (self
-                .env
-                .iter()
-                .filter(|(_, value)| !value.as_str().is_empty()))
-            .map(|(name, value)| format!("{name}={}", quoted(value)))
-            .collect();
-            let with = if given.is_empty() {
-                String::new()
-            } else {
-                format!(" with {}", given.join(" "))
-            };
-            let args = self
-                .script
-                .iter()
-                .flat_map(|_| self.argv.iter().skip(scripts::HEAD).map(Text::as_str));
-            return format!(
-                "\u{201c}{}\u{201d}{with}",
-                command_line(std::iter::once(name.as_str()).chain(args))
-            );
-        }
-        let mut line = match (&self.shell, &self.script) {
-            (Some(shell), _) => shell.as_str().trim_end().to_owned(),
-            (None, Some(script)) => {
-                let args = self.argv.iter().skip(scripts::HEAD).map(Text::as_str);
-                command_line(std::iter::once(script.as_str()).chain(args))
-            }
-            (None, None) => command_line(self.argv.iter().map(Text::as_str)),
-        };
-        let env: Vec<String> = self
+        // A named command does not show its empty variables.
+        let shown = self
             .env
             .iter()
+            .filter(|(_, value)| self.r#use.is_none() || !value.0.is_empty());
+        let env: Vec<String> = shown
             .map(|(name, value)| format!("{name}={}", quoted(value)))
             .collect();
-        if !env.is_empty() {
+        let env = env.join(" ");
+        let args = self.argv.iter().skip(scripts::HEAD).map(Text::as_str);
+        if let Some(name) = &self.r#use {
+            let with = if env.is_empty() { "" } else { " with " };
+            let line =
+                command_line(once(name.as_str()).chain(args.filter(|_| self.script.is_some())));
+            return format!("\u{201c}{line}\u{201d}{with}{env}");
+        }
+        let line = match (&self.shell, &self.script) {
+            (Some(shell), _) => shell.as_str().trim_end().to_owned(),
+            (None, Some(script)) => command_line(once(script.as_str()).chain(args)),
+            (None, None) => command_line(self.argv.iter().map(Text::as_str)),
+        };
+        let line = if env.is_empty() {
+            line
+        } else if self.shell.is_some() {
             // A shell expands a variable before it runs the assignments on the same line, so a second shell has to run
             // the line.
-            let program = if self.shell.is_some() {
-                format!(
-                    "env {} sh -c '{}'",
-                    env.join(" "),
-                    line.replace('\'', r"'\''")
-                )
-            } else {
-                format!("{} {line}", env.join(" "))
-            };
-            line = program;
+            format!("env {env} sh -c '{}'", line.replace('\'', r"'\''"))
+        } else {
+            format!("{env} {line}")
+        };
+        match &self.cwd {
+            Some(cwd) => format!("cd {} && {line}", quoted(cwd)),
+            None => line,
         }
-        if let Some(cwd) = &self.cwd {
-            line = format!("cd {} && {line}", quoted(cwd));
-        }
-        line
     }
 
     fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {

@@ -7,6 +7,7 @@
 
 mod catalog;
 mod command;
+mod field;
 mod possible;
 mod programs;
 mod spec;
@@ -14,9 +15,10 @@ mod undo;
 
 pub use catalog::{Catalog, KindType, catalog};
 pub use command::{Capture, Command};
+pub use field::{Field, Fields};
 pub use inventory_registry::submit as register;
 pub use possible::{Foreknown, LaterAction, LaterCheck, MISSING_PROGRAMS, NeededProgram, Possible};
-pub use programs::file_name;
+pub use programs::{file_name, words_in};
 pub use spec::{Change, Format, Reference, Role, Spec, Told};
 pub use undo::Undo;
 
@@ -122,7 +124,15 @@ impl Kind {
 
     /// Hands out every text of this kind, for checking and for rendering.
     pub fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.make_mut().texts(give);
+        let (first, private) = (self.first_fields(), self.private_fields());
+        let mut fields = self.make_mut().fields();
+        fields.sort_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
+        for (name, field) in fields {
+            field.texts(&mut |slot| match slot {
+                Slot::Plain(text) if private.contains(&name) => give(Slot::Private(text)),
+                slot => give(slot),
+            });
+        }
     }
 
     /// True if running it changes nothing. Only such a kind can be a gate, a guard or a repeated check.
@@ -178,15 +188,6 @@ impl Kind {
     /// saved original. The record that is written before the action then has every path that the action uses.
     pub fn settle_names(&mut self, tag: &str) {
         self.make_mut().settle_names(tag);
-    }
-
-    /// Returns the names of its outputs, or `None` if any name is possible. A runbook that uses another name is
-    /// refused when it is loaded.
-    pub fn outputs(&self) -> Option<Vec<String>> {
-        self.declared().or_else(|| {
-            let names = self.spec.outputs()?.iter();
-            Some(names.map(|name| (*name).to_owned()).collect())
-        })
     }
 
     /// True if it starts a service.

@@ -3,14 +3,13 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Kind, Reference, Spec};
+use super::{Field, Fields, Kind, Reference, Spec};
 use crate::{
     Mode,
     checker::Checker,
     model::{HostName, Step},
     problem::DocPath,
     template::{self, Lookup},
-    text::Slot,
 };
 
 /// Predicts the actions of later steps on the host, and changes nothing. It fails if one of them would be refused, and
@@ -151,15 +150,26 @@ impl Possible {
     }
 }
 
-impl Spec for Possible {
-    fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
-
-    fn change(&self) -> Option<Change> {
-        None
+/// The texts of the later actions and checks are already rendered.
+impl Fields for Possible {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)> {
+        Vec::new()
     }
+}
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        Some(&[])
+impl LaterAction {
+    /// Returns the action if all of its values are known.
+    pub fn kind(&self) -> Option<&Kind> {
+        match &self.known {
+            Foreknown::Whole(kind) => Some(kind),
+            _ => None,
+        }
+    }
+}
+
+impl Spec for Possible {
+    fn outputs(&self) -> Option<Vec<String>> {
+        Some(Vec::new())
     }
 
     fn describe(&self) -> String {
@@ -194,13 +204,7 @@ impl Spec for Possible {
     }
 
     fn registers(&self) -> Vec<&str> {
-        let whole = self
-            .actions
-            .iter()
-            .filter_map(|action| match &action.known {
-                Foreknown::Whole(kind) => Some(&**kind),
-                Foreknown::NotYet(_) | Foreknown::Never(_) => None,
-            });
-        whole.flat_map(|kind| kind.registers()).collect()
+        let known = self.actions.iter().filter_map(LaterAction::kind);
+        known.flat_map(|kind| kind.registers()).collect()
     }
 }

@@ -3,7 +3,8 @@
 //! It only reads the text of the runbook. A shell line may handle a missing program, or define functions. None of its
 //! programs count then, because a program that is reported as missing stops the procedure.
 
-use super::{Command, Spec as _};
+use super::Command;
+use crate::text::{ShellText, Text};
 
 /// Parts of a shell line that may handle a missing program, or that give a word another meaning.
 const COPES: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
@@ -64,26 +65,27 @@ impl Command {
         let wraps = own
             .first()
             .is_some_and(|program| WRAPPERS.contains(&file_name(program)));
-        let mut brings = false;
-        self.clone().words(&mut |word| {
+        self.inputs().flat_map(words_in).any(|word| {
             let runs = own
                 .iter()
                 .any(|program| file_name(program) == file_name(word));
-            brings |= INSTALLS.contains(&file_name(word)) || word.contains("/bin") && !runs;
-            brings |= file_name(word) == name && !runs && !wraps;
-        });
-        brings
+            INSTALLS.contains(&file_name(word))
+                || !runs && (word.contains("/bin") || file_name(word) == name && !wraps)
+        })
     }
 
-    fn words(mut self, take: &mut dyn FnMut(&str)) {
-        self.cwd = None;
-        self.texts(&mut |slot| {
-            slot.as_str()
-                .split(|char: char| char.is_whitespace() || "'\"=;|&<>(){}".contains(char))
-                .filter(|word| !word.is_empty())
-                .for_each(&mut *take);
-        });
+    /// Returns the program and its arguments, the shell line, and the values of the variables.
+    pub fn inputs(&self) -> impl Iterator<Item = &str> {
+        let argv = self.argv.iter().map(Text::as_str);
+        argv.chain(self.shell.iter().map(ShellText::as_str))
+            .chain(self.env.values().map(Text::as_str))
     }
+}
+
+/// Splits a text at spaces and at the signs of a shell.
+pub fn words_in(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|char: char| char.is_whitespace() || "'\"=;|&<>(){}".contains(char))
+        .filter(|word| !word.is_empty())
 }
 
 /// Returns the last part of a path.

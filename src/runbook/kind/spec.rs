@@ -1,34 +1,42 @@
-//! The description of a kind, without any access to a host. Methods that matter for safety have no default.
+//! The description of a kind, without any access to a host.
 
 use std::{any::Any, fmt::Debug, sync::Arc};
 
 use serde::Serialize;
 use serde_json::Value;
 
-use super::Kind;
+use super::{Fields, Kind};
 use crate::{
     checker::Checker,
     describe::HostLookup,
     inventory::{Inventory, OnHost},
     model::Danger,
     problem::DocPath,
-    text::{Slot, Text},
+    text::Text,
 };
 
 /// Describes a kind.
-pub trait Spec: Fields {
-    /// Passes every text to `give`, for checking and for rendering.
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>));
-
-    /// Returns what it changes, or `None` if it only checks.
-    fn change(&self) -> Option<Change>;
-
-    /// Returns the names of its outputs, or `None` if any name is possible.
-    fn outputs(&self) -> Option<&'static [&'static str]>;
-
-    /// Returns the names of its outputs if the runbook declares them, otherwise `None`.
-    fn declared(&self) -> Option<Vec<String>> {
+pub trait Spec: Fields + Erased {
+    /// Returns what it changes, or `None` if it only checks. Without a change, a kind is never run as an action.
+    fn change(&self) -> Option<Change> {
         None
+    }
+
+    /// Returns the names of its outputs, or `None` if any name is possible. A runbook that uses another name is
+    /// refused when it is loaded.
+    fn outputs(&self) -> Option<Vec<String>> {
+        None
+    }
+
+    /// Names the fields whose texts are rendered first, so that their problems are reported first. The others follow
+    /// in the order of the declaration.
+    fn first_fields(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Names the fields that can contain a secret, because other users cannot read them.
+    fn private_fields(&self) -> &'static [&'static str] {
+        &[]
     }
 
     /// Returns the exact command, request or check in one line, for people.
@@ -43,9 +51,11 @@ pub trait Spec: Fields {
     /// rendered.
     fn check(&self, _: &mut Checker<'_>, _: &DocPath) {}
 
-    /// Passes each text that needs a certain format to `give`. Wrong values in the inventory are then found before a
-    /// session starts.
-    fn formats<'a>(&'a self, _: &mut dyn FnMut(&'a Text, Format<'a>)) {}
+    /// Returns each text that needs a certain format. Wrong values in the inventory are then found before a session
+    /// starts.
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        Vec::new()
+    }
 
     /// Passes each service, group, variable or step that it names outside of its texts to the function, with the keys
     /// that lead to it.
@@ -137,13 +147,13 @@ pub trait Spec: Fields {
 }
 
 /// Lets [`Kind`] compare, copy and write a kind without knowing its type. The usual derives implement it.
-pub trait Fields: Any + Debug + Send + Sync {
+pub trait Erased: Any + Debug + Send + Sync {
     fn equals(&self, other: &dyn Spec) -> bool;
     fn duplicate(&self) -> Arc<dyn Spec>;
     fn to_json(&self) -> serde_json::Result<Value>;
 }
 
-impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> Fields for S {
+impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> Erased for S {
     fn equals(&self, other: &dyn Spec) -> bool {
         (other as &dyn Any).downcast_ref() == Some(self)
     }

@@ -3,8 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Kind, Role, Spec};
-use crate::text::Slot;
+use super::{Change, Field, Fields, Kind, Role, Spec};
 
 /// Undoes changes of this session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -22,26 +21,22 @@ impl Kind {
     }
 }
 
+impl Fields for Undo {
+    fn fields(&mut self) -> Vec<(&'static str, &mut dyn Field)> {
+        Vec::new()
+    }
+}
+
 impl Spec for Undo {
     fn role(&self) -> Option<Role<'_>> {
         Some(Role::Undoes)
     }
 
-    fn texts<'a>(&'a mut self, _: &mut dyn FnMut(Slot<'a>)) {}
-
     fn change(&self) -> Option<Change> {
         Some(Change::new("undoes changes"))
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
     fn describe(&self) -> String {
-        match self {
-            Self::Everything => {
-                "undo everything that this session changed, newest first".to_owned()
-            }
-        }
+        "undo everything that this session changed, newest first".to_owned()
     }
 }

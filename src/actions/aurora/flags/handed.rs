@@ -2,11 +2,7 @@
 //!
 //! The shell there evaluates the script. Nothing is started or written.
 
-use std::{
-    collections::VecDeque,
-    sync::{Mutex, MutexGuard},
-    time::Duration,
-};
+use std::{collections::VecDeque, sync::Mutex, time::Duration};
 
 use aurora::flags_file::{
     FlagsFile, StartScript,
@@ -64,26 +60,19 @@ static KNOWN: Mutex<VecDeque<(Question, Answer)>> = Mutex::new(VecDeque::new());
 /// Maximum number of cached answers: the files of some hosts, before and after an edit.
 const KNOWN_MAX: usize = 64;
 
-fn known_answers() -> MutexGuard<'static, VecDeque<(Question, Answer)>> {
-    lock(&KNOWN)
-}
-
 async fn answer(
     host: &dyn Host,
     path: &str,
     question: Question,
     within: Duration,
 ) -> Result<Answer, String> {
-    let known = known_answers()
-        .iter()
-        .find(|(of, _)| *of == question)
-        .cloned();
+    let known = lock(&KNOWN).iter().find(|(of, _)| *of == question).cloned();
     if let Some((_, answer)) = known {
         return Ok(answer);
     }
     let answer = asked(host, path, question.clone(), within).await?;
     if question.stands_alone {
-        let mut all = known_answers();
+        let mut all = lock(&KNOWN);
         all.push_front((question, answer.clone()));
         all.truncate(KNOWN_MAX);
     }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use tokio::time::sleep;
 
-use super::{MASTER, compare, is_same_path, log, masked, store::ResolvedFlags, values};
+use super::{MASTER, compare, is_same_path, log, masked::masked, store::ResolvedFlags, values};
 use crate::{
     aurora::vars,
     client::ClientError,
-    context::Context,
     kinds::{
         Flags,
         process::processes_of,
-        service::signs::{AGAIN_AFTER, way_on},
+        service::signs::{AGAIN_AFTER, with_advice},
     },
+    prelude::*,
     restarts::without_restart,
 };
 use aurora::{
@@ -21,8 +21,6 @@ use aurora::{
     flags_file::FlagsFile,
 };
 use hosts::{Answer, Host};
-use runbook::text::Text;
-use session::{Finding, Report};
 use text::units::release;
 
 /// Flags that name a directory on the host.
@@ -49,10 +47,9 @@ pub(super) async fn look_at_process(
     service: &Text,
     shown: Shown<'_>,
     flags: &Flags,
-) -> Result<Report, String> {
+) -> LookResult {
     let wanted = flags.wanted();
-    let only_compares =
-        wanted.set.is_empty() && wanted.where_known.is_empty() && wanted.unset.is_empty();
+    let only_compares = wanted.only_compares();
     let mut started = started_with(context, service, shown).await;
     if only_compares && started.is_err() {
         // It may be about to start again after a crash.
@@ -69,8 +66,8 @@ pub(super) async fn look_at_process(
         }
         Err(why) => return Err(why),
     };
-    let resolved = ResolvedFlags::of(wanted, |flag| given.has(flag))?;
-    let found = compare(&place, |flag| values(&given, flag), &resolved);
+    let resolved = ResolvedFlags::of(wanted, &given)?;
+    let found = compare(&place, &given, &resolved);
     let mut differ = contradicted(&*context.host, &given, wanted.where_given).await;
     if only_compares {
         let (_, url) = shown;
@@ -99,14 +96,14 @@ pub(super) async fn look_at_process(
             started.join(" ")
         )
     } else {
-        format!(
-            "{place} runs with other values than the inventory: {}{}",
-            differ.join("; "),
-            way_on(context)
-        )
+        let why = format!(
+            "{place} runs with other values than the inventory: {}",
+            differ.join("; ")
+        );
+        with_advice(context, &why)
     };
     differ.extend(found.details);
-    Ok(Report::new(Finding::Fails, words).with_details(differ))
+    Ok(Report::fails(words).with_details(differ))
 }
 
 fn is_same_master(one: &str, other: &str) -> bool {

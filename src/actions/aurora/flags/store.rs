@@ -5,14 +5,17 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use tokio::sync::OnceCell;
 
-use super::handed::{handed, started};
+use super::{
+    Flags,
+    handed::{handed, started},
+};
 use crate::{
-    context::{ActionError, Context, nothing_changed},
     kinds::{
         Wanted,
-        command::{ended, last_words},
+        files::{self, CONFIG_BYTES_MAX, with_mode},
         service::{must_run, run},
     },
+    prelude::*,
 };
 use aurora::{
     flag_rules::{self, BadFlag, FlagSupport},
@@ -21,13 +24,8 @@ use aurora::{
     version::AuroraVersion,
 };
 use hosts::{Attributes, End, FileContent, HostError, Quiet, Replacement, Run, above, lock};
-use runbook::{
-    inventory::{FlagCommands, Managed, STALE, ServiceTemplates},
-    text::Text,
-};
+use runbook::inventory::{FlagCommands, Managed, STALE, ServiceTemplates};
 
-/// Maximum size of a flags file; usual ones have a few kilobytes.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// Mode of the saved copy if the flags are not in a file: it may contain credentials.
 const KEPT_MODE: u32 = 0o600;
 /// Host variable with the format, if the kind does not name it.
@@ -74,22 +72,36 @@ impl Content {
 }
 
 impl<'a> FlagsStore<'a> {
-    pub fn of(
-        context: &'a Context<'a>,
-        path: &'a Text,
-        form: Option<&Text>,
-        service: Option<&Text>,
-    ) -> Result<Self, String> {
+    pub fn of(context: &'a Context<'a>, flags: &'a Flags) -> Result<Self, String> {
+        let (Flags::Edit {
+            file: path,
+            form,
+            service,
+            ..
+        }
+        | Flags::Restore {
+            file: path,
+            form,
+            service,
+            ..
+        }
+        | Flags::File {
+            file: path,
+            form,
+            service,
+            ..
+        }) = flags
+        else {
+            return Err("the flags of a process are in no file".to_owned());
+        };
         let service = service
+            .as_ref()
             .map(|name| context.world.service(name))
             .transpose()?;
-        let named = match form {
-            Some(form) => Some(form.0.clone()),
-            None => {
-                let var = context.world.inventory.host_var(context.name, FORM_VAR);
-                var.and_then(|value| value.as_str().map(str::to_owned))
-            }
-        };
+        let named = form
+            .as_ref()
+            .map(Text::to_string)
+            .or_else(|| host_text(context, FORM_VAR));
         let how = match named.as_deref() {
             None => How::File(None),
             Some(BY_COMMAND) => {
@@ -98,7 +110,7 @@ impl<'a> FlagsStore<'a> {
                         "its flags are read and written by commands, but the inventory's service has no `flags`",
                     )?)
             }
-            Some(word) => How::File(Some(Form::named(word).map_err(|error| error.to_string())?)),
+            Some(word) => How::File(Some(Form::named(word).map_err(error_text)?)),
         };
         Ok(Self {
             context,
@@ -119,24 +131,15 @@ impl<'a> FlagsStore<'a> {
             How::Command(commands) => {
                 let (asked, ran) = run(self.context, &commands.read, &Quiet).await?;
                 if ran.end != End::Exited(0) || ran.stdout_cut {
-                    let words = ended(&ran, &asked);
-                    return Err(ActionError::Failed(format!(
-                        "the flags could not be read: {words}{}",
-                        last_words(&ran)
-                    )));
+                    return failed(format!(
+                        "the flags could not be read: {}",
+                        ended_saying(&ran, &asked)
+                    ));
                 }
                 let directory = above(self.path);
-                let above = self
-                    .context
-                    .host
-                    .stat(directory)
-                    .await
-                    .map_err(nothing_changed)?;
+                let above = self.context.stat(directory).await?;
                 let above = above.ok_or_else(|| HostError::NotFound(directory.to_owned()))?;
-                let attributes = Attributes {
-                    mode: KEPT_MODE,
-                    ..above.attributes
-                };
+                let attributes = with_mode(above.attributes, KEPT_MODE);
                 Ok(Some(Content {
                     bytes: ran.stdout,
                     attributes,
@@ -201,12 +204,7 @@ impl<'a> FlagsStore<'a> {
         ) {
             return Ok(None);
         }
-        let named = self
-            .context
-            .world
-            .inventory
-            .host_var(self.context.name, SCRIPT_VAR);
-        let named = named.and_then(|value| value.as_str().map(str::to_owned));
+        let named = host_text(self.context, SCRIPT_VAR);
         let places = match &named {
             Some(word) if word == NO_SCRIPT => return Ok(None),
             Some(path) => vec![path.clone()],
@@ -219,7 +217,7 @@ impl<'a> FlagsStore<'a> {
         let found = self
             .context
             .host
-            .read_files(&places, FILE_BYTES_MAX)
+            .read_files(&places, CONFIG_BYTES_MAX)
             .await?;
         let script = places
             .iter()
@@ -264,10 +262,7 @@ impl<'a> FlagsStore<'a> {
                         .await?;
                 }
                 // The original is already saved at this point.
-                let read = self
-                    .read()
-                    .await
-                    .map_err(|error| ActionError::Failed(String::from(error)))?;
+                let read = self.read().await.or_else(failed)?;
                 let now = read.map(|current| current.bytes);
                 if let (Some(seen), Some(now)) = (change.seen, now)
                     && !self.same(&now, seen)
@@ -276,21 +271,14 @@ impl<'a> FlagsStore<'a> {
                 }
                 let argv = self
                     .context
-                    .world
-                    .render_all(self.context.name, &commands.write)
+                    .render_all(&commands.write)
                     .map_err(ActionError::Failed)?;
                 let mut run = Run::new(argv, self.context.time_left());
                 run.stdin = Some(bytes.to_vec());
                 run.detached = self.context.detached();
-                let ran = self
-                    .context
-                    .host
-                    .exec(&run, self.context.sink, self.context.stop)
-                    .await?;
+                let ran = self.context.exec(&run, &self.context.sink).await?;
                 if ran.end != End::Exited(0) {
-                    let words = ended(&ran, &run);
-                    let why = format!("writing the flags: {words}{}", last_words(&ran));
-                    return Err(ActionError::InDoubt(why));
+                    return in_doubt(format!("writing the flags: {}", ended_saying(&ran, &run)));
                 }
                 let back = self
                     .read()
@@ -298,9 +286,9 @@ impl<'a> FlagsStore<'a> {
                     .map(|current| current.bytes)
                     .unwrap_or_default();
                 if !self.same(&back, bytes) {
-                    return Err(ActionError::InDoubt(
-                        "the command that reads the flags does not show the new flags".to_owned(),
-                    ));
+                    return in_doubt(
+                        "the command that reads the flags does not show the new flags",
+                    );
                 }
             }
         }
@@ -361,24 +349,12 @@ impl<'a> FlagsStore<'a> {
 
     /// Reloads the service manager after a change of a unit or job. Repeating this does no harm.
     pub async fn reload(&self, bytes: &[u8]) -> Result<(), ActionError> {
-        let form = self.parse(bytes).map(|file| file.form());
-        let told = match form {
-            Ok(Form::Unit | Form::Job) => self
-                .service
-                .and_then(|service| service.managed.as_ref())
-                .map(Managed::reload),
-            Ok(
-                Form::Variables | Form::Array | Form::Script | Form::Environment | Form::Arguments,
-            )
-            | Err(_) => {
-                return Ok(());
-            }
-        };
-        let told = match (told, form) {
-            (Some(told), _) => told,
-            (None, Ok(Form::Unit)) => ["systemctl", "daemon-reload"].map(Text::from).to_vec(),
-            // Upstart notices changed files itself.
-            (None, _) => Vec::new(),
+        let managed = self.service.and_then(|service| service.managed.as_ref());
+        let told = match (self.parse(bytes).map(|file| file.form()), managed) {
+            (Ok(Form::Unit | Form::Job), Some(managed)) => managed.reload(),
+            (Ok(Form::Unit), None) => ["systemctl", "daemon-reload"].map(Text::from).to_vec(),
+            // Upstart notices changed files itself, and no manager reads the other forms.
+            _ => Vec::new(),
         };
         if told.is_empty() {
             return Ok(());
@@ -394,6 +370,12 @@ impl<'a> FlagsStore<'a> {
                 ))
             })
     }
+}
+
+/// Returns a variable of the host, if it is a text.
+fn host_text(context: &Context<'_>, name: &str) -> Option<String> {
+    let value = context.world.inventory.host_var(context.name, name)?;
+    value.as_str().map(str::to_owned)
 }
 
 /// Sorts the flags, because a command may return them in another order.
@@ -412,13 +394,9 @@ async fn read_files<const N: usize>(
     context: &Context<'_>,
     paths: [&str; N],
 ) -> Result<[Option<Content>; N], ActionError> {
-    let found = context
-        .host
-        .read_files(&paths, FILE_BYTES_MAX)
-        .await
-        .map_err(nothing_changed)?;
-    let mut found = found.into_iter().map(|found| found.map(Content::of));
-    Ok(std::array::from_fn(|_| found.next().flatten()))
+    Ok(files::read_files(context, paths)
+        .await?
+        .map(|found| found.map(Content::of)))
 }
 
 /// Replaces a file. After a lost connection, reads it again to see whether it was written.
@@ -433,7 +411,7 @@ async fn replace(
     if matches!(error, HostError::Lost { .. })
         && context
             .host
-            .read_file(path, FILE_BYTES_MAX)
+            .read_file(path, CONFIG_BYTES_MAX)
             .await
             .is_ok_and(|back| back == change.with)
     {
@@ -444,7 +422,6 @@ async fn replace(
 }
 
 /// The expected flags, limited to those that the release knows.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ResolvedFlags {
     pub set: BTreeMap<String, String>,
     pub unset: Vec<String>,
@@ -452,8 +429,8 @@ pub(super) struct ResolvedFlags {
 }
 
 impl ResolvedFlags {
-    /// Selects the flags. `has` says whether a flag is already present, which proves that the release knows it.
-    pub fn of(wanted: Wanted<'_>, has: impl Fn(&str) -> bool) -> Result<Self, String> {
+    /// Selects the flags. A flag that is already given proves that the release knows it.
+    pub fn of(wanted: Wanted<'_>, given: &Given) -> Result<Self, String> {
         let text = wanted.version.map(Text::as_str).unwrap_or_default();
         let version = AuroraVersion::parse(text).unwrap_or_default();
         let mut set: BTreeMap<String, String> = wanted
@@ -464,7 +441,7 @@ impl ResolvedFlags {
         for (name, value) in wanted.where_known {
             match flag_rules::knows(&version, name) {
                 FlagSupport::No => {}
-                FlagSupport::Unknown if !has(name) => {
+                FlagSupport::Unknown if !given.has(name) => {
                     return Err(format!(
                         "it is unknown whether a scheduler of release {text:?} knows -{name}; if it does not, it \
                          cannot start. Set the release, for example 0.22.0"
@@ -476,8 +453,9 @@ impl ResolvedFlags {
             }
         }
         // An unknown flag that is not present needs no check.
-        let matters =
-            |name: &&String| has(name) || flag_rules::knows(&version, name) != FlagSupport::No;
+        let matters = |name: &&String| {
+            given.has(name) || flag_rules::knows(&version, name) != FlagSupport::No
+        };
         let unset = wanted.unset.iter().filter(matters).cloned().collect();
         Ok(Self {
             set,
@@ -493,8 +471,7 @@ impl ResolvedFlags {
                 let (name, version) = (name.clone(), self.version.to_string());
                 return Err(BadFlag::UnknownName { name, version }.to_string());
             }
-            flag_rules::check_value(&self.version, name, Some(value))
-                .map_err(|error| error.to_string())?;
+            flag_rules::check_value(&self.version, name, Some(value)).map_err(error_text)?;
         }
         Ok(())
     }
@@ -538,7 +515,7 @@ impl ResolvedFlags {
         let why = why.unwrap_or_else(|| {
             "it cannot be edited safely, because the resulting flags would be unknown; edit it by hand".to_owned()
         });
-        Err(ActionError::Failed(format!("{}: {why}", store.path)))
+        failed(format!("{}: {why}", store.path))
     }
 
     fn checked(&self, edited: Edited, given: &Given) -> Result<Edited, String> {
@@ -546,12 +523,7 @@ impl ResolvedFlags {
         if wrong.is_empty() {
             return Ok(edited);
         }
-        let words: Vec<String> = wrong
-            .iter()
-            .take(WRONG_MAX)
-            .map(ToString::to_string)
-            .collect();
-        Err(words.join("; "))
+        Err(wrong.iter().take(WRONG_MAX).joined("; "))
     }
 
     /// Describes what could not be checked, if anything.

@@ -13,12 +13,9 @@ use std::{
 use tokio::net::{UdpSocket, lookup_host};
 
 use super::shell::{self, COMMON, Script};
-use crate::context::{ActionError, Context, nothing_changed};
-use hosts::{End, Quiet};
-use runbook::{
-    inventory::{Reach, scalar_text},
-    text::Text,
-};
+use crate::prelude::*;
+use hosts::End;
+use runbook::inventory::Reach;
 
 /// Prints the address of the operator and the addresses of all given names.
 const GATHER: &str = r#"
@@ -69,10 +66,6 @@ impl Net {
     fn is_everybody(self) -> bool {
         self.bits == 0
     }
-
-    fn is_loopback(self) -> bool {
-        self.address.is_loopback()
-    }
 }
 
 impl fmt::Display for Net {
@@ -86,7 +79,7 @@ impl fmt::Display for Net {
 }
 
 /// The addresses that may connect.
-#[derive(Debug, Clone, Default)]
+#[derive(Default)]
 pub(super) struct Allowed {
     /// Without the host's loopback interface, which is allowed by its name.
     pub nets: BTreeSet<Net>,
@@ -98,20 +91,14 @@ pub(super) struct Allowed {
 
 impl Allowed {
     fn add(&mut self, net: Net, whose: &str) {
-        if !net.is_loopback() && self.nets.insert(net) {
+        if !net.address.is_loopback() && self.nets.insert(net) {
             self.reasons.push(format!("allowed: {net} ({whose})"));
         }
     }
 
     pub fn words(&self) -> String {
         match self.nets.len() {
-            0 => "nobody else".to_owned(),
-            1..=8 => self
-                .nets
-                .iter()
-                .map(ToString::to_string)
-                .collect::<Vec<_>>()
-                .join(", "),
+            0..=8 => self.nets.iter().joined_or(", ", "nobody else"),
             many => format!("{many} addresses"),
         }
     }
@@ -124,21 +111,20 @@ pub(super) async fn allowed(
     asked: &[Text],
     always: &[String],
 ) -> Result<Allowed, ActionError> {
-    let refused = ActionError::Refused;
     let inventory = &context.world.inventory;
     let Some((group_name, group, host)) = inventory.host(context.name) else {
-        return Err(refused(format!(
+        return refused(format!(
             "{} is not in any group, so it is unknown who needs access",
             context.name
-        )));
+        ));
     };
     let mut wanted: Vec<(String, String)> = Vec::new();
     for peer in &group.hosts {
-        let at = inventory.host_var(&peer.name, peers_var);
-        let at =
-            at.ok_or_else(|| refused(format!("host {} has no variable `{peers_var}`", peer.name)))?;
+        let Some(at) = inventory.host_text(&peer.name, peers_var) else {
+            return refused(format!("host {} has no variable `{peers_var}`", peer.name));
+        };
         wanted.push((
-            text::units::host::split(&scalar_text(&at)).0.to_owned(),
+            text::units::host::split(&at).0.to_owned(),
             format!("{} of {group_name}", peer.name),
         ));
     }
@@ -158,16 +144,16 @@ pub(super) async fn allowed(
     for (text, whose) in wanted {
         match Net::parse(&text) {
             Some(net) if net.is_everybody() => {
-                return Err(refused(format!("{text} ({whose}) would allow everybody")));
+                return refused(format!("{text} ({whose}) would allow everybody"));
             }
             Some(net) => allowed.add(net, &whose),
             None if is_name(&text) => {
                 names.insert(text, whose);
             }
             None => {
-                return Err(refused(format!(
+                return refused(format!(
                     "{text:?} ({whose}) is not an address, a network or a name"
-                )));
+                ));
             }
         }
     }
@@ -177,8 +163,7 @@ pub(super) async fn allowed(
     }
     if remote {
         let own = inventory
-            .host_var(context.name, peers_var)
-            .map(|at| scalar_text(&at))
+            .host_text(context.name, peers_var)
             .unwrap_or_default();
         if let Some(address) = own_address(&own).await {
             allowed.add(Net::single(address), "this machine");
@@ -186,7 +171,7 @@ pub(super) async fn allowed(
         if allowed.client.is_none() && always.is_empty() {
             let why = "it is unknown from which address you reach this host, so you could lock yourself out: add \
                        your address to `allow` in the inventory's firewall section";
-            return Err(refused(why.to_owned()));
+            return refused(why);
         }
     }
     Ok(allowed)
@@ -207,7 +192,7 @@ async fn gather(
 ) -> Result<(), ActionError> {
     let args: Vec<&str> = names.keys().map(String::as_str).collect();
     let ran = Script::new(&[COMMON, GATHER], &args)
-        .run(context, &Quiet)
+        .run(context)
         .await
         .map_err(nothing_changed)?;
     let said = String::from_utf8_lossy(&ran.stdout);
@@ -217,38 +202,36 @@ async fn gather(
             ran.end,
             shell::failure(&ran)
         );
-        return Err(ActionError::Refused(why));
+        return refused(why);
     }
     let mut unresolved = Vec::new();
     for line in said.lines().filter_map(|line| line.strip_prefix("--- ")) {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         match words.as_slice() {
             ["you", from] if remote => {
-                let net = Net::parse(from).filter(|net| !net.is_everybody());
-                let net =
-                    net.ok_or_else(|| ActionError::Refused(format!("{from:?} is not an address")))?;
+                let Some(net) = Net::parse(from).filter(|net| !net.is_everybody()) else {
+                    return refused(format!("{from:?} is not an address"));
+                };
                 allowed.client = Some((*from).to_owned());
                 allowed.add(net, "you (ssh)");
             }
             ["at", name, address] => {
                 let (Some(net), Some(whose)) = (Net::parse(address), names.get(*name)) else {
-                    return Err(ActionError::Refused(format!(
-                        "{name} resolves to {address:?}"
-                    )));
+                    return refused(format!("{name} resolves to {address:?}"));
                 };
                 allowed.add(net, &format!("{name}, {whose}"));
             }
-            ["unknown", name] => unresolved.push((*name).to_owned()),
+            ["unknown", name] => unresolved.push(*name),
             _ => {}
         }
     }
     if unresolved.is_empty() {
         return Ok(());
     }
-    Err(ActionError::Refused(format!(
+    refused(format!(
         "this host cannot resolve {}: those machines would be blocked",
         unresolved.join(", ")
-    )))
+    ))
 }
 
 /// Returns the address that this machine uses to reach another one. Connecting a UDP socket finds it without

@@ -1,13 +1,15 @@
 //! Changes a firewall with commands from the inventory.
 
+use std::collections::BTreeMap;
+
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
     shell::{self, Script},
 };
-use crate::{context::Context, kinds::command::quoted};
-use hosts::{End, Quiet};
-use runbook::{inventory::BlockName, text::Text};
+use crate::prelude::*;
+use hosts::End;
+use runbook::inventory::BlockName;
 
 /// Exit code of the status command if the port is blocked.
 const BLOCKED: i32 = 0;
@@ -20,32 +22,31 @@ pub(super) fn script(
     name: &BlockName,
     allowed: Option<&Allowed>,
 ) -> Result<Script, String> {
-    let argv = context.world.render_all(context.name, texts)?;
-    let mut script = Script::new(&[], &[]);
-    script
-        .env
-        .insert("FIRSTLIGHT_PORT".to_owned(), name.port.to_string());
-    script
-        .env
-        .insert("FIRSTLIGHT_SESSION".to_owned(), name.session.clone());
+    let argv = context.render_all(texts)?;
+    let mut env = BTreeMap::from([
+        ("FIRSTLIGHT_PORT".to_owned(), name.port.to_string()),
+        ("FIRSTLIGHT_SESSION".to_owned(), name.session.clone()),
+    ]);
     if let Some(allowed) = allowed {
-        let nets: Vec<String> = allowed.nets.iter().map(ToString::to_string).collect();
-        script
-            .env
-            .insert("FIRSTLIGHT_ALLOW".to_owned(), nets.join(" "));
+        env.insert(
+            "FIRSTLIGHT_ALLOW".to_owned(),
+            allowed.nets.iter().joined(" "),
+        );
     }
-    let words = script
-        .env
+    let variables = env
         .iter()
         .map(|(name, value)| format!("{name}={}", quoted(value)));
-    script.by_hand = vec![
-        words
+    let by_hand = vec![
+        variables
             .chain(argv.iter().map(|word| quoted(word)))
-            .collect::<Vec<_>>()
-            .join(" "),
+            .joined(" "),
     ];
-    script.argv = argv;
-    Ok(script)
+    Ok(Script {
+        argv,
+        env,
+        stdin: None,
+        by_hand,
+    })
 }
 
 pub(super) async fn inspect(
@@ -53,13 +54,11 @@ pub(super) async fn inspect(
     status: &[Text],
     name: &BlockName,
 ) -> Result<Inspection, String> {
-    let ran = script(context, status, name, None)?
-        .run(context, &Quiet)
-        .await?;
+    let ran = script(context, status, name, None)?.run(context).await?;
     let rules_state = match ran.end {
         End::Exited(BLOCKED) => RulesState::InForce,
         End::Exited(OPEN) => RulesState::Gone,
-        End::Exited(_) | End::Signalled(_) | End::TimedOut | End::Stopped => {
+        _ => {
             let said = shell::failure(&ran);
             return Err(format!(
                 "the firewall's status command does not say whether port {} is blocked: {:?}: {said}",

@@ -15,68 +15,55 @@ mod nft;
 mod shell;
 mod tables;
 
-use allowed::Allowed;
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use shell::Script;
-
-use crate::{
-    action::{Action, NOT_A_LOOK, NOT_AN_ACTION},
-    context::{ActionError, ActionResult, Context, finding},
-    kinds::command::details,
-};
-use hosts::{End, Precondition, Quiet, Ran};
+use self::{allowed::Allowed, shell::Script, tables::Backend};
+use crate::prelude::*;
+use hosts::{End, Ran};
 use runbook::{
     describe::HostLookup,
     inventory::{BlockName, FirewallManager, Inventory},
-    kind::{Change, Reference, Spec},
-    text::{Slot, Text},
 };
-use session::{Finding, Prediction, Report};
 
-/// Rules of the host's firewall. They have the session's id, and are removed together.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Firewall {
-    /// Block connections to a port. Allowed are the host itself, the other hosts of its group, you, and the addresses
-    /// in the inventory.
-    Block {
-        /// The port, or an `address:port`.
-        port: Text,
-        /// The variable with the address of each host in the group.
-        peers_var: String,
-        /// More addresses, networks or names to allow.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        allow: Vec<Text>,
-        /// The session's id. Without it, this session.
-        #[serde(default = "this_session")]
-        session: Text,
-    },
-    /// Remove these rules, and no others. Missing rules are reported, but are no error.
-    Unblock {
-        /// The port, or an `address:port`.
-        port: Text,
-        /// The session's id. Without it, this session.
-        #[serde(default = "this_session")]
-        session: Text,
-    },
-    /// Check: the rules exist, and no other rule comes first.
-    Blocked {
-        /// The port, or an `address:port`.
-        port: Text,
-        /// The session's id. Without it, this session.
-        #[serde(default = "this_session")]
-        session: Text,
-    },
-    /// Check: none of the rules is left.
-    Open {
-        /// The port, or an `address:port`.
-        port: Text,
-        /// The session's id. Without it, this session.
-        #[serde(default = "this_session")]
-        session: Text,
-    },
+fields! {
+    /// Rules of the host's firewall. They have the session's id, and are removed together.
+    pub enum Firewall {
+        /// Block connections to a port. Allowed are the host itself, the other hosts of its group, you, and the addresses
+        /// in the inventory.
+        Block {
+            /// The port, or an `address:port`.
+            port: Text,
+            /// The variable with the address of each host in the group.
+            peers_var: String,
+            /// More addresses, networks or names to allow.
+            allow: Vec<Text> = default,
+            /// The session's id. Without it, this session.
+            #[serde(default = "this_session")]
+            session: Text,
+        },
+        /// Remove these rules, and no others. Missing rules are reported, but are no error.
+        Unblock {
+            /// The port, or an `address:port`.
+            port: Text,
+            /// The session's id. Without it, this session.
+            #[serde(default = "this_session")]
+            session: Text,
+        },
+        /// Check: the rules exist, and no other rule comes first.
+        Blocked {
+            /// The port, or an `address:port`.
+            port: Text,
+            /// The session's id. Without it, this session.
+            #[serde(default = "this_session")]
+            session: Text,
+        },
+        /// Check: none of the rules is left.
+        Open {
+            /// The port, or an `address:port`.
+            port: Text,
+            /// The session's id. Without it, this session.
+            #[serde(default = "this_session")]
+            session: Text,
+        },
+    }
 }
 
 fn this_session() -> Text {
@@ -84,51 +71,56 @@ fn this_session() -> Text {
 }
 
 impl Firewall {
-    /// The port, as it was written.
-    pub fn port(&self) -> &Text {
-        match self {
-            Self::Block { port, .. }
-            | Self::Unblock { port, .. }
-            | Self::Blocked { port, .. }
-            | Self::Open { port, .. } => port,
-        }
+    /// Returns the port as it was written, and the id of the session that owns the rules.
+    fn port_and_session(&self) -> (&Text, &Text) {
+        let (Self::Block { port, session, .. }
+        | Self::Unblock { port, session }
+        | Self::Blocked { port, session }
+        | Self::Open { port, session }) = self;
+        (port, session)
     }
 
-    /// The id of the session that owns these rules.
-    pub fn session(&self) -> &Text {
-        match self {
-            Self::Block { session, .. }
-            | Self::Unblock { session, .. }
-            | Self::Blocked { session, .. }
-            | Self::Open { session, .. } => session,
-        }
+    fn name(&self) -> Result<BlockName, String> {
+        let (port, session) = self.port_and_session();
+        BlockName::new(port.as_str(), session.as_str())
+    }
+
+    /// Returns the script that makes the change and, for a block, who may still connect.
+    async fn plan(
+        &self,
+        context: &Context<'_>,
+        name: &BlockName,
+    ) -> Result<(Script, Option<Allowed>), ActionError> {
+        let managed = context.world.firewall().map_err(ActionError::Failed)?;
+        let allowed = match self {
+            Self::Block {
+                peers_var, allow, ..
+            } => Some(allowed::allowed(context, peers_var, allow, &managed.allow).await?),
+            _ => None,
+        };
+        let script = match (&managed.manager, &allowed) {
+            (FirewallManager::Custom(own), _) => {
+                let command = if allowed.is_some() {
+                    &own.block
+                } else {
+                    &own.unblock
+                };
+                custom::script(context, command, name, allowed.as_ref())
+                    .map_err(ActionError::Failed)?
+            }
+            (FirewallManager::Nftables, Some(allowed)) => nft::block(name, allowed),
+            (FirewallManager::Nftables, None) => nft::unblock(name),
+            (manager, Some(allowed)) => tables::block(Backend::of(manager), name, allowed),
+            (manager, None) => tables::unblock(Backend::of(manager), name),
+        };
+        Ok((script, allowed))
     }
 }
 
 impl Spec for Firewall {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        match self {
-            Self::Block {
-                port,
-                peers_var: _,
-                allow,
-                session,
-            } => {
-                give(Slot::Plain(port));
-                allow.iter_mut().for_each(|text| give(Slot::Plain(text)));
-                give(Slot::Plain(session));
-            }
-            Self::Unblock { port, session }
-            | Self::Blocked { port, session }
-            | Self::Open { port, session } => {
-                give(Slot::Plain(port));
-                give(Slot::Plain(session));
-            }
-        }
-    }
-
     fn change(&self) -> Option<Change> {
-        let (port, session) = (self.port().clone(), self.session().clone());
+        let (port, session) = self.port_and_session();
+        let (port, session) = (port.clone(), session.clone());
         let (inverse, happened) = match self {
             Self::Block { .. } => {
                 let inverse = Self::Unblock {
@@ -147,21 +139,17 @@ impl Spec for Firewall {
         })
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
     fn changed_setting(&self, old: &Inventory, new: &Inventory) -> Option<&'static str> {
         (old.firewall != new.firewall).then_some("the firewall")
     }
 
     fn describe(&self) -> String {
-        let port = self.port();
+        let (port, _) = self.port_and_session();
         match self {
             Self::Block {
                 allow, peers_var, ..
             } => {
-                let more: String = allow.iter().map(|text| format!(", {text}")).collect();
+                let more = phrase(", ", allow, "");
                 format!(
                     "block connections to the port of {port}, except from the host itself, `{peers_var}` of its group and you{more}"
                 )
@@ -183,13 +171,13 @@ impl Spec for Firewall {
             return words;
         };
         // Before the session begins it has no id, but the port is already known.
-        let unknown = self.session().as_str().contains(['<', '{']);
-        let session = if unknown {
-            "SESSION"
-        } else {
-            self.session().as_str()
-        };
-        let named = BlockName::new(self.port().as_str(), session).ok();
+        let (port, session) = self.port_and_session();
+        let unknown = session.as_str().contains(['<', '{']);
+        let named = BlockName::new(
+            port.as_str(),
+            if unknown { "SESSION" } else { session.as_str() },
+        )
+        .ok();
         let table = named.as_ref().map_or_else(
             || "its own table".to_owned(),
             |name| format!("inet {}", name.table()),
@@ -203,13 +191,13 @@ impl Spec for Firewall {
             (FirewallManager::Nftables, Self::Unblock { .. }) => {
                 format!("nft delete table {table}")
             }
-            (FirewallManager::Nftables, Self::Blocked { .. } | Self::Open { .. }) => {
+            (FirewallManager::Nftables, _) => {
                 format!("nft list table {table}")
             }
             (FirewallManager::Iptables, Self::Block { .. } | Self::Unblock { .. }) => {
                 format!("iptables-restore --noflush and ip6tables-restore --noflush, {chain}")
             }
-            (FirewallManager::Iptables, Self::Blocked { .. } | Self::Open { .. }) => {
+            (FirewallManager::Iptables, _) => {
                 format!("iptables-save and ip6tables-save, {chain}")
             }
             (FirewallManager::Firewalld, _) => {
@@ -228,24 +216,21 @@ impl Spec for Firewall {
     }
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        match self {
-            Self::Block { peers_var, .. } => {
-                give(&["block", "peers_var"], Reference::RowVar(peers_var));
-            }
-            Self::Unblock { .. } | Self::Blocked { .. } | Self::Open { .. } => {}
+        if let Self::Block { peers_var, .. } = self {
+            give(&["block", "peers_var"], Reference::RowVar(peers_var));
         }
     }
 }
 
 #[async_trait]
 impl Action for Firewall {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
-        let name = name(self)?;
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let name = self.name()?;
         let (found, lines) = inspect(context, &name).await?;
         let wants_open = match self {
             Firewall::Blocked { .. } => false,
             Firewall::Open { .. } => true,
-            Firewall::Block { .. } | Firewall::Unblock { .. } => return Err(NOT_A_LOOK.to_owned()),
+            _ => return not_a_check(),
         };
         let port = name.port;
         let (so, words) = match &found.rules_state {
@@ -274,40 +259,87 @@ impl Action for Firewall {
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
-        let name = name(self).map_err(ActionError::Refused)?;
-        match self {
-            Firewall::Block {
-                peers_var, allow, ..
-            } => {
-                let managed = context.world.firewall().map_err(ActionError::Failed)?;
-                let allowed = allowed::allowed(context, peers_var, allow, &managed.allow).await?;
-                block(context, &managed.manager, &name, &allowed).await
-            }
-            Firewall::Unblock { .. } => unblock(context, &name).await,
-            Firewall::Blocked { .. } | Firewall::Open { .. } => {
-                Err(ActionError::Failed(NOT_AN_ACTION.to_owned()))
-            }
+        let name = self.name().map_err(ActionError::Refused)?;
+        if self.change().is_none() {
+            return not_an_action();
         }
+        let (script, allowed) = self.plan(context, &name).await?;
+        let lines = script_lines(&script, allowed.as_ref());
+        lines.iter().for_each(|line| context.sink.note(line));
+        let ran = script.change(context).await?;
+        check_exit_code(&ran)?;
+        let found = match &context
+            .world
+            .firewall()
+            .map_err(ActionError::Failed)?
+            .manager
+        {
+            FirewallManager::Custom(own) => custom::inspect(context, &own.status, &name).await,
+            manager => read(manager, &name, &ran),
+        };
+        let done = if allowed.is_some() { "set" } else { "removed" };
+        let found = found.or_else(|why| in_doubt(format!("the rules were {done}, but {why}")))?;
+        let port = name.port;
+        let was_gone = String::from_utf8_lossy(&ran.stdout)
+            .lines()
+            .any(|line| line == shell::WAS_GONE);
+        let seen = match (allowed, &found.rules_state) {
+            (Some(allowed), RulesState::InForce) => {
+                format!(
+                    "port {port} is blocked for everybody except the host itself and {}",
+                    allowed.words()
+                )
+            }
+            (Some(_), RulesState::Behind(why) | RulesState::Partly(why)) => {
+                return failed(format!("the rules were set, but {why}"));
+            }
+            (Some(_), RulesState::Gone) => {
+                return failed("the rules were set, but none of them exists now");
+            }
+            (None, RulesState::Gone) if was_gone => {
+                format!(
+                    "this session's rules for port {port} were already gone: someone has removed them"
+                )
+            }
+            (None, RulesState::Gone) => format!("removed this session's rules for port {port}"),
+            (None, _) => {
+                return failed(format!(
+                    "some of this session's rules for port {port} still exist"
+                ));
+            }
+        };
+        Ok(Report::holds(seen + &found.others()).with_details(lines))
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
-        match self {
-            Firewall::Block { .. } | Firewall::Unblock { .. } => Some(
-                predicted(context, self)
-                    .await
-                    .unwrap_or_else(|why| Prediction::new(Finding::Fails, why)),
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+        if self.change().is_none() {
+            return Ok(None);
+        }
+        let name = self.name().map_err(ActionError::Failed)?;
+        let (script, allowed) = self.plan(context, &name).await.or_else(failed)?;
+        let port = name.port;
+        let would = match &allowed {
+            Some(allowed) => format!(
+                "would block port {port} for everybody except the host itself and {}",
+                allowed.words()
             ),
-            Firewall::Blocked { .. } | Firewall::Open { .. } => None,
-        }
-    }
-
-    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
-        Vec::new()
+            None => format!("would remove this session's rules for port {port}"),
+        };
+        let prediction = match inspect(context, &name).await {
+            Ok((found, _)) if found.rules_state == RulesState::Gone => {
+                feasible(format!("{would}; they do not exist now"))
+            }
+            Ok(_) => feasible(format!("{would}; they exist now")),
+            Err(why) => Prediction::new(Finding::Unknown, format!("{would}; {why}")),
+        };
+        Ok(Some(
+            prediction.with(script_lines(&script, allowed.as_ref())),
+        ))
     }
 }
 
 /// State of a session's rules on a host.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(PartialEq)]
 enum RulesState {
     /// All rules exist and come first.
     InForce,
@@ -320,7 +352,6 @@ enum RulesState {
 }
 
 /// The rules that were found.
-#[derive(Debug, Clone, PartialEq, Eq)]
 struct Inspection {
     rules_state: RulesState,
     /// Blocks of the same port by other sessions.
@@ -329,129 +360,31 @@ struct Inspection {
 
 impl Inspection {
     fn others(&self) -> String {
-        match self.others.as_slice() {
-            [] => String::new(),
-            others => {
-                format!(
-                    "; this port is also blocked by rules that are not from this session: {}",
-                    others.join(", ")
-                )
-            }
-        }
-    }
-}
-
-fn name(firewall: &Firewall) -> Result<BlockName, String> {
-    BlockName::new(firewall.port().as_str(), firewall.session().as_str())
-}
-
-async fn block(
-    context: &Context<'_>,
-    manager: &FirewallManager,
-    name: &BlockName,
-    allowed: &Allowed,
-) -> ActionResult {
-    let script = match manager {
-        FirewallManager::Nftables => nft::block(name, allowed),
-        FirewallManager::Iptables => tables::block(tables::Backend::Iptables, name, allowed),
-        FirewallManager::Firewalld => tables::block(tables::Backend::Firewalld, name, allowed),
-        FirewallManager::Custom(own) => {
-            custom::script(context, &own.block, name, Some(allowed)).map_err(ActionError::Failed)?
-        }
-    };
-    allowed
-        .reasons
-        .iter()
-        .chain(&script.by_hand)
-        .for_each(|line| context.sink.note(line));
-    let ran = script.change(context).await?;
-    ended(&ran)?;
-    let found = match manager {
-        FirewallManager::Custom(own) => custom::inspect(context, &own.status, name).await,
-        FirewallManager::Nftables | FirewallManager::Iptables | FirewallManager::Firewalld => {
-            read(manager, name, &ran)
-        }
-    };
-    let found =
-        found.map_err(|why| ActionError::InDoubt(format!("the rules were set, but {why}")))?;
-    let lines = [allowed.reasons.clone(), script.by_hand].concat();
-    match &found.rules_state {
-        RulesState::InForce => {
-            let seen = format!(
-                "port {} is blocked for everybody except the host itself and {}{}",
-                name.port,
-                allowed.words(),
-                found.others()
-            );
-            Ok(Report::holds(seen).with_details(lines))
-        }
-        RulesState::Behind(why) | RulesState::Partly(why) => Err(ActionError::Failed(format!(
-            "the rules were set, but {why}"
-        ))),
-        RulesState::Gone => Err(ActionError::Failed(
-            "the rules were set, but none of them exists now".to_owned(),
-        )),
-    }
-}
-
-async fn unblock(context: &Context<'_>, name: &BlockName) -> ActionResult {
-    let managed = context.world.firewall().map_err(ActionError::Failed)?;
-    let script = match &managed.manager {
-        FirewallManager::Nftables => nft::unblock(name),
-        FirewallManager::Iptables => tables::unblock(tables::Backend::Iptables, name),
-        FirewallManager::Firewalld => tables::unblock(tables::Backend::Firewalld, name),
-        FirewallManager::Custom(own) => {
-            custom::script(context, &own.unblock, name, None).map_err(ActionError::Failed)?
-        }
-    };
-    script
-        .by_hand
-        .iter()
-        .for_each(|line| context.sink.note(line));
-    let ran = script.change(context).await?;
-    ended(&ran)?;
-    let found = match &managed.manager {
-        FirewallManager::Custom(own) => custom::inspect(context, &own.status, name).await,
-        FirewallManager::Nftables | FirewallManager::Iptables | FirewallManager::Firewalld => {
-            read(&managed.manager, name, &ran)
-        }
-    };
-    let found =
-        found.map_err(|why| ActionError::InDoubt(format!("the rules were removed, but {why}")))?;
-    if found.rules_state != RulesState::Gone {
-        return Err(ActionError::Failed(format!(
-            "some of this session's rules for port {} still exist",
-            name.port
-        )));
-    }
-    let was_gone = String::from_utf8_lossy(&ran.stdout)
-        .lines()
-        .any(|line| line == shell::WAS_GONE);
-    let seen = if was_gone {
-        format!(
-            "this session's rules for port {} were already gone: someone has removed them",
-            name.port
+        let words = "; this port is also blocked by rules that are not from this session: ";
+        text_if(
+            !self.others.is_empty(),
+            format!("{words}{}", self.others.join(", ")),
         )
-    } else {
-        format!("removed this session's rules for port {}", name.port)
-    };
-    Ok(Report::holds(format!("{seen}{}", found.others())).with_details(script.by_hand))
+    }
+}
+
+/// Returns the allowed addresses, and the commands that make the same change by hand.
+fn script_lines(script: &Script, allowed: Option<&Allowed>) -> Vec<String> {
+    let reasons = allowed.into_iter().flat_map(|allowed| &allowed.reasons);
+    reasons.chain(&script.by_hand).cloned().collect()
 }
 
 /// Converts the exit code of a script to a result.
-fn ended(ran: &Ran) -> Result<(), ActionError> {
+fn check_exit_code(ran: &Ran) -> Result<(), ActionError> {
     let said = shell::failure(ran);
     match ran.end {
         End::Exited(0) => Ok(()),
-        End::Exited(shell::REFUSED) => Err(ActionError::Refused(said)),
-        End::Exited(shell::NOT_SEEN) => Err(ActionError::InDoubt(format!(
-            "the resulting rules could not be read: {said}"
-        ))),
-        End::Exited(code) => Err(ActionError::Failed(format!("exit code {code}: {said}"))),
-        End::Signalled(_) | End::TimedOut | End::Stopped => Err(ActionError::InDoubt(format!(
-            "{:?}, before it said what it did",
-            ran.end
-        ))),
+        End::Exited(shell::REFUSED) => refused(said),
+        End::Exited(shell::NOT_SEEN) => {
+            in_doubt(format!("the resulting rules could not be read: {said}"))
+        }
+        End::Exited(code) => failed(format!("exit code {code}: {said}")),
+        _ => in_doubt(format!("{:?}, before it said what it did", ran.end)),
     }
 }
 
@@ -462,8 +395,7 @@ fn read(manager: &FirewallManager, name: &BlockName, ran: &Ran) -> Result<Inspec
     let text = String::from_utf8_lossy(&ran.stdout);
     match manager {
         FirewallManager::Nftables => nft::read(name, &text),
-        FirewallManager::Iptables | FirewallManager::Firewalld => tables::read(name, &text),
-        FirewallManager::Custom(_) => Err("custom commands report their own state".to_owned()),
+        _ => tables::read(name, &text),
     }
 }
 
@@ -474,16 +406,15 @@ async fn inspect(
     let managed = context.world.firewall()?;
     let script: Script = match &managed.manager {
         FirewallManager::Nftables => nft::inspect(name),
-        FirewallManager::Iptables => tables::inspect(tables::Backend::Iptables, name),
-        FirewallManager::Firewalld => tables::inspect(tables::Backend::Firewalld, name),
         FirewallManager::Custom(own) => {
             return Ok((
                 custom::inspect(context, &own.status, name).await?,
                 Vec::new(),
             ));
         }
+        manager => tables::inspect(Backend::of(manager), name),
     };
-    let ran = script.run(context, &Quiet).await?;
+    let ran = script.run(context).await?;
     if ran.end != End::Exited(0) {
         return Err(format!(
             "this host's firewall rules could not be read: {:?}: {}",
@@ -491,62 +422,5 @@ async fn inspect(
             shell::failure(&ran)
         ));
     }
-    Ok((read(&managed.manager, name, &ran)?, details(&ran)))
-}
-
-async fn predicted(context: &Context<'_>, firewall: &Firewall) -> Result<Prediction, String> {
-    let name = name(firewall)?;
-    let managed = context.world.firewall()?;
-    let (would, mut lines, script) = match firewall {
-        Firewall::Block {
-            peers_var, allow, ..
-        } => {
-            let allowed = allowed::allowed(context, peers_var, allow, &managed.allow).await;
-            let allowed = allowed?;
-            let script = match &managed.manager {
-                FirewallManager::Nftables => nft::block(&name, &allowed),
-                FirewallManager::Iptables => {
-                    tables::block(tables::Backend::Iptables, &name, &allowed)
-                }
-                FirewallManager::Firewalld => {
-                    tables::block(tables::Backend::Firewalld, &name, &allowed)
-                }
-                FirewallManager::Custom(own) => {
-                    custom::script(context, &own.block, &name, Some(&allowed))?
-                }
-            };
-            let would = format!(
-                "would block port {} for everybody except the host itself and {}",
-                name.port,
-                allowed.words()
-            );
-            (would, allowed.reasons, script)
-        }
-        Firewall::Unblock { .. } | Firewall::Blocked { .. } | Firewall::Open { .. } => {
-            let script = match &managed.manager {
-                FirewallManager::Nftables => nft::unblock(&name),
-                FirewallManager::Iptables => tables::unblock(tables::Backend::Iptables, &name),
-                FirewallManager::Firewalld => tables::unblock(tables::Backend::Firewalld, &name),
-                FirewallManager::Custom(own) => custom::script(context, &own.unblock, &name, None)?,
-            };
-            (
-                format!("would remove this session's rules for port {}", name.port),
-                Vec::new(),
-                script,
-            )
-        }
-    };
-    lines.extend(script.by_hand);
-    let (possible, now) = match inspect(context, &name).await {
-        Ok((
-            Inspection {
-                rules_state: RulesState::Gone,
-                ..
-            },
-            _,
-        )) => (Finding::Holds, "they do not exist now".to_owned()),
-        Ok(_) => (Finding::Holds, "they exist now".to_owned()),
-        Err(why) => (Finding::Unknown, why),
-    };
-    Ok(Prediction::new(possible, format!("{would}; {now}")).with(lines))
+    Ok((read(&managed.manager, name, &ran)?, output_lines(&ran)))
 }

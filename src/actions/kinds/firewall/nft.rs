@@ -1,7 +1,5 @@
 //! nftables: one table per session, created and replaced in a single transaction.
 
-use std::net::IpAddr;
-
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
@@ -47,10 +45,7 @@ see || exit 68
 fn rules(name: &BlockName, allowed: &Allowed) -> String {
     let (table, port) = (name.table(), name.port);
     let allow = allowed.nets.iter().map(|net| {
-        let family = match net.address {
-            IpAddr::V4(_) => "ip",
-            IpAddr::V6(_) => "ip6",
-        };
+        let family = if net.address.is_ipv4() { "ip" } else { "ip6" };
         format!("\t\t{family} saddr {net} accept\n")
     });
     format!(

@@ -4,8 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::context::Context;
-use hosts::{DetachedId, HostError, Output, Ran, Run, clean};
+use crate::{
+    prelude::*,
+    program::{messages, sh},
+};
+use hosts::{DetachedId, HostError, Output, Quiet, Ran, Run};
 
 /// A condition was not met; nothing was done.
 pub(super) const REFUSED: i32 = 65;
@@ -44,7 +47,7 @@ same_client() {
 "#;
 
 /// A script for a host, and the equivalent command for a person.
-#[derive(Debug, Clone)]
+#[derive(Default)]
 pub(super) struct Script {
     pub argv: Vec<String>,
     pub env: BTreeMap<String, String>,
@@ -55,32 +58,21 @@ pub(super) struct Script {
 impl Script {
     /// Creates a shell script with its arguments.
     pub fn new(program: &[&str], args: &[&str]) -> Self {
-        let head = [
-            "/bin/sh".to_owned(),
-            "-c".to_owned(),
-            program.concat(),
-            "firstlight".to_owned(),
-        ];
-        let argv = head
-            .into_iter()
-            .chain(args.iter().map(|arg| (*arg).to_owned()))
-            .collect();
         Self {
-            argv,
-            env: BTreeMap::new(),
-            stdin: None,
-            by_hand: Vec::new(),
+            argv: sh(&program.concat(), &[&["firstlight"], args].concat()),
+            ..Self::default()
         }
     }
 
     /// Runs a script that only reads.
-    pub async fn run(&self, context: &Context<'_>, output: &dyn Output) -> Result<Ran, HostError> {
-        self.run_as(context, output, None).await
+    pub async fn run(&self, context: &Context<'_>) -> Result<Ran, HostError> {
+        self.run_as(context, &Quiet, None).await
     }
 
     /// Runs a script that changes something. The host completes it even if the connection is lost.
     pub async fn change(&self, context: &Context<'_>) -> Result<Ran, HostError> {
-        self.run_as(context, context.sink, context.detached()).await
+        self.run_as(context, &context.sink, context.detached())
+            .await
     }
 
     async fn run_as(
@@ -91,30 +83,19 @@ impl Script {
     ) -> Result<Ran, HostError> {
         let mut run = Run::new(self.argv.clone(), context.time_left());
         run.env.clone_from(&self.env);
-        run.stdin = self.stdin.as_ref().map(|text| text.as_bytes().to_vec());
+        run.stdin = self.stdin.clone().map(String::into_bytes);
         run.keep_bytes = KEEP_BYTES;
         run.detached = detached;
-        context.host.exec(&run, output, context.stop).await
+        context.exec(&run, output).await
     }
 }
 
 /// Returns the error messages of a program, without lines that only point at a position.
 pub(super) fn failure(ran: &Ran) -> String {
-    let source = if ran.stderr.iter().all(u8::is_ascii_whitespace) {
-        &ran.stdout
-    } else {
-        &ran.stderr
-    };
-    let lines = clean::lines(source, usize::MAX);
-    let words: Vec<&str> = lines
+    messages(ran)
         .iter()
         .map(|line| line.trim())
         .filter(|line| line.chars().any(char::is_alphanumeric) && !line.starts_with("# Warning"))
         .take(SAID_LINES)
-        .collect();
-    if words.is_empty() {
-        "without a message".to_owned()
-    } else {
-        words.join("; ")
-    }
+        .joined_or("; ", "without a message")
 }

@@ -4,17 +4,15 @@
 //! firewalld applies them one by one; there the jump is added last and removed first, so that an incomplete
 //! chain is never active.
 
-use std::net::IpAddr;
-
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
     shell::{COMMON, Script},
 };
-use runbook::inventory::{BlockName, firewall::OWN_PREFIX};
+use runbook::inventory::{BlockName, FirewallManager, firewall::OWN_PREFIX};
 
 /// The program that applies the rules.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub(super) enum Backend {
     Iptables,
     Firewalld,
@@ -126,12 +124,30 @@ unblock || { see; exit 67; }
 see || exit 68
 ";
 
-fn backend(backend: Backend) -> &'static str {
-    match backend {
-        Backend::Iptables => IPTABLES,
-        Backend::Firewalld => FIREWALLD,
+impl Backend {
+    pub fn of(manager: &FirewallManager) -> Self {
+        match manager {
+            FirewallManager::Firewalld => Self::Firewalld,
+            _ => Self::Iptables,
+        }
+    }
+
+    /// Creates a script with the functions of this program. `more` follows the arguments that every script has.
+    fn script(self, main: &str, name: &BlockName, more: &[&str]) -> Script {
+        let functions = match self {
+            Self::Iptables => IPTABLES,
+            Self::Firewalld => FIREWALLD,
+        };
+        let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
+        Script::new(
+            &[COMMON, SEE, functions, main],
+            &[&[&*chain, &port, &comment], more].concat(),
+        )
     }
 }
+
+/// The program of each address family, and firewalld's name for the family.
+const FAMILIES: [(&str, &str); 2] = [("iptables", "ipv4"), ("ip6tables", "ipv6")];
 
 /// Returns the rules of one family's chain.
 fn rules(name: &BlockName, allowed: &Allowed, four: bool) -> Vec<String> {
@@ -139,7 +155,7 @@ fn rules(name: &BlockName, allowed: &Allowed, four: bool) -> Vec<String> {
     let nets = allowed
         .nets
         .iter()
-        .filter(|net| matches!(net.address, IpAddr::V4(_)) == four);
+        .filter(|net| net.address.is_ipv4() == four);
     std::iter::once(format!("-A {chain} -i lo -j RETURN"))
         .chain(nets.map(|net| format!("-A {chain} -s {net} -j RETURN")))
         .chain([format!(
@@ -157,40 +173,28 @@ fn jump(name: &BlockName) -> String {
     )
 }
 
-pub(super) fn block(through: Backend, name: &BlockName, allowed: &Allowed) -> Script {
+pub(super) fn block(backend: Backend, name: &BlockName, allowed: &Allowed) -> Script {
     let client = allowed.client.as_deref().unwrap_or_default();
-    let bodies = [rules(name, allowed, true), rules(name, allowed, false)];
+    let bodies = [true, false].map(|four| rules(name, allowed, four));
     let [four, six] = bodies.each_ref().map(|body| body.join("\n"));
-    let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
-    let args = [chain.as_str(), &port, &comment, client, &four, &six];
-    let mut script = Script::new(&[COMMON, SEE, backend(through), BLOCK], &args);
-    for (body, ipv, program) in bodies
-        .iter()
-        .zip(["ipv4", "ipv6"])
-        .zip(["iptables", "ip6tables"])
-        .map(|((a, b), c)| (a, b, c))
-    {
-        let jump = jump(name);
-        match through {
+    let mut script = backend.script(BLOCK, name, &[client, &four, &six]);
+    let chain = name.chain();
+    for (mut rules, (program, ipv)) in bodies.into_iter().zip(FAMILIES) {
+        rules.push(format!("-I INPUT 1 {}", jump(name)));
+        let lines = &mut script.by_hand;
+        match backend {
             Backend::Iptables => {
-                script
-                    .by_hand
-                    .push(format!("{program}-restore --noflush <<'END'"));
-                script
-                    .by_hand
-                    .extend(["*filter".to_owned(), format!(":{chain} - [0:0]")]);
-                script.by_hand.extend(body.iter().cloned());
-                script.by_hand.extend([
-                    format!("-I INPUT 1 {jump}"),
-                    "COMMIT".to_owned(),
-                    "END".to_owned(),
+                lines.extend([
+                    format!("{program}-restore --noflush <<'END'"),
+                    "*filter".to_owned(),
+                    format!(":{chain} - [0:0]"),
                 ]);
+                lines.extend(rules);
+                lines.extend(["COMMIT", "END"].map(str::to_owned));
             }
             Backend::Firewalld => {
-                let rules = std::iter::once(format!("-N {chain}"))
-                    .chain(body.iter().cloned())
-                    .chain([format!("-I INPUT 1 {jump}")]);
-                script.by_hand.extend(rules.map(|rule| {
+                rules.insert(0, format!("-N {chain}"));
+                lines.extend(rules.iter().map(|rule| {
                     format!("firewall-cmd --direct --passthrough {ipv} -t filter {rule}")
                 }));
             }
@@ -199,44 +203,31 @@ pub(super) fn block(through: Backend, name: &BlockName, allowed: &Allowed) -> Sc
     script
 }
 
-pub(super) fn unblock(through: Backend, name: &BlockName) -> Script {
-    let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
-    let mut script = Script::new(
-        &[COMMON, SEE, backend(through), UNBLOCK],
-        &[&chain, &port, &comment],
-    );
-    let programs = match through {
-        Backend::Iptables => ["iptables", "ip6tables"],
-        Backend::Firewalld => [
-            "firewall-cmd --direct --passthrough ipv4",
-            "firewall-cmd --direct --passthrough ipv6",
-        ],
-    };
-    for program in programs {
+pub(super) fn unblock(backend: Backend, name: &BlockName) -> Script {
+    let (mut script, chain) = (backend.script(UNBLOCK, name, &[]), name.chain());
+    for (program, ipv) in FAMILIES {
+        let program = match backend {
+            Backend::Iptables => program,
+            Backend::Firewalld => &format!("firewall-cmd --direct --passthrough {ipv}"),
+        };
         let rules = [
             format!("-D INPUT {}", jump(name)),
             format!("-F {chain}"),
             format!("-X {chain}"),
         ];
-        script.by_hand.extend(
-            rules
-                .iter()
-                .map(|rule| format!("{program} -t filter {rule}")),
-        );
+        script
+            .by_hand
+            .extend(rules.map(|rule| format!("{program} -t filter {rule}")));
     }
     script
 }
 
-pub(super) fn inspect(through: Backend, name: &BlockName) -> Script {
-    let (port, comment) = (name.port.to_string(), name.comment());
-    Script::new(
-        &[COMMON, SEE, backend(through), LOOK],
-        &[&name.chain(), &port, &comment],
-    )
+pub(super) fn inspect(backend: Backend, name: &BlockName) -> Script {
+    backend.script(LOOK, name, &[])
 }
 
 /// The relevant rules of one family.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Family<'a> {
     number: &'a str,
     input: Vec<&'a str>,
@@ -313,35 +304,22 @@ fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
     }
     let (own, port) = (format!("-A {chain} "), format!("--dport {} ", name.port));
     let jumps = |line: &str| line.ends_with(&format!(" -j {chain}")) && line.contains(&port);
-    let missing =
-        if !family.own.iter().any(|line| {
-            line.starts_with(&own) && line.ends_with("-j REJECT --reject-with tcp-reset")
-        }) {
-            Some("the rule that blocks is missing")
-        } else if !family
-            .own
-            .iter()
-            .any(|line| line.starts_with("-A INPUT ") && jumps(line))
-        {
-            Some("no traffic goes through the chain")
-        } else {
-            None
-        };
-    if let Some(why) = missing {
-        return RulesState::Partly(format!("IPv{}: {why}", family.number));
+    let (number, mut rules) = (family.number, family.own.iter());
+    if !rules
+        .clone()
+        .any(|line| line.starts_with(&own) && line.ends_with("-j REJECT --reject-with tcp-reset"))
+    {
+        return RulesState::Partly(format!("IPv{number}: the rule that blocks is missing"));
+    }
+    if !rules.any(|line| line.starts_with("-A INPUT ") && jumps(line)) {
+        return RulesState::Partly(format!("IPv{number}: no traffic goes through the chain"));
     }
     // The blocks of other sessions only reject, so they may come first.
-    let before: Vec<&&str> = family
-        .input
-        .iter()
-        .take_while(|line| !jumps(line))
-        .filter(|line| !line.contains(&format!(" -j {OWN_PREFIX}-")))
-        .collect();
-    match before.first() {
+    let mut before = family.input.iter().take_while(|line| !jumps(line));
+    match before.find(|line| !line.contains(&format!(" -j {OWN_PREFIX}-"))) {
         None => RulesState::InForce,
         Some(first) => RulesState::Behind(format!(
-            "another rule of IPv{} comes before them: {first}",
-            family.number
+            "another rule of IPv{number} comes before them: {first}"
         )),
     }
 }

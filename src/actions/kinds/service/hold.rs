@@ -11,19 +11,16 @@
 
 use super::{
     managers::{State, property},
-    must_run, run, status, typed,
+    must_run, run, status,
 };
 use crate::{
-    context::{ActionError, ActionResult, Context},
-    kinds::{command::quoted, mark_beside},
+    kinds::{files::with_mode, mark_beside},
+    prelude::*,
+    program::command_line,
     session_mark::read_value,
 };
-use hosts::{Attributes, FileKind, Host, HostError, Quiet, Replacement, above, clean};
-use runbook::{
-    inventory::{Manager, ServiceTemplates},
-    text::Text,
-};
-use session::Report;
+use hosts::{FileKind, Host, HostError, Quiet, Replacement, above};
+use runbook::inventory::{Managed, Manager, ServiceTemplates};
 
 /// Maximum size of a lock file or a manager's file; both have a few lines.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -55,7 +52,6 @@ pub struct Mark {
 }
 
 /// Why a service is blocked.
-#[derive(Debug, Clone, Copy)]
 pub(super) struct Reason<'a> {
     /// The reason, for people who find the lock file.
     pub because: &'a Text,
@@ -132,12 +128,9 @@ async fn edit(
     )?;
     let above = above.ok_or_else(|| HostError::NotFound(directory.to_owned()))?;
     let found = found.into_iter().next().flatten();
-    let before = match &found {
-        Some(found) => {
-            let text = std::str::from_utf8(&found.bytes);
-            Some(text.map_err(|_| ActionError::Failed(format!("{path} is not text")))?)
-        }
-        None => None,
+    let seen = found.as_ref().map(|found| found.bytes.as_slice());
+    let Ok(before) = seen.map(std::str::from_utf8).transpose() else {
+        return failed(format!("{path} is not text"));
     };
     let after = change(before);
     if before == Some(after.as_str()) {
@@ -145,12 +138,8 @@ async fn edit(
     }
     let like = match &found {
         Some(found) => found.stat.attributes,
-        None => Attributes {
-            mode: FILE_MODE,
-            ..above.attributes
-        },
+        None => with_mode(above.attributes, FILE_MODE),
     };
-    let seen = found.as_ref().map(|found| found.bytes.as_slice());
     host.replace(
         path,
         &Replacement {
@@ -174,7 +163,7 @@ fn hold_file(
     };
     let file = managed
         .hold_file()
-        .map(|text| context.world.render(context.name, &text))
+        .map(|text| context.render(&text))
         .transpose()?;
     Ok(file.map(|file| (managed.manager, file)))
 }
@@ -189,7 +178,7 @@ struct HoldState {
 }
 
 /// How a manager can block a start.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Default)]
 struct Means {
     /// Whether it has read the file that blocks the start; `None` if it does not say.
     has_read: Option<bool>,
@@ -275,11 +264,7 @@ async fn upstart_means(
     context: &Context<'_>,
     templates: &ServiceTemplates,
 ) -> Result<Means, String> {
-    let Some(asked) = templates
-        .managed
-        .as_ref()
-        .and_then(runbook::inventory::Managed::release)
-    else {
+    let Some(asked) = templates.managed.as_ref().and_then(Managed::release) else {
         return Ok(Means::default());
     };
     let (_, ran) = run(context, &asked, &Quiet).await?;
@@ -308,32 +293,20 @@ pub(super) async fn hold(
     let templates = context.world.service(name).map_err(ActionError::Failed)?;
     let session = session_of(by)?;
     if !path.starts_with('/') {
-        return Err(ActionError::Failed(format!(
-            "{path:?} is not an absolute path"
-        )));
+        return failed(format!("{path:?} is not an absolute path"));
     }
     let before = hold_state(context, templates, path)
         .await
         .map_err(ActionError::Failed)?;
-    let is_held = before.held == Some(true);
-    // If an ended session left the block, this session takes it over, including the manager's part.
-    let taken_over = before
-        .mark
-        .as_ref()
-        .filter(|mark| mark.session != session && mark.stays)
-        .map(|mark| mark.found_held);
     let found_held = match before.mark {
         Some(mark) if mark.session != session && !mark.stays => {
-            return Err(ActionError::Refused(format!("{path}: {}", mark.words())));
+            return refused(format!("{path}: {}", mark.words()));
         }
         Some(mark) if mark.session == session => mark.found_held,
-        Some(_) | None => {
-            if context.stop.is_stopped() {
-                return Err(ActionError::Cancelled(
-                    "stopped before anything was changed".to_owned(),
-                ));
-            }
-            let found_held = taken_over.unwrap_or(is_held);
+        left => {
+            context.cancel_if_stopped("stopped before anything was changed")?;
+            // If an ended session left the block, this session takes it over, including the manager's part.
+            let found_held = left.map_or(before.held == Some(true), |mark| mark.found_held);
             let text = mark_text(context, templates, name, path, reason, by, found_held)
                 .map_err(ActionError::Failed)?;
             edit(host, path, |_| text).await?;
@@ -342,7 +315,7 @@ pub(super) async fn hold(
     };
     // Tell the manager even if the file exists: an earlier run may have been killed between the two.
     if !templates.hold.is_empty() || !found_held {
-        tell(context, templates, path, before.asserts).await?;
+        block_start(context, templates, path, before.asserts).await?;
     }
     match hold_state(context, templates, path)
         .await
@@ -352,9 +325,9 @@ pub(super) async fn hold(
         Some(true) => Ok(Report::holds(format!(
             "the start of {name} is blocked; {path} says why"
         ))),
-        Some(false) => Err(ActionError::Failed(format!(
+        Some(false) => failed(format!(
             "{path} is written, but the service manager would still start {name}"
-        ))),
+        )),
         None if templates.hold.is_empty() => Ok(Report::holds(format!(
             "wrote {path}, but the service manager of {name} cannot block a start: tell everyone who could start it"
         ))),
@@ -379,24 +352,18 @@ fn with_manual(before: Option<&str>) -> String {
 }
 
 /// Makes the manager block the start.
-async fn tell(
+async fn block_start(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     mark: &str,
     asserts: bool,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
-    let file = hold_file(context, templates).map_err(ActionError::Failed)?;
-    let Some((manager, file)) = file else {
-        if !templates.hold.is_empty() {
-            must_run(context, "hold", &templates.hold).await?;
-        }
-        return Ok(());
+    let Some((manager, file)) = hold_file(context, templates).map_err(ActionError::Failed)? else {
+        return run_if_given(context, "hold", &templates.hold).await;
     };
     match manager {
-        Manager::Upstart => {
-            edit(host, &file, with_manual).await?;
-        }
+        Manager::Upstart => edit(host, &file, with_manual).await?,
         Manager::Runit => {
             // The file is written first, so that it counts if the supervisor starts at the same time.
             edit(host, &file, |_| String::new()).await?;
@@ -423,30 +390,31 @@ async fn drop_in(
             .stat(parent)
             .await?
             .ok_or_else(|| HostError::NotFound(parent.to_owned()))?;
-        host.make_dir(
-            directory,
-            &Attributes {
-                mode: DIR_MODE,
-                ..found.attributes
-            },
-        )
-        .await?;
+        host.make_dir(directory, &with_mode(found.attributes, DIR_MODE))
+            .await?;
     }
     // A failed assertion is reported to anyone who starts the service; a failed condition is silent.
     let word = if asserts { ASSERTION } else { CONDITION };
     let text = format!("# {TITLE}\n[Unit]\n{word}!{}\n", mark.replace('%', "%%"));
     edit(host, file, |_| text).await?;
-    reload(context, templates).await
+    run_if_given(context, "reload", &reload_command(templates)).await
 }
 
-async fn reload(context: &Context<'_>, templates: &ServiceTemplates) -> Result<(), ActionError> {
-    let told = templates
+fn reload_command(templates: &ServiceTemplates) -> Vec<Text> {
+    templates
         .managed
         .as_ref()
-        .map(runbook::inventory::Managed::reload)
-        .unwrap_or_default();
-    if !told.is_empty() {
-        must_run(context, "reload", &told).await?;
+        .map(Managed::reload)
+        .unwrap_or_default()
+}
+
+async fn run_if_given(
+    context: &Context<'_>,
+    what: &str,
+    command: &[Text],
+) -> Result<(), ActionError> {
+    if !command.is_empty() {
+        must_run(context, what, command).await?;
     }
     Ok(())
 }
@@ -467,53 +435,47 @@ pub(super) async fn release(
     let Some(found) = before.mark else {
         // An interrupted block left at most an incomplete lock file.
         host.remove(path).await?;
-        let still = before.held == Some(true);
-        let also = if still {
-            "; its service manager still blocks the start: someone else has told it to"
-        } else {
-            ""
-        };
+        let also = text_if(
+            before.held == Some(true),
+            "; its service manager still blocks the start: someone else has told it to",
+        );
         return Ok(Report::holds(format!(
             "{path} does not exist: nothing to unblock{also}"
         )));
     };
     if found.session != session {
-        return Err(ActionError::Failed(format!(
-            "{path}: {}; it was not removed",
-            found.words()
-        )));
+        return failed(format!("{path}: {}; it was not removed", found.words()));
     }
     if !found.found_held {
-        untell(context, templates).await?;
+        unblock_start(context, templates).await?;
         if hold_state(context, templates, path)
             .await
             .map_err(ActionError::InDoubt)?
             .held
             == Some(true)
         {
-            return Err(ActionError::Failed(format!(
+            return failed(format!(
                 "the service manager still blocks the start of {name}; {path} was not removed"
-            )));
+            ));
         }
     }
     host.remove(path).await?;
-    let also = if found.found_held {
-        "; its start was blocked before, and still is"
-    } else {
-        ""
-    };
+    let also = text_if(
+        found.found_held,
+        "; its start was blocked before, and still is",
+    );
     Ok(Report::holds(format!(
         "unblocked the start of {name}; removed {path}{also}"
     )))
 }
 
-async fn untell(context: &Context<'_>, templates: &ServiceTemplates) -> Result<(), ActionError> {
+async fn unblock_start(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+) -> Result<(), ActionError> {
     let host = &*context.host;
     let Some((manager, file)) = hold_file(context, templates).map_err(ActionError::Failed)? else {
-        if !templates.release.is_empty() {
-            must_run(context, "release", &templates.release).await?;
-        }
-        return Ok(());
+        return run_if_given(context, "release", &templates.release).await;
     };
     match manager {
         Manager::Upstart => {
@@ -545,16 +507,12 @@ async fn untell(context: &Context<'_>, templates: &ServiceTemplates) -> Result<(
                 {
                     host.remove(directory).await?;
                 }
-                reload(context, templates).await?;
+                run_if_given(context, "reload", &reload_command(templates)).await?;
             }
         }
         Manager::Sysv | Manager::Supervisor => {}
     }
     Ok(())
-}
-
-fn command_line(context: &Context<'_>, texts: &[Text]) -> Result<String, String> {
-    Ok(typed(&context.world.render_all(context.name, texts)?))
 }
 
 /// Returns the text of the lock file, for people who do not know Firstlight.
@@ -571,7 +529,7 @@ fn mark_text(
     let (session, attempt) = by.rsplit_once('-').unwrap_or((by, ""));
     let manager = match &templates.managed {
         Some(managed) => {
-            let unit = context.world.render(context.name, &managed.unit)?;
+            let unit = context.render(&managed.unit)?;
             format!("{} ({}, {unit})", name, managed.manager.name())
         }
         None => name.to_string(),
@@ -582,26 +540,18 @@ fn mark_text(
             undo.push(format!("remove the line `{MANUAL}` from {file}"));
         }
         Some((Manager::Systemd, file)) => {
-            let reload = templates
-                .managed
-                .as_ref()
-                .map(runbook::inventory::Managed::reload)
-                .unwrap_or_default();
-            undo.push(format!(
-                "rm -f {} && {}",
-                quoted(&file),
-                command_line(context, &reload)?
-            ));
+            let reload = command_line(&context.render_all(&reload_command(templates))?);
+            undo.push(format!("rm -f {} && {reload}", quoted(&file)));
         }
         Some((_, file)) => undo.push(format!("rm -f {}", quoted(&file))),
         None if !templates.release.is_empty() => {
-            undo.push(command_line(context, &templates.release)?);
+            undo.push(command_line(&context.render_all(&templates.release)?));
         }
         None => {}
     }
     undo.push(format!("rm {}", quoted(path)));
     if reason.stays {
-        undo.push(command_line(context, &templates.start)?);
+        undo.push(command_line(&context.render_all(&templates.start)?));
     }
     Ok(format!(
         "{TITLE}: do not start this service.\n\
@@ -619,7 +569,7 @@ fn mark_text(
          {end}\n\
          {undo}\n",
         because = clean::line(reason.because.as_str()),
-        stays = yes_or_no(reason.stays),
+        stays = yes_no(reason.stays),
         end = if reason.stays {
             "This is on purpose. The next session for this cluster takes it over. To start the service without a \
              session, type:"
@@ -628,17 +578,9 @@ fn mark_text(
         },
         host = context.name,
         since = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"),
-        before = yes_or_no(before),
-        undo = undo
-            .iter()
-            .map(|line| format!("  {line}"))
-            .collect::<Vec<_>>()
-            .join("\n"),
+        before = yes_no(before),
+        undo = undo.iter().map(|line| format!("  {line}")).joined("\n"),
     ))
-}
-
-const fn yes_or_no(so: bool) -> &'static str {
-    if so { "yes" } else { "no" }
 }
 
 /// Refuses if another session blocks the service, because it can neither be blocked nor unblocked then.
@@ -652,20 +594,14 @@ pub(super) async fn not_by_others(
         .await
         .map_err(ActionError::Failed)?
     {
-        Some(mark) if mark.session != session && !mark.stays => Err(ActionError::Refused(format!(
-            "{}: {}",
-            mark_beside(beside),
-            mark.words()
-        ))),
-        Some(_) | None => Ok(()),
+        Some(mark) if mark.session != session && !mark.stays => {
+            refused(format!("{}: {}", mark_beside(beside), mark.words()))
+        }
+        _ => Ok(()),
     }
 }
 
-pub(super) async fn look_held(
-    context: &Context<'_>,
-    name: &Text,
-    beside: &Text,
-) -> Result<Report, String> {
+pub(super) async fn look_held(context: &Context<'_>, name: &Text, beside: &Text) -> LookResult {
     let mark = &mark_beside(beside);
     let found = hold_state(context, context.world.service(name)?, mark).await?;
     Ok(match (found.mark, found.held) {
@@ -675,13 +611,13 @@ pub(super) async fn look_held(
         (Some(_), Some(false)) => Report::fails(format!(
             "{mark} exists, but the service manager would start {name}"
         )),
-        (Some(found), Some(true) | None) => {
+        (Some(found), _) => {
             Report::holds(format!("the start of {name} is blocked: {}", found.words()))
         }
         (None, Some(true)) => Report::fails(format!(
             "the start of {name} is blocked, but {mark} does not exist"
         )),
-        (None, Some(false) | None) => Report::fails(format!("the start of {name} is not blocked")),
+        (None, _) => Report::fails(format!("the start of {name} is not blocked")),
     })
 }
 
@@ -696,11 +632,7 @@ async fn still_runs(context: &Context<'_>, name: &Text) -> bool {
     matches!(status(context, templates).await, Ok((State::Running, _)))
 }
 
-pub(super) async fn look_free(
-    context: &Context<'_>,
-    name: &Text,
-    beside: &Text,
-) -> Result<Report, String> {
+pub(super) async fn look_free(context: &Context<'_>, name: &Text, beside: &Text) -> LookResult {
     let mark = &mark_beside(beside);
     let found = hold_state(context, context.world.service(name)?, mark).await?;
     Ok(match (found.mark, found.held) {
@@ -711,6 +643,6 @@ pub(super) async fn look_free(
         (None, Some(true)) => Report::fails(format!(
             "the service manager blocks the start of {name}, but not because of Firstlight"
         )),
-        (None, Some(false) | None) => Report::holds(format!("the start of {name} is not blocked")),
+        (None, _) => Report::holds(format!("the start of {name} is not blocked")),
     })
 }

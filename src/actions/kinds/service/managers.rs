@@ -179,180 +179,137 @@ mod tests {
     #[expect(clippy::too_many_lines, reason = "a table")]
     fn each_manager_is_understood_in_its_own_words() {
         use Manager::{Runit, Supervisor, Systemd, Sysv, Upstart};
+        use State::{Running, Stopped};
         let between = |words: &str| State::Between(words.to_owned());
+        let unknown = |code: i32| State::Unknown(format!("exit code {code}"));
         let systemd = |load: &str, active: &str, sub: &str| {
             format!("LoadState={load}\nActiveState={active}\nSubState={sub}\n")
         };
         let told = "it runs, but has been told to stop";
         let again = "it is down, but is about to start again";
         for (manager, code, text, wanted) in [
-            (None, 0, String::new(), State::Running),
-            (None, 3, String::new(), State::Stopped),
+            (None, 0, "", Running),
+            (None, 3, "", Stopped),
+            (None, 1, "", unknown(1)),
+            (Some(Sysv), 0, "aurora (pid 812) is running...", Running),
+            (Some(Sysv), 3, "aurora is stopped", Stopped),
+            (Some(Sysv), 1, "aurora dead but pid file exists", Stopped),
+            (Some(Sysv), 2, "aurora dead but subsys locked", Stopped),
+            (Some(Sysv), 2, "Usage: aurora start|stop", unknown(2)),
+            (None, 2, "dead", unknown(2)),
             (
-                None,
-                1,
-                String::new(),
-                State::Unknown("exit code 1".to_owned()),
-            ),
-            (
-                Some(Sysv),
+                Some(Systemd),
                 0,
-                "aurora (pid 812) is running...".to_owned(),
-                State::Running,
-            ),
-            (
-                Some(Sysv),
-                3,
-                "aurora is stopped".to_owned(),
-                State::Stopped,
-            ),
-            (
-                Some(Sysv),
-                1,
-                "aurora dead but pid file exists".to_owned(),
-                State::Stopped,
-            ),
-            (
-                Some(Sysv),
-                2,
-                "aurora dead but subsys locked".to_owned(),
-                State::Stopped,
-            ),
-            (
-                Some(Sysv),
-                2,
-                "Usage: aurora start|stop".to_owned(),
-                State::Unknown("exit code 2".to_owned()),
-            ),
-            (
-                None,
-                2,
-                "dead".to_owned(),
-                State::Unknown("exit code 2".to_owned()),
+                &systemd("loaded", "active", "running"),
+                Running,
             ),
             (
                 Some(Systemd),
                 0,
-                systemd("loaded", "active", "running"),
-                State::Running,
+                &systemd("loaded", "inactive", "dead"),
+                Stopped,
             ),
             (
                 Some(Systemd),
                 0,
-                systemd("loaded", "inactive", "dead"),
-                State::Stopped,
+                &systemd("loaded", "failed", "failed"),
+                Stopped,
             ),
             (
                 Some(Systemd),
                 0,
-                systemd("loaded", "failed", "failed"),
-                State::Stopped,
+                &systemd("masked", "inactive", "dead"),
+                Stopped,
             ),
             (
                 Some(Systemd),
                 0,
-                systemd("masked", "inactive", "dead"),
-                State::Stopped,
-            ),
-            (
-                Some(Systemd),
-                0,
-                systemd("loaded", "activating", "auto-restart"),
+                &systemd("loaded", "activating", "auto-restart"),
                 between("activating (auto-restart)"),
             ),
             (
                 Some(Systemd),
                 0,
-                systemd("loaded", "deactivating", "stop-sigterm"),
+                &systemd("loaded", "deactivating", "stop-sigterm"),
                 between("deactivating (stop-sigterm)"),
             ),
             (
                 Some(Upstart),
                 0,
-                "aurora-scheduler start/running, process 812\n".to_owned(),
-                State::Running,
+                "aurora-scheduler start/running, process 812\n",
+                Running,
             ),
+            (Some(Upstart), 0, "aurora-scheduler stop/waiting\n", Stopped),
             (
                 Some(Upstart),
                 0,
-                "aurora-scheduler stop/waiting\n".to_owned(),
-                State::Stopped,
-            ),
-            (
-                Some(Upstart),
-                0,
-                "aurora-scheduler start/post-stop, process 90\n".to_owned(),
+                "aurora-scheduler start/post-stop, process 90\n",
                 between("start/post-stop"),
             ),
             (
                 Some(Upstart),
                 0,
-                "aurora-scheduler stop/killed, process 90\n".to_owned(),
+                "aurora-scheduler stop/killed, process 90\n",
                 between("stop/killed"),
             ),
             (
                 Some(Runit),
                 0,
-                "run: /etc/service/a: (pid 812) 5s\n".to_owned(),
-                State::Running,
+                "run: /etc/service/a: (pid 812) 5s\n",
+                Running,
             ),
             (
                 Some(Runit),
                 0,
-                "run: a: (pid 812) 5s; run: log: (pid 9) 7s, want down\n".to_owned(),
-                State::Running,
+                "run: a: (pid 812) 5s; run: log: (pid 9) 7s, want down\n",
+                Running,
             ),
             (
                 Some(Runit),
                 0,
-                "run: a: (pid 812) 5s, want down, got TERM\n".to_owned(),
+                "run: a: (pid 812) 5s, want down, got TERM\n",
                 between(told),
             ),
+            (Some(Runit), 0, "down: a: 3s, normally up\n", Stopped),
             (
                 Some(Runit),
                 0,
-                "down: a: 3s, normally up\n".to_owned(),
-                State::Stopped,
-            ),
-            (
-                Some(Runit),
-                0,
-                "down: a: 0s, normally up, want up\n".to_owned(),
+                "down: a: 0s, normally up, want up\n",
                 between(again),
             ),
             (
                 Some(Supervisor),
                 0,
-                "a   RUNNING   pid 812, uptime 0:00:05\n".to_owned(),
-                State::Running,
+                "a   RUNNING   pid 812, uptime 0:00:05\n",
+                Running,
             ),
             (
                 Some(Supervisor),
                 3,
-                "a   STOPPED   Nov 30 03:04 AM\n".to_owned(),
-                State::Stopped,
+                "a   STOPPED   Nov 30 03:04 AM\n",
+                Stopped,
             ),
             (
                 Some(Supervisor),
                 3,
-                "a   FATAL     Exited too quickly\n".to_owned(),
-                State::Stopped,
+                "a   FATAL     Exited too quickly\n",
+                Stopped,
             ),
             (
                 Some(Supervisor),
                 3,
-                "a   BACKOFF   Exited too quickly\n".to_owned(),
+                "a   BACKOFF   Exited too quickly\n",
                 between("BACKOFF"),
             ),
             (
                 Some(Supervisor),
                 3,
-                "g:a RUNNING pid 8\ng:b STOPPED x\n".to_owned(),
+                "g:a RUNNING pid 8\ng:b STOPPED x\n",
                 between("RUNNING, STOPPED"),
             ),
         ] {
             assert_eq!(
-                state(manager, &ran(code, &text)),
+                state(manager, &ran(code, text)),
                 wanted,
                 "{manager:?} {text:?}"
             );

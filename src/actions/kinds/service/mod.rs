@@ -13,10 +13,6 @@ mod stopping;
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use self::{
@@ -24,82 +20,74 @@ use self::{
     stopping::Stopping,
 };
 use crate::{
-    action::{Action, NOT_A_LOOK, NOT_AN_ACTION},
-    context::{ActionError, ActionResult, Context, finding, nothing_changed, time_text},
-    kinds::command::{details, ended, last_words, quoted},
     needs::{self, Need},
+    prelude::*,
+    program::command_line,
 };
 use hosts::{DetachedId, End, Output, Precondition, Quiet, Ran, Run, above};
 use runbook::{
     describe::HostLookup,
     inventory::{OnHost, ServiceTemplates},
-    kind::{Change, Kind, Reference, Role, Spec},
-    text::{Slot, Text},
 };
-use session::{Finding, Prediction, Report};
 
-/// A service named in the inventory.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Service {
-    /// Start it.
-    Start(Text),
-    /// Stop it.
-    Stop(Text),
-    /// Stop it, then start it.
-    Restart(Text),
-    /// End its processes with SIGKILL, because they ignore the stop command. Files that they are writing may be
-    /// incomplete.
-    Kill {
-        /// The service.
-        service: Text,
-        /// True to start it again afterwards.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        start: bool,
-    },
-    /// Block its start: by its service manager, if that can do so, and by a file on the host that explains it.
-    Hold {
-        /// The service.
-        service: Text,
-        /// The directory to protect. The file has its name and `.held`.
-        beside: Text,
-        /// The reason, for people who find the file.
-        because: Text,
-        /// True if the start stays blocked after the session. Another session can take this over.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        stays: bool,
-        /// The session; set automatically before the action runs.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        by: Option<Text>,
-    },
-    /// Unblock its start. The file of another session stays.
-    Release {
-        /// The service.
-        service: Text,
-        /// The directory to protect. The file has its name and `.held`.
-        beside: Text,
-        /// The session; set automatically before the action runs.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        by: Option<Text>,
-    },
-    /// Check: its status says that it runs.
-    Running(Text),
-    /// Check: its status says that it is stopped, and that no restart is coming.
-    Stopped(Text),
-    /// Check: its start is blocked, and the file exists.
-    Held {
-        /// The service.
-        service: Text,
-        /// The directory to protect. The file has its name and `.held`.
-        beside: Text,
-    },
-    /// Check: its start is not blocked, and there is no file.
-    Free {
-        /// The service.
-        service: Text,
-        /// The directory to protect. The file has its name and `.held`.
-        beside: Text,
-    },
+fields! {
+    /// A service named in the inventory.
+    pub enum Service {
+        /// Start it.
+        Start(Text),
+        /// Stop it.
+        Stop(Text),
+        /// Stop it, then start it.
+        Restart(Text),
+        /// End its processes with SIGKILL, because they ignore the stop command. Files that they are writing may be
+        /// incomplete.
+        Kill {
+            /// The service.
+            service: Text,
+            /// True to start it again afterwards.
+            start: bool = default,
+        },
+        /// Block its start: by its service manager, if that can do so, and by a file on the host that explains it.
+        Hold {
+            /// The service.
+            service: Text,
+            /// The directory to protect. The file has its name and `.held`.
+            beside: Text,
+            /// The reason, for people who find the file.
+            because: Text,
+            /// True if the start stays blocked after the session. Another session can take this over.
+            stays: bool = default,
+            /// The session; set automatically before the action runs.
+            by: Option<Text> = default,
+        },
+        /// Unblock its start. The file of another session stays.
+        Release {
+            /// The service.
+            service: Text,
+            /// The directory to protect. The file has its name and `.held`.
+            beside: Text,
+            /// The session; set automatically before the action runs.
+            by: Option<Text> = default,
+        },
+        /// Check: its status says that it runs.
+        Running(Text),
+        /// Check: its status says that it is stopped, and that no restart is coming.
+        Stopped(Text),
+        /// Check: its start is blocked, and the file exists.
+        Held {
+            /// The service.
+            service: Text,
+            /// The directory to protect. The file has its name and `.held`.
+            beside: Text,
+        },
+        /// Check: its start is not blocked, and there is no file.
+        Free {
+            /// The service.
+            service: Text,
+            /// The directory to protect. The file has its name and `.held`.
+            beside: Text,
+        },
+    }
 }
 
 /// Returns the path of the file that explains why the start is blocked.
@@ -115,176 +103,105 @@ impl Service {
             | Self::Stop(name)
             | Self::Restart(name)
             | Self::Running(name)
-            | Self::Stopped(name) => name,
-            Self::Kill { service, .. }
-            | Self::Hold { service, .. }
-            | Self::Release { service, .. }
-            | Self::Held { service, .. }
-            | Self::Free { service, .. } => service,
+            | Self::Stopped(name)
+            | Self::Kill { service: name, .. }
+            | Self::Hold { service: name, .. }
+            | Self::Release { service: name, .. }
+            | Self::Held { service: name, .. }
+            | Self::Free { service: name, .. } => name,
         }
     }
 }
 
 impl Spec for Service {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        match self {
-            Self::Start(name)
-            | Self::Stop(name)
-            | Self::Restart(name)
-            | Self::Running(name)
-            | Self::Stopped(name) => {
-                give(Slot::Plain(name));
-            }
-            Self::Hold {
-                service,
-                beside,
-                because,
-                by,
-                stays: _,
-            } => {
-                give(Slot::Plain(service));
-                give(Slot::Plain(beside));
-                give(Slot::Plain(because));
-                by.iter_mut().for_each(|text| give(Slot::Plain(text)));
-            }
-            Self::Release {
-                service,
-                beside,
-                by,
-            } => {
-                give(Slot::Plain(service));
-                give(Slot::Plain(beside));
-                by.iter_mut().for_each(|text| give(Slot::Plain(text)));
-            }
-            Self::Kill { service, start: _ } => give(Slot::Plain(service)),
-            Self::Held { service, beside } | Self::Free { service, beside } => {
-                give(Slot::Plain(service));
-                give(Slot::Plain(beside));
-            }
-        }
-    }
-
     fn change(&self) -> Option<Change> {
-        Some(match self {
-            Self::Start(name) => Change {
-                inverse: Some(Self::Stop(name.clone()).into()),
-                happened: Some(Self::Running(name.clone()).into()),
-                can_reattach: true,
-                ..Change::new("starts a service")
-            },
+        let (does, inverse, happened) = match self.clone() {
+            Self::Start(name) => (
+                "starts a service",
+                Some(Self::Stop(name.clone())),
+                Some(Self::Running(name)),
+            ),
             // No check can tell whether a lost stop happened: a service that its manager is about to restart is also
             // down for a moment.
-            Self::Stop(name) => Change {
-                inverse: Some(Self::Start(name.clone()).into()),
-                can_reattach: true,
-                ..Change::new("stops a service")
-            },
-            Self::Restart(_) => Change {
-                can_reattach: true,
-                ..Change::new("restarts a service")
-            },
-            Self::Kill { service, start } => Change {
-                inverse: (!start).then(|| Self::Start(service.clone()).into()),
-                ..Change::new("ends a service with SIGKILL")
-            },
+            Self::Stop(name) => ("stops a service", Some(Self::Start(name)), None),
+            Self::Restart(_) => ("restarts a service", None, None),
+            Self::Kill { service, start } => (
+                "ends a service with SIGKILL",
+                (!start).then_some(Self::Start(service)),
+                None,
+            ),
             Self::Hold {
                 service,
                 beside,
                 by,
-                because: _,
-                stays: _,
+                ..
             } => {
-                let (service, beside) = (service.clone(), beside.clone());
-                Change {
-                    inverse: by.is_some().then(|| {
-                        let (service, beside, by) = (service.clone(), beside.clone(), by.clone());
-                        Self::Release {
-                            service,
-                            beside,
-                            by,
-                        }
-                        .into()
-                    }),
-                    happened: Some(Self::Held { service, beside }.into()),
-                    ..Change::new("blocks a service's start")
-                }
+                let held = Self::Held {
+                    service: service.clone(),
+                    beside: beside.clone(),
+                };
+                let release = by.is_some().then_some(Self::Release {
+                    service,
+                    beside,
+                    by,
+                });
+                ("blocks a service's start", release, Some(held))
             }
             Self::Release {
                 service, beside, ..
-            } => {
-                let (service, beside) = (service.clone(), beside.clone());
-                Change {
-                    happened: Some(Self::Free { service, beside }.into()),
-                    ..Change::new("unblocks a service's start")
-                }
-            }
+            } => (
+                "unblocks a service's start",
+                None,
+                Some(Self::Free { service, beside }),
+            ),
             Self::Running(_) | Self::Stopped(_) | Self::Held { .. } | Self::Free { .. } => {
                 return None;
             }
+        };
+        Some(Change {
+            inverse: inverse.map(Kind::from),
+            happened: happened.map(Kind::from),
+            can_reattach: matches!(self, Self::Start(_) | Self::Stop(_) | Self::Restart(_)),
+            ..Change::new(does)
         })
     }
 
-    fn outputs(&self) -> Option<&'static [&'static str]> {
-        None
-    }
-
     fn changed_nothing(&self, outputs: &Value) -> bool {
-        let was = match self {
-            Self::Start(_) => "running",
-            Self::Stop(_) => "stopped",
-            Self::Restart(_)
-            | Self::Kill { .. }
-            | Self::Hold { .. }
-            | Self::Release { .. }
-            | Self::Running(_)
-            | Self::Stopped(_)
-            | Self::Held { .. }
-            | Self::Free { .. } => return false,
-        };
-        outputs.get("was").and_then(Value::as_str) == Some(was)
+        match self {
+            Self::Start(_) => outputs["was"] == "running",
+            Self::Stop(_) => outputs["was"] == "stopped",
+            _ => false,
+        }
     }
 
     fn describe(&self) -> String {
+        let name = self.service();
         match self {
-            Self::Start(name) => format!("start service {name}"),
-            Self::Stop(name) => format!("stop service {name}"),
-            Self::Restart(name) => format!("restart service {name}"),
-            Self::Kill { service, start } => {
-                format!(
-                    "kill -KILL the processes of service {service}{}",
-                    if *start { ", and start it" } else { "" }
-                )
-            }
-            Self::Running(name) => format!("service {name} runs"),
-            Self::Stopped(name) => format!("service {name} is stopped"),
-            Self::Hold {
-                service, beside, ..
-            } => {
-                format!(
-                    "block the start of service {service}, with the file {mark}",
-                    mark = mark_beside(beside)
-                )
-            }
-            Self::Release {
-                service, beside, ..
-            } => {
-                format!(
-                    "unblock the start of service {service}, and remove the file {mark}",
-                    mark = mark_beside(beside)
-                )
-            }
-            Self::Held { service, beside } => {
-                format!(
-                    "the start of service {service} is blocked, with the file {mark}",
-                    mark = mark_beside(beside)
-                )
-            }
-            Self::Free { service, beside } => {
-                format!(
-                    "the start of service {service} is not blocked, and there is no file {mark}",
-                    mark = mark_beside(beside)
-                )
-            }
+            Self::Start(_) => format!("start service {name}"),
+            Self::Stop(_) => format!("stop service {name}"),
+            Self::Restart(_) => format!("restart service {name}"),
+            Self::Kill { start, .. } => format!(
+                "kill -KILL the processes of service {name}{}",
+                text_if(*start, ", and start it")
+            ),
+            Self::Running(_) => format!("service {name} runs"),
+            Self::Stopped(_) => format!("service {name} is stopped"),
+            Self::Hold { beside, .. } => format!(
+                "block the start of service {name}, with the file {}",
+                mark_beside(beside)
+            ),
+            Self::Release { beside, .. } => format!(
+                "unblock the start of service {name}, and remove the file {}",
+                mark_beside(beside)
+            ),
+            Self::Held { beside, .. } => format!(
+                "the start of service {name} is blocked, with the file {}",
+                mark_beside(beside)
+            ),
+            Self::Free { beside, .. } => format!(
+                "the start of service {name} is not blocked, and there is no file {}",
+                mark_beside(beside)
+            ),
         }
     }
 
@@ -314,7 +231,7 @@ impl Spec for Service {
                 &line(&templates.release),
                 &format!("remove {}", mark_beside(beside)),
             ),
-            Self::Kill { .. } | Self::Held { .. } | Self::Free { .. } => self.describe(),
+            _ => self.describe(),
         }
     }
 
@@ -364,10 +281,8 @@ impl Spec for Service {
     }
 
     fn settle_names(&mut self, tag: &str) {
-        if let Self::Hold { by, .. } | Self::Release { by, .. } = self
-            && by.is_none()
-        {
-            *by = Some(Text(tag.to_owned()));
+        if let Self::Hold { by, .. } | Self::Release { by, .. } = self {
+            by.get_or_insert(tag.into());
         }
     }
 
@@ -397,26 +312,19 @@ const MARGIN: Duration = Duration::from_millis(500);
 
 #[async_trait]
 impl Action for Service {
-    async fn look(&self, context: &Context<'_>) -> Result<Report, String> {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
         let name = self.service();
         let wanted_running = match self {
             Service::Running(_) => true,
             Service::Stopped(_) => false,
             Service::Held { beside, .. } => return hold::look_held(context, name, beside).await,
             Service::Free { beside, .. } => return hold::look_free(context, name, beside).await,
-            Service::Start(_)
-            | Service::Stop(_)
-            | Service::Restart(_)
-            | Service::Kill { .. }
-            | Service::Hold { .. }
-            | Service::Release { .. } => {
-                return Err(NOT_A_LOOK.to_owned());
-            }
+            _ => return not_a_check(),
         };
         let (state, ran) = status(context, context.world.service(name)?).await?;
         let report = match state {
-            State::Running => Report::new(finding(wanted_running), format!("{name} runs")),
-            State::Stopped => Report::new(finding(!wanted_running), format!("{name} does not run")),
+            State::Running => passes_if(wanted_running, format!("{name} runs")),
+            State::Stopped => passes_if(!wanted_running, format!("{name} does not run")),
             // This state is known, but neither running nor stopped.
             State::Between(words) => {
                 Report::fails(format!("{name} is neither running nor stopped: {words}"))
@@ -426,7 +334,7 @@ impl Action for Service {
                 last_words(&ran)
             )),
         };
-        Ok(report.with_details(details(&ran)))
+        Ok(report.with_details(output_lines(&ran)))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -436,32 +344,26 @@ impl Action for Service {
             Service::Stop(_) => change_state(context, Verb::Stop, name).await,
             Service::Restart(_) => {
                 let stopped = change_state(context, Verb::Stop, name).await?;
-                let started = change_state(context, Verb::Start, name)
-                    .await
-                    .map_err(|error| match error {
-                        ActionError::Failed(why) => {
-                            ActionError::Failed(format!("stopped it, but {why}"))
-                        }
-                        error @ (ActionError::Refused(_)
-                        | ActionError::InDoubt(_)
-                        | ActionError::Cancelled(_)
-                        | ActionError::Unseen(_)) => error,
-                    })?;
-                Ok(Report::holds(format!("{}; {}", stopped.seen, started.seen)))
+                match change_state(context, Verb::Start, name).await {
+                    Err(ActionError::Failed(why)) => failed(format!("stopped it, but {why}")),
+                    started => Ok(Report::holds(format!(
+                        "{}; {}",
+                        stopped.seen, started?.seen
+                    ))),
+                }
             }
             Service::Kill { start, .. } => {
                 let killed = stopping::kill(context, name).await?;
                 // The manager was told to stop it, but may restart it anyway.
                 let verb = if *start { Verb::Start } else { Verb::Stop };
-                let then = match change_state(context, verb, name).await {
+                match change_state(context, verb, name).await {
                     Err(ActionError::Failed(_))
                         if !start && stopping::is_gone(context, name).await =>
                     {
-                        return Ok(Report::holds(killed));
+                        Ok(Report::holds(killed))
                     }
-                    then => then?,
-                };
-                Ok(Report::holds(format!("{killed}; {}", then.seen)))
+                    then => Ok(Report::holds(format!("{killed}; {}", then?.seen))),
+                }
             }
             Service::Hold {
                 beside,
@@ -485,92 +387,72 @@ impl Action for Service {
             Service::Release { beside, by, .. } => {
                 hold::release(context, name, beside, by.as_ref()).await
             }
-            Service::Running(_)
-            | Service::Stopped(_)
-            | Service::Held { .. }
-            | Service::Free { .. } => Err(ActionError::Failed(NOT_AN_ACTION.to_owned())),
+            _ => not_an_action(),
         }
     }
 
-    async fn predict(&self, context: &Context<'_>) -> Option<Prediction> {
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
         let name = self.service();
-        let templates = match context.world.service(name) {
-            Ok(templates) => templates,
-            Err(why) => return Some(Prediction::new(Finding::Fails, why)),
+        let templates = context.world.service(name).map_err(ActionError::Failed)?;
+        let ServiceTemplates {
+            start,
+            stop,
+            hold,
+            release,
+            managed,
+            ..
+        } = templates;
+        let (commands, mark) = match self {
+            Self::Start(_) => (vec![start], None),
+            Self::Stop(_) => (vec![stop], None),
+            Self::Restart(_) => (vec![stop, start], None),
+            Self::Kill { .. } => return Ok(Some(feasible(format!("would {}", self.describe())))),
+            Self::Hold { beside, by, .. } => (vec![hold], Some(("write", beside, by))),
+            Self::Release { beside, by, .. } => (vec![release], Some(("remove", beside, by))),
+            _ => return Ok(None),
         };
-        let (commands, also): (Vec<&[Text]>, Option<String>) = match self {
-            Service::Start(_) => (vec![&templates.start], None),
-            Service::Stop(_) => (vec![&templates.stop], None),
-            Service::Restart(_) => (vec![&templates.stop, &templates.start], None),
-            Service::Kill { .. } => {
-                return Some(Prediction::new(
-                    Finding::Holds,
-                    format!("would {}", runbook::plan::describe(&self.clone().into())),
-                ));
-            }
-            Service::Hold { beside, .. } => (
-                vec![&templates.hold],
-                Some(format!("write {}", mark_beside(beside))),
-            ),
-            Service::Release { beside, .. } => (
-                vec![&templates.release],
-                Some(format!("remove {}", mark_beside(beside))),
-            ),
-            Service::Running(_)
-            | Service::Stopped(_)
-            | Service::Held { .. }
-            | Service::Free { .. } => {
-                return None;
-            }
-        };
-        let commands = commands.into_iter().filter(|texts| !texts.is_empty());
-        let rendered: Result<Vec<_>, _> = commands
-            .map(|texts| {
-                context
-                    .world
-                    .render_all(context.name, texts)
-                    .map(|argv| typed(&argv))
-            })
-            .collect();
-        let lines: Vec<String> = match rendered {
-            Ok(lines) => lines.into_iter().chain(also).collect(),
-            Err(why) => return Some(Prediction::new(Finding::Fails, why)),
-        };
-        if let Err(error) = possible(context, templates, self).await {
-            return Some(error.into_prediction());
+        let mut lines = Vec::new();
+        for command in commands.iter().filter(|command| !command.is_empty()) {
+            lines.push(command_line(
+                &context.render_all(command).map_err(ActionError::Failed)?,
+            ));
         }
-        let now = match status(context, templates).await {
-            Ok((State::Running, _)) => format!("at present {name} runs"),
-            Ok((State::Stopped, _)) => format!("at present {name} does not run"),
-            Ok((State::Between(words), _)) => {
+        lines.extend(mark.map(|(verb, beside, _)| format!("{verb} {}", mark_beside(beside))));
+        // The undo of a stop is a start.
+        let stops = matches!(self, Self::Stop(_) | Self::Restart(_));
+        let needed = if stops { vec![stop, start] } else { commands };
+        check_needs(
+            context,
+            &needed,
+            mark.map(|(_, beside, by)| (beside, by.as_ref())),
+        )
+        .await?;
+        let now = match status(context, templates).await.map(|(state, _)| state) {
+            Ok(State::Running) => format!("at present {name} runs"),
+            Ok(State::Stopped) => format!("at present {name} does not run"),
+            Ok(State::Between(words)) => {
                 format!("at present {name} is neither running nor stopped: {words}")
             }
             // Without a status, it would wait until the deadline.
-            Ok((State::Unknown(words), _)) if templates.managed.is_some() => {
+            Ok(State::Unknown(words)) if managed.is_some() => {
                 let why = format!("the service manager does not say whether {name} runs: {words}");
-                return Some(Prediction::new(Finding::Unknown, why));
+                return Err(ActionError::Unseen(why));
             }
-            Ok((State::Unknown(_), _)) => {
+            Ok(State::Unknown(_)) => {
                 format!("its status command does not say whether {name} runs at present")
             }
             Err(why) => why,
         };
-        let time = match (self, &templates.managed) {
-            (Service::Stop(_) | Service::Restart(_), Some(_)) => {
-                format!(
-                    " and check for {} that it stays down",
-                    time_text(STAYS_DOWN)
-                )
-            }
-            _ => String::new(),
-        };
-        Some(
-            Prediction::new(
-                Finding::Holds,
-                format!("would run {}{time}; {now}", lines.join(" && ")),
-            )
-            .with(lines),
-        )
+        let time = text_if(
+            stops && managed.is_some(),
+            format!(
+                " and check for {} that it stays down",
+                time_text(STAYS_DOWN)
+            ),
+        );
+        Ok(Some(
+            feasible(format!("would run {}{time}; {now}", lines.join(" && "))).with(lines),
+        ))
     }
 
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
@@ -578,41 +460,19 @@ impl Action for Service {
             Service::Held { beside, .. } => vec![Precondition::There(mark_beside(beside))],
             Service::Free { beside, .. } => vec![Precondition::Absent(mark_beside(beside))],
             // A few words of shell cannot ask the manager.
-            Service::Running(_)
-            | Service::Stopped(_)
-            | Service::Start(_)
-            | Service::Stop(_)
-            | Service::Restart(_)
-            | Service::Kill { .. }
-            | Service::Hold { .. }
-            | Service::Release { .. } => Vec::new(),
+            _ => Vec::new(),
         }
     }
 }
 
 /// Refuses if a program is missing or another session blocks the service.
-async fn possible(
+async fn check_needs(
     context: &Context<'_>,
-    templates: &ServiceTemplates,
-    service: &Service,
+    commands: &[&Vec<Text>],
+    mark: Option<(&Text, Option<&Text>)>,
 ) -> Result<(), ActionError> {
-    let (commands, mark): (Vec<&[Text]>, _) = match service {
-        Service::Start(_) => (vec![&templates.start], None),
-        Service::Stop(_) | Service::Restart(_) => (vec![&templates.stop, &templates.start], None),
-        Service::Hold { beside, by, .. } => (vec![&templates.hold], Some((beside, by.as_ref()))),
-        Service::Release { beside, by, .. } => {
-            (vec![&templates.release], Some((beside, by.as_ref())))
-        }
-        Service::Kill { .. }
-        | Service::Running(_)
-        | Service::Stopped(_)
-        | Service::Held { .. }
-        | Service::Free { .. } => return Ok(()),
-    };
-    let first = commands.into_iter().filter_map(<[Text]>::first);
-    let programs: Result<Vec<String>, String> = first
-        .map(|text| context.world.render(context.name, text))
-        .collect();
+    let first = commands.iter().filter_map(|command| command.first());
+    let programs: Result<Vec<String>, String> = first.map(|text| context.render(text)).collect();
     let programs = programs.map_err(ActionError::Failed)?;
     let mut needs: Vec<Need<'_>> = programs
         .iter()
@@ -621,31 +481,18 @@ async fn possible(
     if let Some((beside, by)) = mark {
         hold::not_by_others(context, beside, by).await?;
         let directory = above(beside.as_str());
-        let found = context
-            .host
-            .stat(directory)
-            .await
-            .map_err(nothing_changed)?;
-        let found =
-            found.ok_or_else(|| ActionError::Failed(format!("{directory} does not exist")))?;
+        let Some(found) = context.stat(directory).await? else {
+            return failed(format!("{directory} does not exist"));
+        };
         needs.extend([Need::Write(directory), Need::Give(found.attributes.uid)]);
     }
     needs::met(context, &needs).await
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 enum Verb {
     Start,
     Stop,
-}
-
-impl Verb {
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Start => "start",
-            Self::Stop => "stop",
-        }
-    }
 }
 
 /// Runs a command of a service in the C locale, so that its messages can be parsed.
@@ -663,10 +510,7 @@ async fn run_as(
     output: &dyn Output,
     detached: Option<DetachedId>,
 ) -> Result<(Run, Ran), ActionError> {
-    let argv = context
-        .world
-        .render_all(context.name, texts)
-        .map_err(ActionError::Failed)?;
+    let argv = context.render_all(texts).map_err(ActionError::Failed)?;
     // Some time is reserved for checking the result.
     let within = context
         .time_left()
@@ -674,7 +518,7 @@ async fn run_as(
     let mut run = Run::new(argv, within);
     run.env.insert("LC_ALL".to_owned(), "C".to_owned());
     run.detached = detached;
-    let ran = context.host.exec(&run, output, context.stop).await?;
+    let ran = context.exec(&run, output).await?;
     Ok((run, ran))
 }
 
@@ -684,97 +528,42 @@ pub(crate) async fn must_run(
     what: &str,
     texts: &[Text],
 ) -> Result<Ran, ActionError> {
-    tell(context, what, texts)
+    run_change(context, what, texts)
         .await?
         .map_err(ActionError::Failed)
 }
 
 /// Runs a command of a service that changes something. An exit code other than 0 is returned as text. The error
 /// means that it was not started or that its result is unknown.
-async fn tell(
+async fn run_change(
     context: &Context<'_>,
     what: &str,
     texts: &[Text],
 ) -> Result<Result<Ran, String>, ActionError> {
-    context.sink.note(&typed(
-        &context
-            .world
-            .render_all(context.name, texts)
-            .map_err(ActionError::Failed)?,
+    context.sink.note(&command_line(
+        &context.render_all(texts).map_err(ActionError::Failed)?,
     ));
-    let (run, ran) = run_as(context, texts, context.sink, context.detached()).await?;
-    let words = format!("{what}: {}{}", ended(&ran, &run), last_words(&ran));
+    let (run, ran) = run_as(context, texts, &context.sink, context.detached()).await?;
+    let words = format!("{what}: {}", ended_saying(&ran, &run));
     match ran.end {
         End::Exited(0) => Ok(Ok(ran)),
         End::Exited(_) => Ok(Err(words)),
-        End::Signalled(_) | End::TimedOut | End::Stopped => Err(ActionError::InDoubt(words)),
+        _ => in_doubt(words),
     }
 }
 
 async fn change_state(context: &Context<'_>, verb: Verb, name: &Text) -> ActionResult {
     let templates = context.world.service(name).map_err(ActionError::Failed)?;
-    let texts = match verb {
-        Verb::Start => &templates.start,
-        Verb::Stop => &templates.stop,
+    let was = state_before(context, verb, templates).await;
+    let report = match verb {
+        Verb::Start => start(context, templates, name, was).await?,
+        Verb::Stop => stop(context, templates, name).await?,
     };
-    let was = was(context, verb, templates).await;
-    let outputs = was.map_or(Value::Null, |was| json!({ "was": was }));
-    let mut stopping = if verb == Verb::Stop {
-        Some(Stopping::of(context, name).await)
-    } else {
-        None
-    };
-    let ran = match (
-        tell(context, &format!("{} {name}", verb.name()), texts).await,
-        &stopping,
-    ) {
-        // The stop command waited for the service, but it did not end.
-        (Err(ActionError::InDoubt(why)), Some(stopping)) if !context.stop.is_stopped() => {
-            return Err(stopping
-                .ignored(context, name)
-                .await
-                .unwrap_or(ActionError::InDoubt(why)));
-        }
-        (ran, _) => ran?,
-    };
-    if templates.managed.is_none() {
-        let (seen, lines) = match ran {
-            Ok(ran) => (format!("{} {name}: done", verb.name()), details(&ran)),
-            Err(why) if verb == Verb::Start && was == Some("running") => {
-                (format!("{name} already runs ({why})"), Vec::new())
-            }
-            Err(why) => {
-                let ignored = match &stopping {
-                    Some(stopping) if stopping.has_waited() => {
-                        stopping.ignored(context, name).await
-                    }
-                    _ => None,
-                };
-                return Err(ignored.unwrap_or(ActionError::Failed(why)));
-            }
-        };
-        if let Some(stopping) = &mut stopping {
-            stopping.ended(context, name).await?;
-        }
-        return Ok(Report::holds(seen)
-            .with_details(lines)
-            .with_outputs(outputs));
-    }
-    let (said, lines) = match ran {
-        Ok(ran) => (None, details(&ran)),
-        Err(why) => (Some(why), Vec::new()),
-    };
-    let seen = match verb {
-        Verb::Start => started(context, templates, name, said).await?,
-        Verb::Stop => stays_down(context, templates, name, (said, stopping)).await?,
-    };
-    Ok(Report::holds(seen)
-        .with_details(lines)
-        .with_outputs(outputs))
+    Ok(report.with_outputs(was.map_or(Value::Null, |was| json!({ "was": was }))))
 }
 
 /// Returns whether the service ran before, because only real changes are undone. `None` if unknown.
-async fn was(
+async fn state_before(
     context: &Context<'_>,
     verb: Verb,
     templates: &ServiceTemplates,
@@ -797,24 +586,68 @@ async fn was(
 }
 
 /// A successful start command is sufficient. If it fails, the service may already be running.
-async fn started(
+async fn start(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
-    said: Option<String>,
-) -> Result<String, ActionError> {
-    let Some(why) = said else {
-        return Ok(format!("start {name}: done"));
+    was: Option<&str>,
+) -> ActionResult {
+    let why = match run_change(context, &format!("start {name}"), &templates.start).await? {
+        Ok(ran) => {
+            return Ok(
+                Report::holds(format!("start {name}: done")).with_details(output_lines(&ran))
+            );
+        }
+        Err(why) => why,
     };
-    match status(context, templates)
-        .await
-        .map_err(ActionError::Failed)?
-        .0
-    {
-        State::Running => Ok(format!("{name} already runs ({why})")),
-        State::Between(words) => Err(ActionError::InDoubt(format!("{why}; now {words}"))),
-        State::Stopped | State::Unknown(_) => Err(ActionError::Failed(why)),
+    let runs = match templates.managed {
+        None => was == Some("running"),
+        Some(_) => match status(context, templates)
+            .await
+            .map_err(ActionError::Failed)?
+            .0
+        {
+            State::Between(words) => return in_doubt(format!("{why}; now {words}")),
+            state => state == State::Running,
+        },
+    };
+    if !runs {
+        return failed(why);
     }
+    Ok(Report::holds(format!("{name} already runs ({why})")))
+}
+
+/// With a manager, the state afterwards decides. Without one, the command must succeed and the processes must end.
+async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) -> ActionResult {
+    let mut stopping = Stopping::of(context, name).await;
+    let ran = match run_change(context, &format!("stop {name}"), &templates.stop).await {
+        // The stop command waited for the service, but it did not end.
+        Err(ActionError::InDoubt(why)) if !context.stop.is_stopped() => {
+            return Err(stopping
+                .ignored(context, name)
+                .await
+                .unwrap_or(ActionError::InDoubt(why)));
+        }
+        ran => ran?,
+    };
+    let lines = ran.as_ref().map(output_lines).unwrap_or_default();
+    let seen = match ran {
+        _ if templates.managed.is_some() => {
+            stays_down(context, templates, name, ran.err(), stopping).await?
+        }
+        Ok(_) => {
+            stopping.ended(context, name).await?;
+            format!("stop {name}: done")
+        }
+        Err(why) if stopping.has_waited() => {
+            return Err(stopping
+                .ignored(context, name)
+                .await
+                .unwrap_or(ActionError::Failed(why)));
+        }
+        Err(why) => return failed(why),
+    };
+    Ok(Report::holds(seen).with_details(lines))
 }
 
 /// Waits until the service stays down.
@@ -822,37 +655,29 @@ async fn stays_down(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
-    (said, mut stopping): (Option<String>, Option<Stopping>),
+    said: Option<String>,
+    mut stopping: Stopping,
 ) -> Result<String, ActionError> {
     let margin = stopping::margin(context);
     let mut down_since: Option<Instant> = None;
-    let also = said.map(|why| format!(" ({why})")).unwrap_or_default();
+    let also = phrase(" (", said, ")");
     loop {
         // If the connection fails, the check is repeated.
         let state = status(context, templates)
             .await
             .map_or_else(State::Unknown, |(state, _)| state);
         let now = Instant::now();
-        let since = match state {
-            State::Stopped => Some(*down_since.get_or_insert(now)),
-            State::Running | State::Between(_) | State::Unknown(_) => None,
-        };
-        if since.is_some_and(|since| now.duration_since(since) >= STAYS_DOWN) {
+        down_since = (state == State::Stopped).then(|| down_since.unwrap_or(now));
+        if down_since.is_some_and(|since| now.duration_since(since) >= STAYS_DOWN) {
             return Ok(format!("stop {name}: it is down and stays down{also}"));
         }
-        down_since = since;
+
         if context.stop.is_stopped() {
-            return Err(ActionError::InDoubt(format!(
-                "stopped while {name} was being stopped{also}"
-            )));
+            return in_doubt(format!("stopped while {name} was being stopped{also}"));
         }
-        if let Some(stopping) = &mut stopping {
-            stopping.tell(context, name).await;
-        }
+        stopping.tell(context, name).await;
         if context.time_left() <= margin {
-            if let Some(stopping) = &stopping
-                && let Some(ignored) = stopping.ignored(context, name).await
-            {
+            if let Some(ignored) = stopping.ignored(context, name).await {
                 return Err(ignored);
             }
             let words = match state {
@@ -860,19 +685,12 @@ async fn stays_down(
                 State::Stopped => "it is down, but not for long enough".to_owned(),
                 State::Between(words) | State::Unknown(words) => words,
             };
-            return Err(ActionError::InDoubt(format!(
+            return in_doubt(format!(
                 "stop {name}: it did not stay down in time: {words}{also}"
-            )));
+            ));
         }
         sleep(LOOK_EVERY.min(context.time_left())).await;
     }
-}
-
-fn typed(argv: &[String]) -> String {
-    argv.iter()
-        .map(|word| quoted(word))
-        .collect::<Vec<_>>()
-        .join(" ")
 }
 
 /// Returns the state of a service according to its status command.

@@ -12,17 +12,17 @@ use tokio::time::sleep;
 use super::{managers::State, status};
 use crate::{
     aurora::replica::lock_of,
-    context::Context,
-    kinds::{Port, Process, Service, Typed, process::processes_of, typed},
+    kinds::{
+        Port, Process, Service, Typed,
+        process::{processes_of, shown},
+        typed,
+    },
+    prelude::*,
     restarts::without_restart,
     slow::late_commands,
 };
 use hosts::{Answer, Proc};
-use runbook::{
-    kind::{Kind, LaterCheck},
-    text::Text,
-};
-use session::Finding;
+use runbook::kind::LaterCheck;
 
 /// Time until a second reading: a service that is just starting or ending shows only some signs.
 pub(crate) const AGAIN_AFTER: Duration = Duration::from_secs(1);
@@ -46,14 +46,15 @@ struct Signs {
     strangers: Vec<String>,
 }
 
-/// Returns what to do about a wrong value, to add to the reason.
-pub(crate) fn way_on(context: &Context<'_>) -> &'static str {
+/// Adds what to do about a wrong value to a reason.
+pub(crate) fn with_advice(context: &Context<'_>, why: &str) -> String {
+    let full_stop = text_if(!why.ends_with('?'), ".");
     // Outside a session there is nothing to resume.
-    if context.world.evidence.is_some() {
-        ". Correct the inventory, then continue with `firstlight resume last --inventory FILE`"
-    } else {
-        ". Correct the inventory"
-    }
+    let resume = text_if(
+        context.world.evidence.is_some(),
+        ", then continue with `firstlight resume last --inventory FILE`",
+    );
+    format!("{why}{full_stop} Correct the inventory{resume}")
 }
 
 /// Returns what contradicts the inventory, for each step that stops a service.
@@ -76,14 +77,11 @@ pub(crate) async fn contradictions(
 }
 
 async fn of_step(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, String)> {
-    let mut services = kinds.iter().filter_map(|kind| {
-        if let Typed::Process(Process::Absent(name)) | Typed::Service(Service::Stopped(name)) =
-            typed(kind)
-        {
+    let mut services = kinds.iter().filter_map(|kind| match typed(kind) {
+        Typed::Process(Process::Absent(name)) | Typed::Service(Service::Stopped(name)) => {
             Some(name)
-        } else {
-            None
         }
+        _ => None,
     });
     let service = services.next()?;
     // With two services, it is unknown which one owns the port.
@@ -101,7 +99,7 @@ async fn of_step(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, Str
     if let Some(late) = late_commands(&*context.host).await {
         return Some((Finding::Unknown, late));
     }
-    Some((finding, format!("{why}{}", way_on(context))))
+    Some((finding, with_advice(context, &why)))
 }
 
 /// Reads all signs at the same time, because the service may restart while a port does not answer.
@@ -146,7 +144,7 @@ async fn processes_and_locks(context: &Context<'_>, service: &Text, kinds: &[&Ki
                 .partition(|process| are_related(&all, process.pid, pid));
             locked.push((replica.path.0.clone(), pid, !own.is_empty()));
             if !own.is_empty() {
-                strangers.extend(others.into_iter().map(crate::kinds::process::shown));
+                strangers.extend(others.into_iter().map(shown));
             }
         }
     }

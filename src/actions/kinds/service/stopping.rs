@@ -10,12 +10,12 @@ use tokio::time::{Instant, sleep};
 
 use super::{LOOK_EVERY, MARGIN};
 use crate::{
-    context::{ActionError, Context},
     kinds::process::{processes_of, shown},
+    prelude::*,
+    program::sh,
 };
 use ::text::words::moment;
 use hosts::{End, Proc, Quiet, Run};
-use runbook::text::Text;
 use session::IGNORES_STOP;
 
 /// Time between two messages that a service still runs.
@@ -73,6 +73,15 @@ impl Stopping {
         Some(left.collect())
     }
 
+    async fn first_left(&self, context: &Context<'_>) -> Option<Proc> {
+        self.left(context).await?.into_iter().next()
+    }
+
+    /// Returns whether a listed process still runs, or that is unknown.
+    async fn may_run(&self, context: &Context<'_>) -> bool {
+        self.left(context).await.is_none_or(|left| !left.is_empty())
+    }
+
     /// Returns whether the stop command took some time. One that fails immediately has not told the service
     /// anything.
     pub(super) fn has_waited(&self) -> bool {
@@ -85,11 +94,7 @@ impl Stopping {
             return;
         }
         self.said = Instant::now();
-        if let Some(process) = self
-            .left(context)
-            .await
-            .and_then(|left| left.into_iter().next())
-        {
+        if let Some(process) = self.first_left(context).await {
             let seconds = self.since.elapsed().as_secs();
             context.sink.note(&format!(
                 "{name} still runs {seconds}s after it was told to stop: process {}",
@@ -105,11 +110,9 @@ impl Stopping {
         name: &Text,
     ) -> Result<(), ActionError> {
         let margin = margin(context);
-        while self.left(context).await.is_none_or(|left| !left.is_empty()) {
+        while self.may_run(context).await {
             if context.stop.is_stopped() {
-                return Err(ActionError::InDoubt(format!(
-                    "stopped while {name} was being stopped"
-                )));
+                return in_doubt(format!("stopped while {name} was being stopped"));
             }
             if context.time_left() <= margin {
                 let unseen =
@@ -124,7 +127,7 @@ impl Stopping {
 
     /// Returns the error of a stop whose service still runs.
     pub(super) async fn ignored(&self, context: &Context<'_>, name: &Text) -> Option<ActionError> {
-        let process = self.left(context).await?.into_iter().next()?;
+        let process = self.first_left(context).await?;
         Some(ActionError::Failed(format!(
             "{name} {IGNORES_STOP}: process {}, started at {}, still runs {}s after it was told to stop. It may be \
              in a deadlock, which happens if a program is stopped while it starts. SIGKILL ends it at once; data \
@@ -144,10 +147,7 @@ pub(super) fn margin(context: &Context<'_>) -> Duration {
 /// Kills every process of a service with SIGKILL. The same command checks each process once more.
 pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, ActionError> {
     let templates = context.world.service(name).map_err(ActionError::Refused)?;
-    let matches = templates
-        .matches
-        .as_ref()
-        .map(|text| context.world.render(context.name, text));
+    let matches = templates.matches.as_ref().map(|text| context.render(text));
     let matches = matches
         .transpose()
         .map_err(ActionError::Refused)?
@@ -158,7 +158,7 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
     }
     for process in &stopping.before {
         let pid = process.pid.to_string();
-        let started = sh(context, STARTED, &[&pid]).await?;
+        let started = run_script(context, STARTED, &[&pid]).await?;
         // In between, another process may have got the same id.
         let own = processes_of(context, context.name, name)
             .await
@@ -168,7 +168,7 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
             continue;
         };
         context.sink.note(&format!("kill -KILL {}", shown(process)));
-        if let Err(code) = sh(context, KILL, &[&pid, &started, &matches]).await?
+        if let Err(code) = run_script(context, KILL, &[&pid, &started, &matches]).await?
             && stopping
                 .left(context)
                 .await
@@ -179,33 +179,24 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
             } else {
                 "this user is not allowed to"
             };
-            return Err(ActionError::Refused(format!(
-                "process {pid} was not killed: {why}"
-            )));
+            return refused(format!("process {pid} was not killed: {why}"));
         }
     }
     let until = Instant::now() + GONE_WITHIN.min(context.time_left());
-    while stopping
-        .left(context)
-        .await
-        .is_none_or(|left| !left.is_empty())
-    {
+    while stopping.may_run(context).await {
         if Instant::now() >= until {
             let why = "it still runs after SIGKILL: the kernel is waiting for something, for example a disk that \
                        does not answer";
-            return Err(ActionError::Failed(format!("{name}: {why}")));
+            return failed(format!("{name}: {why}"));
         }
         sleep(LOOK_EVERY).await;
     }
-    let pids: Vec<String> = stopping
+    let pids = stopping
         .before
         .iter()
-        .map(|process| process.pid.to_string())
-        .collect();
-    Ok(format!(
-        "killed {name} with SIGKILL, process {}",
-        pids.join(" and ")
-    ))
+        .map(|process| process.pid)
+        .joined(" and ");
+    Ok(format!("killed {name} with SIGKILL, process {pids}"))
 }
 
 /// Returns whether no process of a service is left.
@@ -216,25 +207,18 @@ pub(super) async fn is_gone(context: &Context<'_>, name: &Text) -> bool {
 }
 
 /// Returns the output of a script, or its exit code if it is not 0.
-async fn sh(
+async fn run_script(
     context: &Context<'_>,
     script: &str,
     args: &[&str],
 ) -> Result<Result<String, i32>, ActionError> {
-    let argv = ["/bin/sh", "-c", script, "sh"]
-        .iter()
-        .chain(args)
-        .map(|word| (*word).to_owned())
-        .collect();
+    let argv = sh(script, &[&["sh"], args].concat());
     let ran = context
-        .host
-        .exec(&Run::new(argv, context.time_left()), &Quiet, context.stop)
+        .exec(&Run::new(argv, context.time_left()), &Quiet)
         .await?;
     match ran.end {
         End::Exited(0) => Ok(Ok(String::from_utf8_lossy(&ran.stdout).trim().to_owned())),
         End::Exited(code) => Ok(Err(code)),
-        end @ (End::Signalled(_) | End::TimedOut | End::Stopped) => Err(ActionError::InDoubt(
-            format!("it is unknown whether SIGKILL was sent: {end:?}"),
-        )),
+        end => in_doubt(format!("it is unknown whether SIGKILL was sent: {end:?}")),
     }
 }

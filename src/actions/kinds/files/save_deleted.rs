@@ -3,11 +3,8 @@
 //! They are lost when that process ends. The whole directory is saved as the process sees it, with existing and
 //! deleted files. Nothing is written to the directory itself.
 
-use serde_json::json;
-
-use crate::context::{ActionError, ActionResult, Context};
+use crate::{prelude::*, program::sh};
 use hosts::{End, Output, Quiet, Ran, Run};
-use session::{Finding, Prediction, Report};
 
 /// Lists the deleted files of `$1` that a process has open: path and name.
 const LIST: &str = r#"
@@ -41,15 +38,13 @@ fi
 "#;
 
 pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
-    let ran = run(context, &[LIST, SAVE], &[path, to], context.sink).await?;
+    let ran = run(context, &[LIST, SAVE], &[path, to], &context.sink).await?;
     let (closed, names): (Vec<String>, Vec<String>) = lines(&ran)
         .into_iter()
         .partition(|name| name.starts_with('/'));
     if ran.end != End::Exited(0) {
-        let why = hosts::clean::lines(&ran.stderr, 3).join("; ");
-        return Err(ActionError::Failed(format!(
-            "deleted files of {path} could not be saved: {why}"
-        )));
+        let why = clean::lines(&ran.stderr, 3).join("; ");
+        return failed(format!("deleted files of {path} could not be saved: {why}"));
     }
     let saved = if names.is_empty() { "none" } else { to };
     let mut seen = match names.len() {
@@ -57,21 +52,18 @@ pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionR
         count => format!("saved {count} deleted files that a running process had open to {to}"),
     };
     if !closed.is_empty() {
-        let names: Vec<&str> = closed
+        let names = closed
             .iter()
             .map(|name| name.trim_start_matches('/'))
-            .collect();
-        seen = format!(
-            "{seen}; its process closed these before they were read: {}",
-            names.join(", ")
-        );
+            .joined(", ");
+        seen = format!("{seen}; its process closed these before they were read: {names}");
     }
     Ok(Report::holds(seen)
         .with_details(names)
         .with_outputs(json!({ "to": saved })))
 }
 
-pub(super) async fn predict(context: &Context<'_>, path: &str) -> Result<Prediction, ActionError> {
+pub(super) async fn predict(context: &Context<'_>, path: &str) -> PredictResult {
     let ran = run(
         context,
         &[LIST, "printf '%s\\n' \"$open\""],
@@ -79,16 +71,12 @@ pub(super) async fn predict(context: &Context<'_>, path: &str) -> Result<Predict
         &Quiet,
     )
     .await?;
-    Ok(match lines(&ran).len() {
-        0 => Prediction::new(
-            Finding::Holds,
-            format!("no running process has deleted files of {path} open: nothing to save"),
-        ),
-        count => Prediction::new(
-            Finding::Holds,
-            format!("would save {count} deleted files of {path} that a running process has open"),
-        ),
-    })
+    Ok(feasible(match lines(&ran).len() {
+        0 => format!("no running process has deleted files of {path} open: nothing to save"),
+        count => {
+            format!("would save {count} deleted files of {path} that a running process has open")
+        }
+    }))
 }
 
 async fn run(
@@ -97,23 +85,14 @@ async fn run(
     args: &[&str],
     output: &dyn Output,
 ) -> Result<Ran, ActionError> {
-    let head = [
-        "/bin/sh".to_owned(),
-        "-c".to_owned(),
-        program.concat(),
-        "firstlight".to_owned(),
-    ];
-    let argv = head
-        .into_iter()
-        .chain(args.iter().map(|arg| (*arg).to_owned()))
-        .collect();
+    let argv = sh(&program.concat(), &[&["firstlight"], args].concat());
     let mut run = Run::new(argv, context.time_left());
     run.keep_bytes = 256 * 1024;
-    Ok(context.host.exec(&run, output, context.stop).await?)
+    Ok(context.exec(&run, output).await?)
 }
 
 fn lines(ran: &Ran) -> Vec<String> {
-    hosts::clean::lines(&ran.stdout, usize::MAX)
+    clean::lines(&ran.stdout, usize::MAX)
         .into_iter()
         .filter(|line| !line.is_empty())
         .collect()

@@ -8,21 +8,17 @@
 //! are kept and named. If the path did not exist, only a manifest is written that says so, and moving back
 //! means moving away what was created since.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeMap, fmt::Write as _};
 
-use serde_json::json;
-
-use super::{
-    context::{ActionError, ActionResult, Context, nothing_changed, partly_done},
+use super::{DETAIL_LINES, ENTRIES_MAX, amount, aside_within, check_path, file_lines, with_mode};
+use crate::{
     left_behind::{self, Standing},
     needs::{self, Need},
+    prelude::*,
 };
-use crate::kinds::{
-    aside_within,
-    files::{DETAIL_LINES, ENTRIES_MAX, amount, guard, shown, stat},
-};
-use hosts::{Aside, Attributes, Entry, FileKind, Host, Site, Stat, above, bytes_of, is_beside};
-use session::{Finding, KEPT_AT, Prediction, Report};
+use hosts::{Aside, Entry, FileKind, Host, Site, Stat, above, bytes_of, is_beside};
+use runbook::kind::file_name;
+use session::KEPT_AT;
 
 /// Maximum number of bytes to digest for a manifest. More would turn a quick rename into minutes.
 const DIGEST_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
@@ -36,91 +32,65 @@ fn manifest_of(to: &str) -> String {
     format!("{to}.manifest")
 }
 
-/// The source and the destination of a move.
-struct Move {
-    found: Option<Stat>,
-    entries: Vec<Entry>,
-    /// The destination; inside the directory itself if that cannot be renamed.
-    to: String,
-    /// The file at the destination, if there is one.
-    target: Option<Stat>,
-    /// The entries next to the destination.
-    beside: Vec<Entry>,
-    /// Whether only the contents are moved and the directory remains.
-    is_emptied: bool,
+/// Reads the source and the destination of a move, and refuses dangerous paths. Also returns the destination: for a
+/// mount point it is inside the directory, and only the contents are moved.
+async fn survey(
+    context: &Context<'_>,
+    path: &str,
+    to: &str,
+    digested: u64,
+) -> Result<(Site, String), ActionError> {
+    check_path(path, None)?;
+    check_path(to, None)?;
+    let mut site = context
+        .host
+        .survey(path, to, ENTRIES_MAX, digested)
+        .await
+        .map_err(nothing_changed)?;
+    let mut to = to.to_owned();
+    if site.is_mount_point {
+        to = aside_within(path, &to);
+        site.beside = site
+            .entries
+            .iter()
+            .filter(|entry| !entry.name.contains('/'))
+            .cloned()
+            .collect();
+        site.entries
+            .retain(|entry| !is_beside(entry.name.split('/').next().unwrap_or_default()));
+        site.target = context.stat(&to).await?;
+    }
+    check_path(path, site.found.as_ref())?;
+    Ok((site, to))
 }
 
-impl Move {
-    async fn of(host: &dyn Host, path: &str, to: &str, digested: u64) -> Result<Self, ActionError> {
-        let site = host
-            .survey(path, to, ENTRIES_MAX, digested)
-            .await
-            .map_err(nothing_changed)?;
-        let Site {
+/// Returns the parent directory of a path that does not exist.
+async fn parent_of(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
+    let parent = context.stat(above(path)).await?;
+    parent.ok_or_else(|| {
+        ActionError::Refused(format!("neither {path} nor its parent directory exists"))
+    })
+}
+
+pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
+    let host = &*context.host;
+    let (
+        Site {
             found,
             entries,
             target,
             beside,
             is_mount_point,
-        } = site;
-        if !is_mount_point {
-            return Ok(Self {
-                found,
-                entries,
-                to: to.to_owned(),
-                target,
-                beside,
-                is_emptied: false,
-            });
-        }
-        let to = aside_within(path, to);
-        let beside = entries
-            .iter()
-            .filter(|entry| !entry.name.contains('/'))
-            .cloned()
-            .collect();
-        let entries = entries
-            .into_iter()
-            .filter(|entry| !is_beside(entry.name.split('/').next().unwrap_or_default()))
-            .collect();
-        let target = stat(host, &to).await?;
-        Ok(Self {
-            found,
-            entries,
-            to,
-            target,
-            beside,
-            is_emptied: true,
-        })
-    }
-}
-
-pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
-    let host = &*context.host;
-    guard(path, None)?;
-    guard(to, None)?;
-    let Move {
-        found,
-        entries,
+        },
         to,
-        target,
-        beside,
-        is_emptied,
-    } = Move::of(host, path, to, DIGEST_BYTES_MAX).await?;
-    guard(path, found.as_ref())?;
+    ) = survey(context, path, to, DIGEST_BYTES_MAX).await?;
     if target.is_some() {
-        return Err(ActionError::Refused(format!(
-            "{to} already exists; nothing was renamed"
-        )));
+        return refused(format!("{to} already exists; nothing was renamed"));
     }
     let Some(found) = found else {
         return note_absence(context, path, &to).await;
     };
-    if context.stop.is_stopped() {
-        return Err(ActionError::Cancelled(
-            "stopped before anything was renamed".to_owned(),
-        ));
-    }
+    context.cancel_if_stopped("stopped before anything was renamed")?;
     let (manifest, text) = (manifest_of(&to), manifest(path, &to, &found, &entries));
     host.set_aside(
         path,
@@ -133,53 +103,42 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
     )
     .await?;
     forget_moves_that_never_came(host, &to, &beside).await;
-    let digests = bytes_of(&entries) <= DIGEST_BYTES_MAX;
-    let undigested = if digests {
-        ""
-    } else {
-        "; too large for checksums in the manifest"
-    };
-    let what = if is_emptied { "the contents of " } else { "" };
+    let undigested = text_if(
+        bytes_of(&entries) > DIGEST_BYTES_MAX,
+        "; too large for checksums in the manifest",
+    );
+    let what = text_if(is_mount_point, "the contents of ");
     let words = format!(
         "renamed {what}{path} ({}) to {to}{undigested}",
         amount(&entries)
     );
-    let left = left_in_place(host, path).await;
+    // Without the inode of what replaced the moved path, only the contents tell who created it.
+    let left = host.stat(path).await.ok().flatten().map(|left| left.inode);
     left_behind::begin(context, &to, path).await;
     let outputs = json!({ "to": to, "manifest": manifest, "left": left });
     Ok(Report::holds(words)
-        .with_details(shown(&entries))
+        .with_details(file_lines(&entries))
         .with_outputs(outputs))
-}
-
-/// Returns the inode of what replaced the moved path. Without it, only the contents tell who created it.
-async fn left_in_place(host: &dyn Host, path: &str) -> Option<u64> {
-    host.stat(path).await.ok().flatten().map(|left| left.inode)
 }
 
 /// Records that the path did not exist. It is not created, because it may later become a file or a
 /// directory. An empty directory is created at the destination, so that later steps find what they expect.
 async fn note_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let host = &*context.host;
-    let Some(parent) = stat(host, above(path)).await? else {
-        return Err(ActionError::Refused(format!(
-            "neither {path} nor its parent directory exists"
-        )));
-    };
-    let like = Attributes {
-        mode: parent.attributes.mode & 0o777,
-        ..parent.attributes
-    };
+    let parent = parent_of(context, path).await?.attributes;
+    let like = with_mode(parent, parent.mode);
     let (manifest, text) = (
         manifest_of(to),
         json!({ "moved": path, "to": to, (ABSENT): true }).to_string() + "\n",
     );
-    let private = Attributes {
-        mode: 0o600,
-        ..like
-    };
-    host.write_atomic(&manifest, &mut text.as_bytes(), &private, None)
-        .await?;
+
+    host.write_atomic(
+        &manifest,
+        &mut text.as_bytes(),
+        &with_mode(like, 0o600),
+        None,
+    )
+    .await?;
     // The empty directory is created last, because it proves that this step is complete.
     host.make_dir(to, &like)
         .await
@@ -197,31 +156,23 @@ async fn note_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResu
 /// Finds what was moved from `path` to `to`; `None` if it is in neither place. With `parts`, an interrupted
 /// move also counts.
 async fn place(
-    host: &dyn Host,
+    context: &Context<'_>,
     path: &str,
     to: &str,
     parts: bool,
 ) -> Result<Option<String>, ActionError> {
     let within = aside_within(path, to);
-    let part = format!(
-        "{}/.{}.part",
-        above(&within),
-        within.rsplit('/').next().unwrap_or_default()
-    );
+    let part = format!("{}/.{}.part", above(&within), file_name(&within));
     for (look, place) in [(to, to), (&within, &within), (&part, &within)] {
-        if (parts || look != part) && stat(host, look).await?.is_some() {
+        if (parts || look != part) && context.stat(look).await?.is_some() {
             return Ok(Some(place.to_owned()));
         }
     }
     Ok(None)
 }
 
-pub(super) async fn look_moved_aside(
-    host: &dyn Host,
-    path: &str,
-    to: &str,
-) -> Result<Report, String> {
-    let found = place(host, path, to, false).await?;
+pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str) -> LookResult {
+    let found = place(context, path, to, false).await?;
     Ok(match found {
         Some(place) => Report::holds(format!("the renamed original is at {place}"))
             .with_outputs(json!({ "to": place, "manifest": manifest_of(&place) })),
@@ -229,12 +180,8 @@ pub(super) async fn look_moved_aside(
     })
 }
 
-pub(super) async fn look_moved_back(
-    host: &dyn Host,
-    from: &str,
-    to: &str,
-) -> Result<Report, String> {
-    let found = place(host, to, from, true).await?;
+pub(super) async fn look_moved_back(context: &Context<'_>, from: &str, to: &str) -> LookResult {
+    let found = place(context, to, from, true).await?;
     Ok(match found {
         Some(place) => Report::fails(format!("{place} still exists")),
         None => Report::holds(format!("{from} no longer exists")),
@@ -248,8 +195,8 @@ pub(super) async fn move_back(
     left: Option<u64>,
 ) -> ActionResult {
     let host = &*context.host;
-    guard(from, None)?;
-    let Some(place) = place(host, to, from, true).await? else {
+    check_path(from, None)?;
+    let Some(place) = place(context, to, from, true).await? else {
         return Ok(
             if left_behind::is_all_there_is(context, from, to, left).await? {
                 Report::fails(format!(
@@ -272,8 +219,8 @@ pub(super) async fn move_back(
         beside,
         ..
     } = site.map_err(nothing_changed)?;
-    guard(from, found.as_ref())?;
-    guard(to, target.as_ref())?;
+    check_path(from, found.as_ref())?;
+    check_path(to, target.as_ref())?;
     let was_absent = text.as_ref().is_ok_and(|text| says_absent(text));
     let standing = left_behind::standing(context, from, to, target.as_ref(), left).await?;
     if let Standing::Restored(others) = &standing {
@@ -289,9 +236,9 @@ pub(super) async fn move_back(
                 .iter()
                 .any(|entry| aside.ends_with(&format!("/{}", entry.name)))
         });
-    let aside = aside.ok_or_else(|| {
-        ActionError::Failed(format!("too many replaced copies next to {from} already"))
-    })?;
+    let Some(aside) = aside else {
+        return failed(format!("too many replaced copies next to {from} already"));
+    };
     if let Standing::RestoredBeside(others) = &standing {
         // A log that this session left there would vote without the restored data.
         if target.is_none()
@@ -311,46 +258,30 @@ pub(super) async fn move_back(
         return Ok(report);
     }
     // Only complete directories are compared with their manifest.
+    let text = text.ok().filter(|_| found.is_some());
     let differences = text
-        .ok()
-        .filter(|_| found.is_some())
-        .map(|text| against_manifest(&text, &entries));
-    let replaced = put_back(host, [from, to, &aside, &manifest], target.is_some()).await?;
-    left_behind::end(context, from);
-    let mut words = format!("renamed {from} back to {to}");
-    if replaced {
-        let _ = write!(words, "; {KEPT_AT}{aside}");
-    }
-    let differences = differences.unwrap_or_default();
-    if !differences.is_empty() {
-        let _ = write!(
-            words,
-            "; it has changed since: {} differences",
-            differences.len()
-        );
-    }
-    Ok(Report::holds(words).with_details(differences))
-}
-
-async fn put_back(
-    host: &dyn Host,
-    [from, to, aside, manifest]: [&str; 4],
-    stands: bool,
-) -> Result<bool, ActionError> {
-    host.put_back(from, to, aside, manifest)
+        .map(|text| against_manifest(&text, &entries))
+        .unwrap_or_default();
+    let replaced = match host
+        .put_back(from, to, &aside, &manifest)
         .await
-        .map_err(|error| match ActionError::from(error) {
-            ActionError::InDoubt(why) if stands => {
-                ActionError::InDoubt(format!("{why}; what was at {to} may be at {aside}"))
-            }
-            ActionError::Failed(why) => {
-                ActionError::Failed(format!("{why}; {from} was not touched"))
-            }
-            error @ (ActionError::Refused(_)
-            | ActionError::InDoubt(_)
-            | ActionError::Cancelled(_)
-            | ActionError::Unseen(_)) => error,
-        })
+        .map_err(ActionError::from)
+    {
+        Err(ActionError::InDoubt(why)) if target.is_some() => {
+            return in_doubt(format!("{why}; what was at {to} may be at {aside}"));
+        }
+        Err(ActionError::Failed(why)) => return failed(format!("{why}; {from} was not touched")),
+        replaced => text_if(replaced?, format!("; {KEPT_AT}{aside}")),
+    };
+    left_behind::end(context, from);
+    let changed = text_if(
+        !differences.is_empty(),
+        format!("; it has changed since: {} differences", differences.len()),
+    );
+    Ok(
+        Report::holds(format!("renamed {from} back to {to}{replaced}{changed}"))
+            .with_details(differences),
+    )
 }
 
 /// Moves away what was created since, because the path did not exist before.
@@ -371,9 +302,9 @@ async fn vacate(
                 .map_err(nothing_changed)?
                 .is_some()
         {
-            return Err(ActionError::Failed(format!(
+            return failed(format!(
                 "{to} is in use: a process has locked the file LOCK in it"
-            )));
+            ));
         }
         if is_directory && host.list(to, 1).await.is_ok_and(|names| names.is_empty()) {
             host.remove(to).await?;
@@ -383,12 +314,11 @@ async fn vacate(
         }
     }
     // The move back is not complete while the manifest exists.
-    host.remove(&manifest_of(from))
-        .await
-        .map_err(|error| partly_done(error, &words))?;
-    host.remove(from)
-        .await
-        .map_err(|error| partly_done(error, &words))?;
+    for path in [&manifest_of(from), from] {
+        host.remove(path)
+            .await
+            .map_err(|error| partly_done(error, &words))?;
+    }
     Ok(Report::holds(words))
 }
 
@@ -398,8 +328,7 @@ fn says_absent(manifest: &[u8]) -> bool {
         .split(|byte| *byte == b'\n')
         .next()
         .unwrap_or_default();
-    let first: Option<serde_json::Value> = serde_json::from_slice(first).ok();
-    first.and_then(|first| first.get(ABSENT)?.as_bool()) == Some(true)
+    serde_json::from_slice(first).is_ok_and(|first: Value| first.get(ABSENT) == Some(&json!(true)))
 }
 
 /// Removes the misleading manifests of this session's moves that were interrupted before anything was moved. If
@@ -425,10 +354,10 @@ async fn forget_moves_that_never_came(host: &dyn Host, to: &str, beside: &[Entry
 
 /// Compares the entries with the manifest by name and size.
 fn against_manifest(text: &[u8], entries: &[Entry]) -> Vec<String> {
-    let mut missing: std::collections::BTreeMap<String, u64> = String::from_utf8_lossy(text)
+    let mut missing: BTreeMap<String, u64> = String::from_utf8_lossy(text)
         .lines()
         .skip(1)
-        .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok())
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
         .filter(|entry| entry.get("kind").and_then(|kind| kind.as_str()) == Some("file"))
         .filter_map(|entry| {
             Some((
@@ -484,49 +413,40 @@ fn manifest(path: &str, to: &str, found: &Stat, entries: &[Entry]) -> String {
 }
 
 /// Predicts `move_aside`. The replacement of a directory is expected to need as much space.
-pub(super) async fn predict_aside(
-    context: &Context<'_>,
-    path: &str,
-    to: &str,
-) -> Result<Prediction, ActionError> {
-    let host = &*context.host;
-    guard(path, None)?;
-    guard(to, None)?;
-    let Move {
-        found,
-        entries,
+pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -> PredictResult {
+    let (
+        Site {
+            found,
+            entries,
+            target,
+            is_mount_point: is_emptied,
+            ..
+        },
         to,
-        target,
-        is_emptied,
-        ..
-    } = Move::of(host, path, to, 0).await?;
-    guard(path, found.as_ref())?;
+    ) = survey(context, path, to, 0).await?;
     let Some(found) = found else {
-        if stat(host, above(path)).await?.is_none() {
-            return Err(ActionError::Refused(format!(
-                "neither {path} nor its parent directory exists"
-            )));
-        }
-        return Ok(Prediction::new(
-            Finding::Holds,
-            format!("{path} does not exist: nothing to rename"),
-        ));
+        parent_of(context, path).await?;
+        return Ok(feasible(format!(
+            "{path} does not exist: nothing to rename"
+        )));
     };
     if target.is_some() {
-        return Err(ActionError::Failed(format!("{to} already exists")));
+        return failed(format!("{to} already exists"));
     }
-    let (amount, lines) = (amount(&entries), shown(&entries));
+    let (amount, lines) = (amount(&entries), file_lines(&entries));
     if is_emptied && found.kind != FileKind::Directory {
-        return Err(ActionError::Failed(format!(
+        return failed(format!(
             "{path} is a mount point, but not a directory that could be emptied"
-        )));
+        ));
     }
     if !is_emptied {
-        let mine = stat(host, &format!("{}/", above(path).trim_end_matches('/'))).await?;
+        let mine = context
+            .stat(&format!("{}/", above(path).trim_end_matches('/')))
+            .await?;
         if mine.is_some_and(|above| above.device != found.device) {
-            return Err(ActionError::Failed(format!(
+            return failed(format!(
                 "{path} is on another file system than its parent directory"
-            )));
+            ));
         }
     }
     let parent = if is_emptied { path } else { above(path) };
@@ -537,13 +457,17 @@ pub(super) async fn predict_aside(
     .await?;
     if found.kind == FileKind::Directory {
         let (free, size) = (
-            host.free_bytes(path).await.map_err(nothing_changed)?,
+            context
+                .host
+                .free_bytes(path)
+                .await
+                .map_err(nothing_changed)?,
             bytes_of(&entries),
         );
         if free < size {
-            return Err(ActionError::Failed(format!(
+            return failed(format!(
                 "{path} has {size} bytes, which are kept, and only {free} are free for the new data: free some space"
-            )));
+            ));
         }
     }
     let words = if is_emptied {
@@ -551,7 +475,7 @@ pub(super) async fn predict_aside(
     } else {
         format!("would rename {path} ({amount}) to {to}")
     };
-    Ok(Prediction::new(Finding::Holds, words).with(lines))
+    Ok(feasible(words).with(lines))
 }
 
 /// Predicts `move_back`.
@@ -560,40 +484,32 @@ pub(super) async fn predict_back(
     from: &str,
     to: &str,
     left: Option<u64>,
-) -> Result<Prediction, ActionError> {
+) -> PredictResult {
     let host = &*context.host;
-    let Some(place) = place(host, to, from, true).await? else {
-        return Ok(Prediction::new(
-            Finding::Holds,
-            format!("{from} does not exist: nothing to restore"),
-        ));
+    let Some(place) = place(context, to, from, true).await? else {
+        return Ok(feasible(format!(
+            "{from} does not exist: nothing to restore"
+        )));
     };
-    let (found, target) = (stat(host, &place).await?, stat(host, to).await?);
-    guard(&place, found.as_ref())?;
+    let (found, target) = (context.stat(&place).await?, context.stat(to).await?);
+    check_path(&place, found.as_ref())?;
     let manifest = host
         .read_file(&manifest_of(&place), MANIFEST_BYTES_MAX)
         .await;
     let was_absent = manifest.is_ok_and(|text| says_absent(&text));
     match left_behind::standing(context, &place, to, target.as_ref(), left).await? {
         Standing::Restored(others) => {
-            return Ok(Prediction::new(
-                Finding::Fails,
-                left_behind::words(&place, to, &others, was_absent),
-            ));
+            return failed(left_behind::words(&place, to, &others, was_absent));
         }
         Standing::RestoredBeside(others) => {
-            return Ok(Prediction::new(
-                Finding::Fails,
-                left_behind::words_beside(&place, to, &others),
-            ));
+            return failed(left_behind::words_beside(&place, to, &others));
         }
         Standing::Own | Standing::Unknown => {}
     }
     if was_absent {
-        return Ok(Prediction::new(
-            Finding::Holds,
-            format!("would rename {to}, which did not exist before"),
-        ));
+        return Ok(feasible(format!(
+            "would rename {to}, which did not exist before"
+        )));
     }
     let entries = if found.is_some() {
         host.tree(&place, ENTRIES_MAX, 0)
@@ -602,9 +518,9 @@ pub(super) async fn predict_back(
     } else {
         Vec::new()
     };
-    Ok(Prediction::new(
-        Finding::Holds,
-        format!("would rename {place} ({}) back to {to}", amount(&entries)),
-    )
-    .with(shown(&entries)))
+    Ok(feasible(format!(
+        "would rename {place} ({}) back to {to}",
+        amount(&entries)
+    ))
+    .with(file_lines(&entries)))
 }

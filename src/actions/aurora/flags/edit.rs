@@ -1,0 +1,350 @@
+//! Edits a scheduler's flags, predicts the edit, and restores the original.
+
+use super::{
+    Flags, MASTER,
+    masked::diff_lines,
+    running::started_with,
+    store::{Content, FlagsStore, ResolvedFlags},
+    values,
+};
+use crate::{
+    EvidenceError,
+    needs::{self, Need},
+    prelude::*,
+};
+use aurora::{
+    flags::{Flags as Given, MasterAddress},
+    flags_file::{Edited, diff},
+};
+use hosts::{Replacement, above};
+
+/// Maximum number of names in the directory of a flags file.
+const NAMES_MAX: usize = 100_000;
+
+async fn resolved(
+    store: &FlagsStore<'_>,
+    bytes: &[u8],
+    flags: &Flags,
+) -> Result<ResolvedFlags, ActionError> {
+    let given = store.given(bytes).await.map_err(ActionError::Failed)?;
+    ResolvedFlags::of(flags.wanted(), &given).map_err(ActionError::Failed)
+}
+
+/// Returns the edited text.
+async fn edited_text(
+    store: &FlagsStore<'_>,
+    original: &[u8],
+    flags: &Flags,
+) -> Result<Edited, ActionError> {
+    resolved(store, original, flags)
+        .await?
+        .edit(store, original)
+        .await
+}
+
+pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> ActionResult {
+    let (context, path) = (store.context, store.path);
+    let [current, kept] = store
+        .read_both(keep)
+        .await
+        .map_err(ActionError::before_it_began)?;
+    let Some(current) = current else {
+        return refused(format!("{path} does not exist"));
+    };
+    let outputs = json!({ "file": path, "keep": keep });
+    if let Some(kept) = kept
+        && !store.same(&kept.bytes, &current.bytes)
+    {
+        // The original tells which flags the release knows: the edit may remove that information.
+        let made = edited_text(store, &kept.bytes, flags).await;
+        if made.is_ok_and(|made| store.same(&made.bytes, &current.bytes)) {
+            store.reload(&current.bytes).await?;
+            let words = format!("{path} is already edited; its original is at {keep}");
+            return Ok(Report::holds(words).with_outputs(outputs));
+        }
+        return failed(format!(
+            "{keep} exists, but its text differs from {path}: nothing was changed"
+        ));
+    }
+    let resolved = resolved(store, &current.bytes, flags)
+        .await
+        .map_err(ActionError::before_it_began)?;
+    resolved.check().map_err(ActionError::Refused)?;
+    let edited = resolved
+        .edit(store, &current.bytes)
+        .await
+        .map_err(ActionError::before_it_began)?;
+    let shown = diff_lines(&edited.diff);
+    context.sink.note(&shown.join("\n"));
+    resolved
+        .unchecked()
+        .iter()
+        .for_each(|words| context.sink.note(words));
+    context.cancel_if_stopped("stopped before anything was changed")?;
+    let mut details = shown;
+    details.extend(resolved.unchecked());
+    match context.keep("flags-original", current.bytes.clone()).await {
+        Ok(kept) => details.push(format!(
+            "the original is also saved in the session: {}",
+            kept.path.display()
+        )),
+        // A check or a preview without a session saves nothing.
+        Err(EvidenceError::NoSession) => {}
+        Err(error) => {
+            return refused(format!(
+                "the original could not be saved: {error}; nothing was changed"
+            ));
+        }
+    }
+    let Content { bytes, attributes } = &current;
+    if edited.diff.is_empty() {
+        context
+            .host
+            .write_atomic(keep, &mut bytes.as_slice(), attributes, None)
+            .await?;
+        // The process that wrote the file may have crashed before it reloaded the manager.
+        store.reload(&current.bytes).await?;
+        return Ok(Report::holds(format!("{path} already has these flags")).with_outputs(outputs));
+    }
+    let change = Replacement {
+        seen: Some(bytes),
+        with: &edited.bytes,
+        like: attributes,
+        keep: Some(keep),
+    };
+    let changed = store.replace(&change).await;
+    if matches!(
+        changed,
+        Err(ActionError::Failed(_) | ActionError::Refused(_))
+    ) {
+        report_other_change(store, bytes, change.with).await;
+    }
+    changed?;
+    let words = format!("edited {path}; the original is at {keep}");
+    Ok(Report::holds(words)
+        .with_details(details)
+        .with_outputs(outputs))
+}
+
+/// Reports a change by somebody else, if that is why nothing was changed.
+async fn report_other_change(store: &FlagsStore<'_>, seen: &[u8], made: &[u8]) {
+    let Ok(now) = store.read().await else { return };
+    let now = now.map(|current| current.bytes).unwrap_or_default();
+    if !store.same(&now, seen) && !store.same(&now, made) {
+        let since = diff(
+            &String::from_utf8_lossy(seen),
+            &String::from_utf8_lossy(&now),
+        );
+        store.context.sink.note(&format!(
+            "someone else changed this at the same time:\n{}",
+            diff_lines(&since).join("\n")
+        ));
+    }
+}
+
+pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> ActionResult {
+    let (context, path) = (store.context, store.path);
+    let host = &*context.host;
+    let [current, kept] = store.read_both(keep).await?;
+    let Some(kept) = kept else {
+        let nothing = nothing_kept(store, keep, current.as_ref(), flags).await?;
+        // An interrupted edit left at most an incomplete copy.
+        host.remove(keep).await?;
+        return Ok(nothing);
+    };
+    let made = edited_text(store, &kept.bytes, flags).await?;
+    let (now, like) = current.map_or_else(
+        || (None, kept.attributes),
+        |current| (Some(current.bytes), current.attributes),
+    );
+    match now {
+        Some(now) if store.same(&now, &kept.bytes) => {
+            store.reload(&kept.bytes).await?;
+            host.remove(keep).await?;
+            Ok(Report::holds(format!(
+                "{path} is already the original; removed {keep}"
+            )))
+        }
+        Some(now) if !store.same(&now, &made.bytes) => {
+            failed(report_conflict(context, path, keep, &made, &now))
+        }
+        // The file is gone or still as the edit left it.
+        now => {
+            store
+                .replace(&Replacement {
+                    seen: now.as_deref(),
+                    with: &kept.bytes,
+                    like: &like,
+                    keep: None,
+                })
+                .await?;
+            let proof = store.proof(&kept.bytes);
+            host.remove(keep).await.map_err(|error| {
+                partly_done(error, &format!("the original {path} was restored"))
+            })?;
+            Ok(Report::holds(format!(
+                "restored the original {path} ({proof}); removed {keep}"
+            )))
+        }
+    }
+}
+
+async fn nothing_kept(
+    store: &FlagsStore<'_>,
+    keep: &str,
+    current: Option<&Content>,
+    flags: &Flags,
+) -> ActionResult {
+    let given = match current {
+        Some(current) => store.given(&current.bytes).await.ok(),
+        None => None,
+    };
+    let edited = given.is_some_and(|given| {
+        let resolved = ResolvedFlags::of(flags.wanted(), &given);
+        resolved.is_ok_and(|resolved| {
+            let set = resolved
+                .set
+                .iter()
+                .all(|(flag, value)| values(&given, flag) == [value.clone()]);
+            set && !resolved.set.is_empty() && !resolved.unset.iter().any(|flag| given.has(flag))
+        })
+    });
+    if edited && let Some(earlier) = earlier_original(store, keep).await {
+        return Ok(Report::holds(format!(
+            "there is no original at {keep}: an earlier edit of this session made the change, and its undo restores \
+             {earlier}"
+        )));
+    }
+    if edited {
+        let path = store.path;
+        return failed(format!(
+            "there is no original at {keep}, but {path} has the edited flags: remove them by hand"
+        ));
+    }
+    Ok(Report::holds(format!(
+        "the edit that would have saved {keep} did not happen: nothing to restore"
+    )))
+}
+
+/// Returns the original that an earlier edit of this session saved. An edit that changes nothing saves none.
+async fn earlier_original(store: &FlagsStore<'_>, keep: &str) -> Option<String> {
+    let (directory, name) = keep.rsplit_once('/')?;
+    let (session, _) = name.rsplit_once("-a")?;
+    let names = store.context.host.list(directory, NAMES_MAX).await.ok()?;
+    let earlier = names.into_iter().find(|entry| {
+        entry
+            .name
+            .strip_prefix(session)
+            .is_some_and(|rest| rest.starts_with("-a"))
+    })?;
+    Some(format!("{directory}/{}", earlier.name))
+}
+
+fn report_conflict(
+    context: &Context<'_>,
+    path: &str,
+    keep: &str,
+    made: &Edited,
+    now: &[u8],
+) -> String {
+    let since = diff(&made.text, &String::from_utf8_lossy(now));
+    context.sink.note(&format!(
+        "what the edit changed:\n{}",
+        diff_lines(&made.diff).join("\n")
+    ));
+    context.sink.note(&format!(
+        "what someone changed since:\n{}",
+        diff_lines(&since).join("\n")
+    ));
+    let changed: Vec<String> = diff_lines(&since)
+        .into_iter()
+        .filter(|line| {
+            line.starts_with(['+', '-']) && !line.starts_with("+++") && !line.starts_with("---")
+        })
+        .take(4)
+        .collect();
+    format!(
+        "{path} is neither the original nor the edited file: someone has changed it since ({}). It was not touched, \
+         and the original is at {keep}. Merge the two by hand, or change {path} back to the edited version and undo \
+         again",
+        changed.join("  ")
+    )
+}
+
+pub(super) async fn predict_edit(store: &FlagsStore<'_>, flags: &Flags) -> PredictResult {
+    let path = store.path;
+    let Some(current) = store.read().await? else {
+        return failed(format!("{path} does not exist"));
+    };
+    let resolved = resolved(store, &current.bytes, flags).await?;
+    resolved.check().map_err(ActionError::Failed)?;
+    let edited = resolved.edit(store, &current.bytes).await?;
+    if edited.diff.is_empty() {
+        return Ok(feasible(format!("{path} already has these flags")));
+    }
+    needs::met(
+        store.context,
+        &[Need::Write(above(path)), Need::Give(current.attributes.uid)],
+    )
+    .await?;
+    let mut details = diff_lines(&edited.diff);
+    match why_not_read(store, &current.bytes, flags, &resolved).await {
+        Ok(None) => {}
+        Ok(Some(why)) => return failed(why),
+        Err(why) => details.push(format!(
+            "it is unknown whether the scheduler reads {path}: {why}"
+        )),
+    }
+    details.extend(resolved.unchecked());
+    Ok(feasible(format!("would edit {path}")).with(details))
+}
+
+/// Returns the addresses of the master without credentials, because a log does not contain them.
+fn master_addresses(given: &Given) -> Vec<String> {
+    let texts = values(given, MASTER).into_iter();
+    texts
+        .map(|text| MasterAddress::parse(&text).map_or(text, |address| address.to_string()))
+        .collect()
+}
+
+/// Checks that the scheduler reads this file: the master that it was started with must be the one in the file.
+/// Otherwise an edit would not isolate the scheduler, and with an empty log it would kill every task.
+/// Returns the reason if it does not read the file. An error means that this is unknown.
+async fn why_not_read(
+    store: &FlagsStore<'_>,
+    bytes: &[u8],
+    flags: &Flags,
+    resolved: &ResolvedFlags,
+) -> Result<Option<String>, String> {
+    let Flags::Edit {
+        service: Some(service),
+        log,
+        url,
+        ..
+    } = flags
+    else {
+        return Ok(None);
+    };
+    let Some(prepared) = resolved.set.get(MASTER) else {
+        return Ok(None);
+    };
+    let file = store.given(bytes).await?;
+    let (place, started) =
+        started_with(store.context, service, (log.as_ref(), url.as_ref())).await?;
+    let (in_file, at_start) = (master_addresses(&file), master_addresses(&started));
+    // A variable with an unknown value cannot be compared.
+    if at_start == in_file
+        || at_start == [prepared.clone()]
+        || in_file.iter().any(|value| value.contains('$'))
+    {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "the scheduler does not seem to read {path}: the file sets the master to {}, but {place} shows {}. Set \
+         flags_file to the file that it reads. If this file was changed after the scheduler started, continue and \
+         give that as the reason",
+        in_file.iter().joined_or(" and ", "none"),
+        at_start.iter().joined_or(" and ", "none"),
+        path = store.path,
+    )))
+}

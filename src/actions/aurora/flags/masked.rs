@@ -1,0 +1,102 @@
+//! Hides the credentials in flags before they are shown.
+
+use crate::prelude::*;
+
+/// Maximum number of diff lines in a report.
+const DIFF_LINES: usize = 60;
+
+/// The flag whose value is never shown.
+const SECRET: &str = "zk_digest_credentials";
+
+/// Returns the lines of a diff without secrets.
+pub(super) fn diff_lines(text: &str) -> Vec<String> {
+    text.lines()
+        .take(DIFF_LINES)
+        .map(|line| masked(&clean::line(line)))
+        .collect()
+}
+
+pub(super) fn masked(line: &str) -> String {
+    without_digest(&without_user(line))
+}
+
+/// Removes user and password from an address such as `zk://user:password@host`.
+fn without_user(line: &str) -> String {
+    let mut parts = line.split("://");
+    let mut shown = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let end = part.find([' ', '/', '"', '\'']).unwrap_or(part.len());
+        let at = part.get(..end).and_then(|address| address.rfind('@'));
+        shown.push_str("://");
+        shown.push_str(&at.map_or_else(
+            || part.to_owned(),
+            |at| format!("***{}", part.get(at..).unwrap_or_default()),
+        ));
+    }
+    shown
+}
+
+fn without_digest(line: &str) -> String {
+    let Some(at) = line.find(SECRET).map(|at| at + SECRET.len()) else {
+        return line.to_owned();
+    };
+    let (head, tail) = line.split_at(at);
+    let quote = ['"', '\'', '\\'];
+    // The character after the name is a sign or a space, then a quote may follow. A quoted value ends at the
+    // next quote, any other at the next space.
+    let value = tail.get(1..).unwrap_or_default().trim_start_matches(' ');
+    let inside = value.trim_start_matches(quote);
+    let ends: &[char] = if inside.len() < value.len() {
+        &quote
+    } else {
+        &[' ', '"', '\'', '\\']
+    };
+    let rest = inside
+        .find(ends)
+        .and_then(|end| inside.get(end..))
+        .unwrap_or_default();
+    format!(
+        "{head}{}***{}",
+        tail.get(..1).unwrap_or_default(),
+        without_digest(rest)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn credentials_are_not_shown() {
+        for (line, wanted) in [
+            ("+-zk_digest_credentials=a:b", "+-zk_digest_credentials=***"),
+            (
+                " X=\"-zk_digest_credentials=a:b -c=1\"",
+                " X=\"-zk_digest_credentials=*** -c=1\"",
+            ),
+            (
+                " -zk_digest_credentials a:b -c=1",
+                " -zk_digest_credentials *** -c=1",
+            ),
+            (
+                "-zk_digest_credentials='a:b c' -d=1",
+                "-zk_digest_credentials=***' -d=1",
+            ),
+            (
+                "X=\"-zk_digest_credentials=\\\"a:b\\\" -d=1\"",
+                "X=\"-zk_digest_credentials=***\\\" -d=1\"",
+            ),
+            (
+                "-zk_digest_credentials=a:b -zk_digest_credentials c:d",
+                "-zk_digest_credentials=*** -zk_digest_credentials ***",
+            ),
+            ("-zk_digest_credentials", "-zk_digest_credentials***"),
+            (
+                "-MESOS_MASTER=zk://a:b@h1,h2/mesos -b=c@d",
+                "-MESOS_MASTER=zk://***@h1,h2/mesos -b=c@d",
+            ),
+            ("X='zk://a:b@h1' http://h2/@", "X='zk://***@h1' http://h2/@"),
+            ("-a=1", "-a=1"),
+        ] {
+            assert_eq!(super::masked(line), wanted);
+        }
+    }
+}

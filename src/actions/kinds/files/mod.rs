@@ -1,0 +1,576 @@
+//! `files`: renames, copies, removes and checks files and directories. Also has the helpers for other kinds that work
+//! with files.
+
+mod aside;
+mod copy;
+mod save_deleted;
+
+use self::copy::Transfer;
+use crate::prelude::*;
+use hosts::{Attributes, Entry, FileContent, FileKind, Precondition, Site, Stat, bytes_of};
+use runbook::{kind::file_name, model::Danger};
+
+fields! {
+    /// Files and directories on the host.
+    pub enum Files {
+        /// Rename a file or directory and keep it, with a list of its contents. A directory is replaced by an empty one
+        /// with the same owner and mode. The contents of a mount point move into a new directory inside it. Outputs `to`
+        /// (the new path) and `manifest`.
+        MoveAside {
+            /// The path.
+            path: Text,
+            /// The new path; set automatically before the action runs.
+            to: Option<Text> = default,
+        },
+        /// Rename it back. Files that the session left in its place are renamed first. Data that someone else put there
+        /// stays, and is reported.
+        MoveBack {
+            /// The path after `move_aside`.
+            from: Text,
+            /// The original path.
+            to: Text,
+            /// The inode of the directory that was left in its place; set by `move_aside`.
+            left: Option<u64> = default,
+            /// True if there was nothing to rename; set by `move_aside`.
+            absent: bool = default,
+        },
+        /// Delete a file or directory.
+        Remove {
+            /// The path.
+            path: Text,
+            /// Delete the file only if it has this SHA-256 (hex). Otherwise it stays, and is reported.
+            only_if_sha256: Option<Text> = default,
+        },
+        /// Copy a file. It gets its name only after its digest was checked. An equal file stays as it is.
+        Copy {
+            /// The source.
+            from: Text,
+            /// The host with the source. Without it, the same host.
+            from_host: Option<Text> = default,
+            /// The target file.
+            to: Text,
+            /// The SHA-256 (hex) that the source must have.
+            sha256: Option<Text> = default,
+        },
+        /// Copy the contents of a directory into an empty or new one. Each file gets its name only after its digest was
+        /// checked. Equal files stay as they are; anything else in the target is refused. Output `to`.
+        CopyDir {
+            /// The source.
+            from: Text,
+            /// The host with the source. Without it, the same host.
+            from_host: Option<Text> = default,
+            /// The target directory.
+            to: Text,
+        },
+        /// Save files that were deleted, but that a running process still has open. They are lost when it ends. Output
+        /// `to`: their new place, or `none`.
+        SaveDeleted {
+            /// The directory.
+            path: Text,
+            /// The directory for the saved files; set automatically before the action runs.
+            to: Option<Text> = default,
+        },
+        /// Check: it exists.
+        Exists {
+            /// The path.
+            path: Text,
+        },
+        /// Check: it does not exist.
+        Absent {
+            /// The path.
+            path: Text,
+        },
+        /// Check: it was renamed. Output `to`: its new path.
+        MovedAside {
+            /// The original path.
+            path: Text,
+            /// The new path.
+            to: Text,
+        },
+        /// Check: the renamed file or directory is back, or was never renamed.
+        MovedBack {
+            /// The path after `move_aside`.
+            from: Text,
+            /// The original path.
+            to: Text,
+        },
+        /// Check: the file has this SHA-256 (hex).
+        Same {
+            /// The path.
+            path: Text,
+            /// The digest.
+            sha256: Text,
+        },
+    }
+}
+
+impl Spec for Files {
+    fn change(&self) -> Option<Change> {
+        let mut change = Change {
+            changes_files: true,
+            ..Change::new("changes files")
+        };
+        let (inverse, happened) = match self.clone() {
+            Self::MoveAside { path, to } => {
+                change.may_leave_a_part = true;
+                let back = to.clone().map(|from| Self::MoveBack {
+                    from,
+                    to: path.clone(),
+                    left: None,
+                    absent: false,
+                });
+                (back, to.map(|to| Self::MovedAside { path, to }))
+            }
+            Self::MoveBack { from, to, .. } => (None, Some(Self::MovedBack { from, to })),
+            Self::Remove { path, .. } => {
+                (change.danger, change.does) = (Danger::Destroys, "deletes something for good");
+                (None, Some(Self::Absent { path }))
+            }
+            Self::Copy {
+                to: path, sha256, ..
+            } => {
+                let remove = Self::Remove {
+                    path: path.clone(),
+                    only_if_sha256: sha256.clone(),
+                };
+                (
+                    Some(remove),
+                    sha256.map(|sha256| Self::Same { path, sha256 }),
+                )
+            }
+            // A copy needs no undo: it goes to a new place, or next to the original, and only uses disk space.
+            Self::CopyDir { .. } | Self::SaveDeleted { .. } => (None, None),
+            Self::Exists { .. }
+            | Self::Absent { .. }
+            | Self::MovedAside { .. }
+            | Self::MovedBack { .. }
+            | Self::Same { .. } => return None,
+        };
+        Some(Change {
+            inverse: inverse.map(Kind::from),
+            happened: happened.map(Kind::from),
+            ..change
+        })
+    }
+
+    fn formats(&self) -> Vec<(&Text, Format<'_>)> {
+        match self {
+            Self::MoveAside { path, .. } => vec![(path, Format::OwnDirectory)],
+            Self::SaveDeleted { path, .. } => vec![(path, Format::Path)],
+            // The other values are only known later.
+            _ => Vec::new(),
+        }
+    }
+
+    fn describe(&self) -> String {
+        match self {
+            Self::MoveAside { path, to: Some(to) } => format!("rename {path} to {to}, and keep it"),
+            Self::MoveAside { path, to: None } => format!("rename {path}, and keep it"),
+            Self::MoveBack {
+                to, absent: true, ..
+            } => format!("rename {to}, which did not exist before"),
+            Self::MoveBack { from, to, .. } => format!("rename {from} back to {to}"),
+            Self::Remove {
+                path,
+                only_if_sha256,
+            } => {
+                format!(
+                    "remove {path}{}",
+                    phrase(" if its SHA-256 is ", only_if_sha256, "")
+                )
+            }
+            Self::Copy {
+                from,
+                from_host,
+                to,
+                sha256,
+            } => {
+                let host = phrase("", from_host, ":");
+                format!(
+                    "copy {host}{from} to {to}{}",
+                    phrase(", SHA-256 ", sha256, "")
+                )
+            }
+            Self::CopyDir {
+                from,
+                from_host,
+                to,
+            } => {
+                let host = phrase("", from_host, ":");
+                format!("copy the contents of {host}{from} into {to}")
+            }
+            Self::SaveDeleted { path, .. } => {
+                format!("save deleted files of {path} that a running process still has open")
+            }
+            Self::Exists { path } => format!("{path} exists"),
+            Self::Absent { path } => format!("{path} does not exist"),
+            Self::MovedAside { path, to } => format!("{path} was renamed to {to}"),
+            Self::MovedBack { from, to } => format!("{from} has its original name {to} again"),
+            Self::Same { path, sha256 } => format!("{path} has SHA-256 {sha256}"),
+        }
+    }
+
+    fn role(&self) -> Option<Role<'_>> {
+        Some(match self {
+            Self::MoveAside { .. } => Role::SetsAside,
+            Self::MoveBack {
+                from, to, absent, ..
+            } => Role::Restores {
+                from: (!absent).then_some(from),
+                to,
+            },
+            Self::Remove { path, .. } => Role::Deletes(path),
+            Self::Copy { to, .. } => Role::Creates {
+                path: to,
+                is_backup: false,
+            },
+            Self::CopyDir { to, from_host, .. } => Role::Creates {
+                path: to,
+                is_backup: from_host.is_none(),
+            },
+            Self::Exists { path } => Role::ExpectsPath { path, exists: true },
+            Self::Absent { path } => Role::ExpectsPath {
+                path,
+                exists: false,
+            },
+            _ => return None,
+        })
+    }
+
+    fn may_bring(&self, program: &str) -> bool {
+        match self {
+            Self::Copy { to, .. } | Self::MoveBack { to, .. } => {
+                file_name(to.as_str()) == file_name(program)
+            }
+            Self::CopyDir { to, .. } => program.starts_with(to.as_str()),
+            _ => false,
+        }
+    }
+
+    fn settle_names(&mut self, tag: &str) {
+        let (path, to, word) = match self {
+            Self::MoveAside { path, to } => (path, to, "aside"),
+            Self::SaveDeleted { path, to } => (path, to, "deleted"),
+            _ => return,
+        };
+        to.get_or_insert(Text(format!(
+            "{}.{word}-{tag}",
+            path.0.trim_end_matches('/')
+        )));
+    }
+
+    fn changed_nothing(&self, outputs: &Value) -> bool {
+        matches!(self, Self::Copy { .. }) && outputs["copied"] == "no"
+    }
+
+    fn foreseen(&self) -> Value {
+        match self {
+            Self::MoveAside { to: Some(to), .. } => {
+                json!({ "to": to, "manifest": format!("{to}.manifest") })
+            }
+            _ => Value::Null,
+        }
+    }
+
+    fn inverse_after(&self, outputs: &Value) -> Option<Kind> {
+        let inverse = match self {
+            Self::MoveAside { path, .. } => Self::MoveBack {
+                from: outputs["to"].as_str()?.into(),
+                to: path.clone(),
+                left: outputs["left"].as_u64(),
+                absent: outputs["absent"] == true,
+            },
+            // The undo deletes the copy only if it still has the digest, because someone may have put another file
+            // there.
+            Self::Copy { to, .. } => Self::Remove {
+                path: to.clone(),
+                only_if_sha256: Some(outputs["sha256"].as_str()?.into()),
+            },
+            _ => return None,
+        };
+        Some(inverse.into())
+    }
+}
+
+/// Returns the new path for the contents of a directory that cannot be renamed to `to`, such as a mount point: a
+/// directory inside it with the name of `to`.
+pub fn aside_within(path: &str, to: &str) -> String {
+    format!(
+        "{}/{}",
+        path.trim_end_matches('/'),
+        file_name(to.trim_end_matches('/'))
+    )
+}
+
+/// Maximum number of entries below a moved path; a log directory has a few dozen, a backup directory some
+/// hundred.
+pub(crate) const ENTRIES_MAX: usize = 100_000;
+/// Maximum number of files that are listed in a report's details.
+const DETAIL_LINES: usize = 30;
+/// Maximum size of a configuration file; usual ones have a few kilobytes.
+pub(crate) const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
+
+#[async_trait]
+impl Action for Files {
+    async fn look(&self, context: &Context<'_>) -> LookResult {
+        let host = &*context.host;
+        match self {
+            Files::Exists { path } | Files::Absent { path } => {
+                let found = host.stat(path.as_str()).await?;
+                let words = if found.is_some() {
+                    "exists"
+                } else {
+                    "does not exist"
+                };
+                let wanted = matches!(self, Files::Exists { .. });
+                Ok(passes_if(
+                    found.is_some() == wanted,
+                    format!("{path} {words}"),
+                ))
+            }
+            Files::Same { path, sha256 } => {
+                if host.stat(path.as_str()).await?.is_none() {
+                    return Ok(Report::fails(format!("{path} does not exist")));
+                }
+                let digest = host.sha256(path.as_str()).await?;
+                let same = digest.eq_ignore_ascii_case(sha256.as_str());
+                let words = if same {
+                    "has the expected SHA-256".to_owned()
+                } else {
+                    format!("has SHA-256 {digest}, not {sha256}")
+                };
+                Ok(passes_if(same, format!("{path} {words}")))
+            }
+            Files::MovedAside { path, to } => {
+                aside::look_moved_aside(context, trim(path), trim(to)).await
+            }
+            Files::MovedBack { from, to } => {
+                aside::look_moved_back(context, trim(from), trim(to)).await
+            }
+            _ => not_a_check(),
+        }
+    }
+
+    async fn act(&self, context: &Context<'_>) -> ActionResult {
+        match self {
+            Self::MoveAside { path, to: Some(to) } => {
+                aside::move_aside(context, trim(path), trim(to)).await
+            }
+            Self::MoveAside { to: None, .. } => failed("it is not defined where to move it"),
+            Self::MoveBack { from, to, left, .. } => {
+                aside::move_back(context, trim(from), trim(to), *left).await
+            }
+            Self::Remove {
+                path,
+                only_if_sha256,
+            } => remove(context, trim(path), only_if_sha256.as_ref()).await,
+            Self::Copy {
+                from,
+                from_host,
+                to,
+                sha256,
+            } => {
+                Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
+                    .file(sha256.as_ref())
+                    .await
+            }
+            Self::CopyDir {
+                from,
+                from_host,
+                to,
+            } => {
+                Transfer::new(context, trim(from), from_host.as_ref(), trim(to))
+                    .directory()
+                    .await
+            }
+            Self::SaveDeleted { path, to: Some(to) } => {
+                save_deleted::save(context, trim(path), &to.0).await
+            }
+            Self::SaveDeleted { to: None, .. } => failed("it is not defined where to save it"),
+            _ => not_an_action(),
+        }
+    }
+
+    async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
+        let predicted = match self {
+            Self::MoveAside { path, to } => {
+                let path = trim(path);
+                let to = to
+                    .as_ref()
+                    .map_or_else(|| format!("{path}.aside-\u{2026}"), |to| to.0.clone());
+                aside::predict_aside(context, path, &to).await
+            }
+            Self::MoveBack { from, to, left, .. } => {
+                aside::predict_back(context, trim(from), trim(to), *left).await
+            }
+            Self::Remove {
+                path,
+                only_if_sha256,
+            } => predict_removal(context, trim(path), only_if_sha256.as_ref()).await,
+            Self::Copy {
+                from,
+                from_host,
+                to,
+                sha256,
+            } => {
+                Transfer::new(context, &from.0, from_host.as_ref(), &to.0)
+                    .predict_file(sha256.as_ref())
+                    .await
+            }
+            Self::CopyDir {
+                from,
+                from_host,
+                to,
+            } => {
+                Transfer::new(context, trim(from), from_host.as_ref(), trim(to))
+                    .predict_directory()
+                    .await
+            }
+            Self::SaveDeleted { path, .. } => save_deleted::predict(context, trim(path)).await,
+            _ => return Ok(None),
+        };
+        predicted.map(Some)
+    }
+
+    fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
+        match self {
+            Files::Exists { path } => vec![Precondition::There(path.0.clone())],
+            Files::Absent { path } => vec![Precondition::Absent(path.0.clone())],
+            Files::Same { path, sha256 } => {
+                vec![Precondition::Holds(path.0.clone(), sha256.0.clone())]
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// Removes the slashes at the end of a path, except for the root directory.
+fn trim(path: &Text) -> &str {
+    let trimmed = path.0.trim_end_matches('/');
+    if trimmed.is_empty() { &path.0 } else { trimmed }
+}
+
+/// Returns the owner of `like` with the permission bits of `mode`.
+pub(crate) fn with_mode(like: Attributes, mode: u32) -> Attributes {
+    Attributes {
+        mode: mode & 0o777,
+        ..like
+    }
+}
+
+/// Reads configuration files in one round trip, before any change.
+pub(crate) async fn read_files<const N: usize>(
+    context: &Context<'_>,
+    paths: [&str; N],
+) -> Result<[Option<FileContent>; N], ActionError> {
+    let found = context.host.read_files(&paths, CONFIG_BYTES_MAX).await;
+    let mut found = found.map_err(nothing_changed)?.into_iter();
+    Ok(std::array::from_fn(|_| found.next().flatten()))
+}
+
+/// Refuses dangerous paths: relative ones, `/`, directories directly below it, paths with `..`, and links.
+fn check_path(path: &str, stat: Option<&Stat>) -> Result<(), ActionError> {
+    let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
+    let why = if !path.starts_with('/') {
+        "the path is not absolute"
+    } else if parts.len() < 2 {
+        "it is the root directory or directly below it"
+    } else if parts.iter().any(|part| matches!(*part, "." | "..")) {
+        "the path contains `.` or `..`"
+    } else {
+        match stat.map(|stat| stat.kind) {
+            Some(FileKind::Link) => "it is a symbolic link; give the path of its target",
+            Some(FileKind::Other) => "it is a device, pipe or socket",
+            Some(FileKind::File | FileKind::Directory) | None => return Ok(()),
+        }
+    };
+    refused(format!("refused to change {path:?}: {why}"))
+}
+
+fn amount(entries: &[Entry]) -> String {
+    let files = entries
+        .iter()
+        .filter(|entry| entry.stat.kind == FileKind::File)
+        .count();
+    let noun = if files == 1 { "file" } else { "files" };
+    format!("{files} {noun}, {} bytes", bytes_of(entries))
+}
+
+fn file_lines(entries: &[Entry]) -> Vec<String> {
+    entries
+        .iter()
+        .filter(|entry| entry.stat.kind == FileKind::File)
+        .take(DETAIL_LINES)
+        .map(|entry| format!("{} bytes  {}", entry.stat.len, clean::line(&entry.name)))
+        .collect()
+}
+
+async fn remove(context: &Context<'_>, path: &str, only_if: Option<&Text>) -> ActionResult {
+    let host = &*context.host;
+    check_path(path, None)?;
+    let digested = if only_if.is_some() { u64::MAX } else { 0 };
+    let Site { found, entries, .. } = host
+        .survey(path, path, ENTRIES_MAX, digested)
+        .await
+        .map_err(nothing_changed)?;
+    check_path(path, found.as_ref())?;
+    let Some(found) = found else {
+        // An interrupted copy left at most an incomplete file.
+        host.remove(path).await?;
+        return Ok(Report::holds(format!(
+            "{path} does not exist: nothing to remove"
+        )));
+    };
+    if let Some(wanted) = only_if {
+        let Some(digest) = own_digest(&found, &entries) else {
+            return refused(format!("{path} is not a file: it was not removed"));
+        };
+        if !digest.eq_ignore_ascii_case(&wanted.0) {
+            // A file of somebody else does not block the undo.
+            return Ok(Report::fails(format!(
+                "{path} has changed, so it was not removed: its SHA-256 is {digest}, not {wanted}"
+            )));
+        }
+    }
+    context.cancel_if_stopped("stopped before anything was removed")?;
+    match host.remove(path).await {
+        Ok(_) => Ok(Report::holds(format!(
+            "removed {path} ({})",
+            amount(&entries)
+        ))),
+        Err(error) if found.kind == FileKind::Directory => Err(partly_done(
+            error,
+            &format!("a part of {path} may be removed"),
+        )),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the digest of the surveyed path itself, if it is a file.
+fn own_digest<'a>(found: &Stat, entries: &'a [Entry]) -> Option<&'a str> {
+    let own = entries.first().filter(|_| found.kind == FileKind::File)?;
+    own.sha256.as_deref()
+}
+
+async fn predict_removal(
+    context: &Context<'_>,
+    path: &str,
+    only_if: Option<&Text>,
+) -> PredictResult {
+    let (host, found) = (&context.host, context.stat(path).await?);
+    check_path(path, found.as_ref())?;
+    if found.is_none() {
+        return Ok(feasible(format!(
+            "{path} does not exist: nothing to remove"
+        )));
+    }
+    if let Some(wanted) = only_if
+        && !host.sha256(path).await?.eq_ignore_ascii_case(&wanted.0)
+    {
+        return failed(format!(
+            "{path} does not have SHA-256 {wanted}: it would not be removed"
+        ));
+    }
+    let entries = host.tree(path, ENTRIES_MAX, 0).await?;
+    Ok(feasible(format!("would remove {path} ({})", amount(&entries))).with(file_lines(&entries)))
+}

@@ -1,0 +1,24 @@
+//! The names that nearly every kind needs. Its file begins with `use crate::prelude::*;`.
+
+pub(crate) use async_trait::async_trait;
+pub(crate) use serde_json::{Map, Value, json};
+
+pub(crate) use crate::{
+    action::{Action, Probe, not_a_check, not_an_action},
+    context::{
+        ActionError, ActionResult, Context, LookResult, PredictResult, failed, feasible, finding,
+        in_doubt, nothing_changed, partly_done, passes_if, refused,
+    },
+    declare::{add_member, fields, outputs},
+    program::{ended, ended_saying, last_words, output_lines, quoted},
+    wording::{Joined, error_text, parse_number, phrase, text_if, time_text, yes_no},
+};
+pub(crate) use hosts::clean;
+pub(crate) use runbook::{
+    checker::Checker,
+    kind::{Change, Format, Kind, Reference, Role, Spec, Told},
+    model::HostName,
+    problem::DocPath,
+    text::Text,
+};
+pub(crate) use session::{Finding, Prediction, Report};
