@@ -23,11 +23,6 @@ use super::{
 /// The format that this version reads.
 pub(crate) const FORMAT: u64 = 1;
 
-/// An entry of a list of checks, for a schema.
-pub type RawEntry<T> = T;
-/// A check, for a schema.
-pub type RawProbe = Kind;
-
 /// Only `actions` knows the schemas of the kinds. The test that writes the schema file adds them.
 impl JsonSchema for Kind {
     fn schema_name() -> Cow<'static, str> {

@@ -8,7 +8,6 @@ fields! {
     /// `which` (the number of that check, from 1) and its outputs.
     pub struct OneOf {
         /// The checks, written like gates.
-        #[schemars(with = "Vec<runbook::raw::RawEntry<runbook::raw::RawProbe>>")]
         pub looks: Vec<Kind>,
     }
 }
