@@ -44,8 +44,10 @@
 //!    memory.
 //! 10. Secrets have a type that cannot be displayed. Texts contain a placeholder instead. The code that runs an action
 //!     inserts the secret, only into the environment, a header or a body.
-//! 11. The engine knows kinds of actions and checks, but no procedure. Procedures are runbooks.
-//! 12. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
+//! 11. [`session`], [`engine`], [`hosts`] and [`ui`] know no procedure, no system and no kind of action by name.
+//!     Procedures are runbooks. Kinds are in [`actions`], and tell the session what they do through `Spec`.
+//! 12. `State::outdated` is the only function that decides whether the result of an earlier step is still valid.
+//! 13. Decoders are pure functions over bytes. They return errors and never panic, and they check every length before
 //!     they allocate memory for it.
 //!
 //! # Words in the code
@@ -76,13 +78,24 @@
 //! Ten packages and the program itself. Each package is in the folder of its name below `src/`. Its `Cargo.toml` names the packages that it can
 //! use, so the compiler prevents other dependencies, and a change rebuilds only what depends on it.
 //!
+//! ```text
+//! text ◀── runbook ◀── session ◀── engine ◀── ui
+//!   ▲                     ▲           ▲
+//!   │                   hosts ◀───── actions        an arrow points to a package that is used;
+//!   │                     ▲           │             the program uses all of them
+//!   │                  practice       │
+//!   │                     ▼           │
+//! aurora ◀────────────── logs ◀───────┘
+//! ```
+//!
 //! | package | contents | I/O |
 //! |---|---|---|
 //! | [`text`] | text for people: safe for a terminal, well worded, wrapped to lines | no |
 //! | - [`units`] | values with a unit: durations, time zones, hosts, versions, yes and no | no |
 //! | - [`table`] | tables to search: filter, sort, groups, marks, and their file format | no |
 //! | - [`digest`] | SHA-256, hex | no |
-//! | [`runbook`] | reads and checks runbooks: texts, kinds, lint, schema, plan | no |
+//! | - [`text::directory`] | the bytes of a directory, for parsers that do no I/O | no |
+//! | [`runbook`] | reads and checks runbooks: texts, lint, plan, and the interface of a kind | no |
 //! | - [`inventory`] | hosts, groups, services, variables | no |
 //! | - [`shipped`] | the runbooks in the binary | no |
 //! | [`session`] | commands, events, effects, state, decisions, gates | no |
@@ -96,7 +109,7 @@
 //! | - [`replog`] | reads LevelDB and the replicated log, and judges the replicas | no |
 //! | - [`logscan`] | reads logs of schedulers and Mesos: counts, elections | no |
 //! | [`hosts`] | access to machines: programs, files, processes | yes |
-//! | [`actions`] | runs and predicts actions, with one file for each kind | yes |
+//! | [`actions`] | the kinds of actions and checks, each in one file, and the code that runs and predicts them | yes |
 //! | - [`client`] | calls to schedulers, the Mesos master and ZooKeeper | network |
 //! | [`practice`] | the practice cluster: schedulers, master, damage | yes |
 //! | [`ui`] | the wizard: terminal, keymap, views | terminal |
@@ -114,6 +127,11 @@
 //! - *A kind is one value in three roles.* The action as the author wrote it, the same action with its texts rendered,
 //!   and the inverse that undoes it have the same type. The journal therefore contains exactly what ran, and the complete undo
 //!   is known before the action begins.
+//! - *The kinds are registered at link time.* `runbook` and `session` read kinds from YAML and from journals, but must
+//!   not depend on the code that runs them. `actions` therefore registers its list, and a `Kind` is a trait object.
+//!   Only `command`, `possible` and `undo` have their fields in `runbook`, because they are part of its language.
+//! - *Schemas are files.* The program checks runbooks against the schemas in `assets`, and a test generates those from
+//!   the types. The binary then needs no code that generates them.
 //! - *The age of a result is not on disk.* If a check finds the same as before, only its time in memory changes, and
 //!   nothing is written. After a crash, results seem older than they are. This is safe.
 //! - *The last phase has three uses.* A phase with `always` runs after success, after an early end and after an abort.

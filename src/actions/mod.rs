@@ -29,15 +29,15 @@ mod remote_look;
 mod restarts;
 mod run;
 
+mod secret_notations;
+mod secret_search;
 mod secrets;
 mod session_mark;
 mod sink;
 mod slow;
-mod spellings;
 mod web;
 mod wording;
 mod world;
-mod written;
 
 pub use self::aurora::{
     backups::{paths_in as backup_paths_in, read_and_digest, report_of as backup_report_of},
@@ -51,7 +51,7 @@ pub use evidence::write_whole;
 pub use evidence::{Evidence, EvidenceError, Kept, Tag};
 pub use hosts::{Stop, Stopper};
 pub use journal_copies::{JournalCopies, MARK_GONE};
-pub use kinds::service::hold::{Mark, held_by};
+pub use kinds::service::block_start::{Mark, held_by};
 pub use live::Live;
 pub use prediction_copies::bring_predictions;
 pub use reach::{client_options, ensemble_access, tool};

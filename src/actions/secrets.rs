@@ -9,7 +9,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::spellings::{Cleaned, HIDDEN, Spellings};
+use super::secret_search::{Cleaned, HIDDEN, Spellings};
 use hosts::{Ran, STDERR_KEPT_BYTES};
 use runbook::model::InputId;
 use session::{Outcome, Report};

@@ -409,7 +409,7 @@ impl Running {
 
     /// Starts no new action, waits for the running ones, and ends them after some time.
     pub async fn finish_actions(&self) {
-        drop(self.handle.ask(Command::Hold).await);
+        drop(self.handle.ask(Command::Pause).await);
         if !self.becomes_idle(FINISH_WITHIN).await
             && let Some(world) = &self.world
         {

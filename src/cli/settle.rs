@@ -53,7 +53,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
         not_done(&state, &host).map_err(bad_input)?
     };
     let now = system_clock();
-    let command = Command::SeenTo {
+    let command = Command::MarkRepaired {
         host: host.clone(),
         how: args.because,
     };

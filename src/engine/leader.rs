@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use text::units::Stamp;
 
-/// Whether a scheduler leads.
+/// Whether a member of the cluster leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LeaderTone {
     /// One leads and is advertised.
@@ -14,7 +14,7 @@ pub enum LeaderTone {
     /// None, or more than one.
     Waits,
     Unknown,
-    /// The inventory has no ZooKeeper, so nobody watches. Only the number of running schedulers is known.
+    /// The inventory does not say where leaders are elected, so nobody watches. Only the number of running members is known.
     Unwatched,
 }
 
@@ -35,7 +35,7 @@ pub struct LeaderSeen {
     pub before: Option<String>,
     /// How often the leader has changed since the start.
     pub elections: u32,
-    /// The number of running schedulers, in words.
+    /// The number of running members, in words.
     pub beside: Option<String>,
 }
 
@@ -51,7 +51,7 @@ impl LeaderBoard {
         self.lock().0 = Some(seen);
     }
 
-    /// Replaces the number of running schedulers.
+    /// Replaces the number of running members.
     pub fn put_beside(&self, words: String) {
         self.lock().1 = Some(words);
     }

@@ -42,7 +42,7 @@ pub struct Engine {
     state: State,
     journal: Journal,
     mirror: Option<Arc<dyn Mirror>>,
-    world: Arc<dyn Perform>,
+    performer: Arc<dyn Perform>,
     clock: Clock,
     health: Health,
     published: watch::Sender<Snapshot>,
@@ -60,7 +60,7 @@ impl Engine {
     pub fn new(
         state: State,
         journal: Journal,
-        world: Arc<dyn Perform>,
+        performer: Arc<dyn Perform>,
         clock: Clock,
     ) -> (Self, Handle) {
         let (asks_in, asks) = mpsc::channel(ASKS_MAX);
@@ -88,7 +88,7 @@ impl Engine {
             state,
             journal,
             mirror: None,
-            world,
+            performer,
             clock,
             health,
             published,
@@ -130,7 +130,7 @@ impl Engine {
                     while together.len() < TOGETHER_MAX && let Ok(more) = self.results.try_recv() {
                         together.push(more);
                     }
-                    self.take_in(&together);
+                    self.record_results(&together);
                 }
                 ask = self.asks.recv() => match ask {
                     Some(ask) => self.ask(ask),
@@ -140,7 +140,7 @@ impl Engine {
                     self.look_at_record();
                     let now = (self.clock)();
                     if let Some(by_ms) = jump(seen, now) {
-                        self.take_in(&[Command::ClockJumped { by_ms }]);
+                        self.record_results(&[Command::ClockJumped { by_ms }]);
                     }
                     seen = now;
                 }
@@ -164,7 +164,7 @@ impl Engine {
         }
     }
 
-    fn take_in(&mut self, results: &[Command]) {
+    fn record_results(&mut self, results: &[Command]) {
         if self.health != Health::Writing {
             return;
         }
@@ -247,7 +247,7 @@ impl Engine {
     fn hand_out(&self, effect: Effect) {
         match effect {
             Effect::Attempt(order) => {
-                let (world, output) = (Arc::clone(&self.world), self.output.clone());
+                let (performer, output) = (Arc::clone(&self.performer), self.output.clone());
                 let mirror = self.mirror.clone().filter(|_| !order.kind.looks());
                 let (head, attempt, longest) =
                     (self.journal.head(), order.attempt, order.timeout_ms);
@@ -258,16 +258,16 @@ impl Engine {
                     }
                 };
                 self.attempt(attempt, longest, on_record, async move {
-                    world.attempt(order, output).await
+                    performer.attempt(order, output).await
                 });
             }
-            Effect::TakeUp(order) => {
-                let (world, output) = (Arc::clone(&self.world), self.output.clone());
+            Effect::Reattach(order) => {
+                let (performer, output) = (Arc::clone(&self.performer), self.output.clone());
                 let (attempt, longest) = (order.attempt, order.timeout_ms);
                 // It is already on record.
                 let on_record = std::future::ready(Ok(()));
                 self.attempt(attempt, longest, on_record, async move {
-                    world.reattach(order, output).await
+                    performer.reattach(order, output).await
                 });
             }
             Effect::Look(look) => {
@@ -313,12 +313,12 @@ impl Engine {
     }
 
     fn look(&self, look: Look) -> JoinHandle<Report> {
-        let (world, looks) = (Arc::clone(&self.world), Arc::clone(&self.looks));
+        let (performer, looks) = (Arc::clone(&self.performer), Arc::clone(&self.looks));
         let longest = Duration::from_millis(look.timeout_ms).saturating_add(PAST_TIME);
         tokio::spawn(async move {
             tokio::time::sleep(Duration::from_millis(look.after_ms)).await;
             let _turn = looks.acquire().await;
-            tokio::time::timeout(longest, world.look(look))
+            tokio::time::timeout(longest, performer.look(look))
                 .await
                 .unwrap_or_else(|_| Report::unknown("the check did not end in time"))
         })

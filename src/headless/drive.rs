@@ -129,7 +129,7 @@ fn command_name(command: &Command) -> String {
         Command::Skip { step, .. } => format!("skipping step {step}"),
         Command::GoBack { step, .. } => format!("going back to step {step}"),
         Command::Retry { step, host } => format!("running step {step} on {host} again"),
-        Command::LeaveOut { host, .. } => format!("excluding {host}"),
+        Command::ExcludeHost { host, .. } => format!("excluding {host}"),
         Command::Override { step, .. } => format!("overriding a check of step {step}"),
         _ => "the session".to_owned(),
     }
@@ -188,7 +188,7 @@ fn exclude_dead(state: &State, answers: &Answers) -> Option<Next> {
     {
         return Some(Next::Wait);
     }
-    Some(Next::Ask(Command::LeaveOut {
+    Some(Next::Ask(Command::ExcludeHost {
         host: host.clone(),
         reason: reason.clone(),
     }))

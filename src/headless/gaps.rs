@@ -122,7 +122,7 @@ fn cannot_exclude(state: &State, answers: &Answers) -> Option<String> {
         state.is_left_out(host).is_none() && !attempts.any(|attempt| &attempt.host == *host)
     });
     for (host, reason) in named {
-        let command = Command::LeaveOut {
+        let command = Command::ExcludeHost {
             host: host.clone(),
             reason: reason.clone(),
         };

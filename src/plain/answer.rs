@@ -186,8 +186,8 @@ fn command_line(state: &State, command: &str, now: Stamp) -> Meant {
         "l" | "list" => say(question::all_answers(state)
             .unwrap_or_else(|| "this question takes any text".to_owned())),
         "n" | "note" => ask(Command::Note { text: reason }),
-        "p" | "pause" | "hold" => ask(Command::Hold),
-        "go" => ask(Command::Release),
+        "p" | "pause" | "hold" => ask(Command::Pause),
+        "go" => ask(Command::Continue),
         "abort" | "abandon" | "A" if reason.is_empty() => Meant::Prompt(format!(
             "{}\nType: :abort WHY",
             abandon_text(state, question::WIDTH)
@@ -251,9 +251,9 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
         ),
         "x" | "without" => match host_and_reason(&reason) {
             Some((host, reason)) if state.is_left_out(&host).is_some() => {
-                ask(Command::TakeIn { host, reason })
+                ask(Command::IncludeHost { host, reason })
             }
-            Some((host, reason)) => ask(Command::LeaveOut { host, reason }),
+            Some((host, reason)) => ask(Command::ExcludeHost { host, reason }),
             None => say("name the dead host and the reason, as in `:x s3 its power is gone`"),
         },
         "kill" => match host_and_reason(&reason) {
@@ -276,7 +276,7 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
                 RowStatus::InDoubt { attempt, .. } => Some(attempt),
                 _ => None,
             })?;
-            ask(Command::Settle {
+            ask(Command::ResolveDoubt {
                 attempt,
                 happened: word == "happened",
                 reason,

@@ -85,7 +85,7 @@ pub enum Command {
     /// Write a note into the record.
     Note { text: String },
     /// Say whether an action with an unknown result has happened.
-    Settle {
+    ResolveDoubt {
         /// The attempt to run it.
         attempt: AttemptId,
         /// True if it has happened.
@@ -111,27 +111,27 @@ pub enum Command {
         reason: String,
     },
     /// Exclude a dead host.
-    LeaveOut {
+    ExcludeHost {
         host: HostName,
         /// The engineer's reason.
         reason: String,
     },
     /// Include an excluded host again.
-    TakeIn {
+    IncludeHost {
         host: HostName,
         /// The engineer's reason.
         reason: String,
     },
     /// Say that an excluded host is repaired. Possible after the end, too.
-    SeenTo {
+    MarkRepaired {
         host: HostName,
         /// The repair that was made there.
         how: String,
     },
     /// Pause: start nothing new. Running actions continue.
-    Hold,
+    Pause,
     /// Continue after a pause.
-    Release,
+    Continue,
     /// The process ends, and the session can be resumed.
     Leave {
         /// The reason.

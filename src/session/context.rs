@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{
     Answer, LeftOut, State,
-    later::{is_named, later_actions, later_checks, needed_programs},
+    later_actions::{is_named, later_actions, later_checks, needed_programs},
     state::{Ending, Life},
 };
 use runbook::{

@@ -32,7 +32,7 @@ pub enum Effect {
     Attempt(Order),
     /// Find out what became of an action that an earlier process may have started. It never starts again. The result
     /// comes back as `Command::Finished`; it is unknown if the host knows nothing about the action.
-    TakeUp(Order),
+    Reattach(Order),
     /// Run a check. The result comes back as `Command::Looked`.
     Look(Look),
 }

@@ -19,6 +19,7 @@ mod agreed;
 mod answer;
 mod apply;
 mod aside;
+mod cluster_health;
 mod command;
 mod context;
 mod decide;
@@ -30,24 +31,24 @@ mod gate;
 mod ids;
 mod ignores_stop;
 mod inventory_change;
-mod later;
+mod irreversible;
+mod later_actions;
 mod left_out;
 mod outdated;
 mod output;
 mod prediction;
 mod questions;
 mod returned;
-mod serves;
+mod service_changes;
 mod state;
-mod stays;
-mod switched;
+mod step_status;
 mod undo;
-mod view;
 
 pub use agreed::{Agreed, asked_before, begin, goes_on_with};
 pub use answer::kept as kept_answer;
 pub use apply::ApplyError;
 pub use aside::{Aside, aside, kept_aside, kept_copies};
+pub use cluster_health::{Serves, Service, ServiceLook, worst as worst_of};
 pub use command::{Command, Given};
 pub use context::{Context, is_fit};
 pub use decide::{Decision, Refusal, decide};
@@ -58,22 +59,21 @@ pub use gate::{GateView, gate_view};
 pub use ids::{AttemptId, UndoId};
 pub use ignores_stop::IGNORES_STOP;
 pub use inventory_change::differences as inventory_differences;
-pub use later::needed_programs;
+pub use irreversible::Stays;
+pub use later_actions::needed_programs;
 pub use left_out::{LeftOut, OpenEnd, SEE_TO_IT};
 pub use output::{KeptLine, LINE_CHARS_MAX, LINES_MAX, Lines, OutputLine, OutputStore, Stream};
 pub use prediction::Prediction;
-pub use serves::{Serves, Service, ServiceLook, worst as worst_of};
+pub use service_changes::Switched;
 pub use state::{
     Attempt, Closing, Drift, Ending, GateState, Life, Note, Override, Row, RowStatus, Seen,
     Session, State, StepState, StepStatus, UndoEntry, UndoStatus,
 };
-pub use stays::Stays;
-pub use switched::Switched;
-pub use text::units::Stamp;
-pub use view::{
+pub use step_status::{
     Clock, KEPT_AT, StepCondition, awaits_look_back, blocks, clocks, no_way_back, row_gates,
     step_condition, to_come,
 };
+pub use text::units::Stamp;
 
 use serde::{Deserialize, Serialize};
 

@@ -298,7 +298,7 @@ impl State {
         })
     }
 
-    /// Steps that ran on a host that no longer is the right one, for example because another scheduler leads now. Each
+    /// Steps that ran on a host that no longer is the right one, for example because another host leads now. Each
     /// with the old and the new host.
     pub(super) fn moved(&self) -> Vec<(StepId, HostName, HostName)> {
         let Some(turn) = self.current_position() else {

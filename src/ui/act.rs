@@ -8,13 +8,12 @@ use crossterm::event::{KeyEvent, KeyEventKind};
 use super::{
     back,
     compose::prefixed,
-    decide,
     dialog::{self, Choices, DialogKind, Reason},
     evidence_files::SavedFile,
     hosts,
     keymap::{self, Context, Intent},
     model::{self, Item},
-    on_step, report, rows, search, secret,
+    on_step, pending_decision, report, rows, search, secret,
     select::{scroll, select, selected},
     text,
     ui_state::{OutputUi, PLAN, UiState},
@@ -105,7 +104,7 @@ pub fn press(world: World<'_>, ui: &mut UiState, pressed: Pressed) {
             dialog::key(world, ui, pressed, meant);
             // Confirmed steps have waited until the dialog is closed.
             if ui.requests.is_empty() {
-                decide::run_confirmed(world, ui);
+                pending_decision::run_confirmed(world, ui);
             }
         }
         meant if ui.open_table().is_some() => rows::key(world, ui, pressed, meant),
@@ -114,19 +113,19 @@ pub fn press(world: World<'_>, ui: &mut UiState, pressed: Pressed) {
             ui.message =
                 keymap::elsewhere(pressed.event).map(|binding| text::not_here(binding.label));
         }
-        Some(Intent::Number) => decide::select_number(world, ui, pressed.event.code),
+        Some(Intent::Number) => pending_decision::select_number(world, ui, pressed.event.code),
         Some(Intent::Run | Intent::Act)
-            if let Some(pending) = decide::pending_decision(world, ui) =>
+            if let Some(pending) = pending_decision::pending_decision(world, ui) =>
         {
-            if decide::was_read(ui, pending.asked(world.state), pressed) {
-                decide::accept_answer(world, ui, pending);
+            if pending_decision::was_read(ui, pending.asked(world.state), pressed) {
+                pending_decision::accept_answer(world, ui, pending);
             }
         }
         // Accepts the consequences and starts the session, unless a question is selected.
         Some(Intent::Act)
             if context == Context::Plan && !matches!(selected(world, ui), Some(Item::Ask(_))) =>
         {
-            if decide::was_read(ui, Some(PLAN), pressed) {
+            if pending_decision::was_read(ui, Some(PLAN), pressed) {
                 session::begin(world.state)
                     .into_iter()
                     .for_each(|command| ui.ask(command));
@@ -205,13 +204,13 @@ pub fn changed(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
             .then(|| format!("resumed: the results of earlier steps are unchanged{down}"));
     }
     ui.looked_back = looks_back;
-    if ui.says(text::CHOOSE) && !decide::is_undecided(world, ui) {
+    if ui.says(text::CHOOSE) && !pending_decision::is_undecided(world, ui) {
         ui.message = None;
     }
     if ui.leaving && !state.is_busy() {
         leave_when_idle(world, ui);
     } else {
-        decide::run_confirmed(world, ui);
+        pending_decision::run_confirmed(world, ui);
     }
     take(&mut ui.requests)
 }
@@ -258,19 +257,19 @@ pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) {
         Intent::Override => on_step::choose_failed_check(world, ui),
         Intent::ByHand => on_step::by_hand(state, ui),
         Intent::Retry => on_step::retry(world, ui),
-        Intent::Settle => on_step::settle(state, ui),
+        Intent::ResolveDoubt => on_step::settle(state, ui),
         Intent::Skip => {
             if let Some((step, _)) = on_step::current(state, ui) {
                 dialog::ask_reason(world, ui, Reason::Skip(step.id.clone()));
             }
         }
         Intent::GoBack => back::go_back(world, ui),
-        Intent::LeaveOut => match hosts::meant(world, ui) {
+        Intent::ExcludeHost => match hosts::meant(world, ui) {
             Some(about) => dialog::ask_reason(world, ui, about),
             None => ui.say("no host is selected that you could exclude, and no excluded host is waiting for repair"),
         },
-        Intent::Hold if state.held => ui.ask(Command::Release),
-        Intent::Hold => ui.ask(Command::Hold),
+        Intent::Hold if state.held => ui.ask(Command::Continue),
+        Intent::Hold => ui.ask(Command::Pause),
         Intent::Abandon if state.ending().is_some() => ui.say("the session is already ending: it undoes its changes, and asks before it starts anything"),
         Intent::Abandon => ui.open(dialog::Abandon::default()),
         Intent::Mouse => {
@@ -293,7 +292,7 @@ pub fn leave_when_idle(world: World<'_>, ui: &mut UiState) {
     if ui.leaving {
         ui.dialog = None;
         ui.say(text::LEAVING);
-        ui.ask(Command::Hold);
+        ui.ask(Command::Pause);
     } else if world.state.is_over() || !world.is_writing() {
         ui.requests.push(Request::End);
     } else {
@@ -323,8 +322,8 @@ fn explain(world: World<'_>, ui: &mut UiState) {
     let long = !ui.long;
     if long
         && ui.viewing.is_none()
-        && decide::pending_decision(world, ui).is_none()
-        && !decide::shows_progress(world, ui)
+        && pending_decision::pending_decision(world, ui).is_none()
+        && !pending_decision::shows_progress(world, ui)
     {
         return ui.say("these are the step's details; PgDn shows more");
     }
@@ -367,7 +366,7 @@ pub fn evidence(world: World<'_>, ui: &mut UiState) {
     let Some((step, _)) = ui.shown_step(world.state) else {
         return;
     };
-    let pending = decide::pending_decision(world, ui);
+    let pending = pending_decision::pending_decision(world, ui);
     let chosen = selected(world, ui).filter(|item| item.host().is_some());
     let item = match chosen.or_else(|| Some(Item::Row(step.rows.first()?.host.clone()))) {
         _ if pending.is_some_and(|pending| pending.has_evidence()) => None,

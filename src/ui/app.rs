@@ -18,9 +18,10 @@ use tokio::sync::watch;
 use super::{
     act::{self, LEAVE_ASK, Pressed, Request, World},
     activity::{self, Activity, OnActivity},
-    background, decide,
+    background,
     dialog::{NewInventory, Preview},
     input::Input,
+    pending_decision,
     rows::{self, Loaded},
     terminal::{self, Screen},
     text,
@@ -30,8 +31,7 @@ use super::{
     view::{self, Info, Scene},
     wake::{Remote, Wake, Wakes, spawn},
 };
-use ::text::table::Table;
-use ::text::units::Stamp;
+use ::text::{table::Table, units::Stamp};
 use engine::{Handle, Health, LeaderBoard, LeaderSeen, Snapshot};
 use runbook::model::{HostName, InputId, StepId};
 use session::{Command, Refusal, State};
@@ -286,7 +286,7 @@ impl App {
             self.ui.scroll = 0;
         }
         self.back = back;
-        let works = decide::shows_progress(self.world(), &self.ui);
+        let works = pending_decision::shows_progress(self.world(), &self.ui);
         match self.works {
             None if works => self.works = Some(Instant::now()),
             Some(since) if !works => {
@@ -354,7 +354,7 @@ impl App {
                 }
                 act::answered(&mut self.ui, number, answer);
                 // The answer may let confirmed steps continue.
-                self.with_ui(decide::run_confirmed);
+                self.with_ui(pending_decision::run_confirmed);
                 todo = std::mem::take(&mut self.ui.requests);
             }
             other => {
@@ -438,14 +438,14 @@ impl App {
         let (sender, state) = (self.remote().sender(), Arc::clone(&self.snapshot.state));
         match request {
             // Check the host first: it counts as repaired only if nothing is left to do there.
-            Request::Ask(number, Command::SeenTo { host, how }) => {
+            Request::Ask(number, Command::MarkRepaired { host, how }) => {
                 let (look, asks) = (self.options.still_to_do.clone(), self.asks.clone());
                 spawn("tui-returned", move || {
                     match look.and_then(|look| look(&state, &host)) {
                         Some(why) => {
                             drop(sender.send(Wake::Answered(number, Err(Refusal::NotYet(why)))));
                         }
-                        None => drop(asks.send((number, Command::SeenTo { host, how }))),
+                        None => drop(asks.send((number, Command::MarkRepaired { host, how }))),
                     }
                 })?;
             }
@@ -557,7 +557,7 @@ impl App {
         self.screen
             .entitle(&theme.clean(&title::title(self.world(), &self.ui)))?;
         self.drawn = Instant::now();
-        let asks = self.ui.decided.is_some() && self.with_ui(decide::ask_for_phrase);
+        let asks = self.ui.decided.is_some() && self.with_ui(pending_decision::ask_for_phrase);
         (self.dirty, self.urgent) = (asks, asks);
         Ok(())
     }

@@ -2,11 +2,11 @@
 
 use super::{
     act::World,
-    back, decide, evidence_files, hosts,
+    back, evidence_files, hosts,
     keymap::{Context, Intent},
     model::{self, Item},
     on_step::failed_checks,
-    secret,
+    pending_decision, secret,
     ui_state::{UiState, page_context},
 };
 use session::{RowStatus, StepCondition, StepStatus, step_condition};
@@ -24,7 +24,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
         );
     };
     // The pages of a decision and of the progress differ from the page of the step.
-    if let Some(pending) = decide::pending_decision(world, ui) {
+    if let Some(pending) = pending_decision::pending_decision(world, ui) {
         match meant {
             Intent::Act | Intent::Explain => return true,
             Intent::Evidence => return pending.has_evidence(),
@@ -32,15 +32,15 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
             Intent::Run | Intent::NextRow | Intent::Copy => return false,
             _ => {}
         }
-    } else if decide::shows_progress(world, ui) {
+    } else if pending_decision::shows_progress(world, ui) {
         match meant {
             // The page already tells about a host that is back.
-            Intent::LeaveOut if state.runs_again().is_some() => {}
+            Intent::ExcludeHost if state.runs_again().is_some() => {}
             Intent::Act
             | Intent::Retry
             | Intent::Override
             | Intent::ByHand
-            | Intent::LeaveOut
+            | Intent::ExcludeHost
             | Intent::Copy
             | Intent::NextRow
             | Intent::Preview
@@ -59,7 +59,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
     let on_host = selected.and_then(Item::host).is_some();
     let mut rows = step.rows.iter();
     match meant {
-        Intent::Explain => current && decide::has_decisions(state),
+        Intent::Explain => current && pending_decision::has_decisions(state),
         Intent::Act => {
             context == Context::Plan || on_host || current && matches!(selected, Some(Item::Ask(_)))
         }
@@ -70,7 +70,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
             Some(Item::Check(_)) => current,
             _ => false,
         },
-        Intent::Settle => {
+        Intent::ResolveDoubt => {
             current && rows.any(|row| matches!(row.status, RowStatus::InDoubt { .. }))
         }
         Intent::Retry if model.actions.is_empty() => current && condition == StepCondition::Blocked,
@@ -82,7 +82,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
         Intent::Override => current && !failed_checks(world, &step.id).is_empty(),
         Intent::ByHand => walks && !step.is_closed(),
         Intent::Skip => current && model.may_skip,
-        Intent::LeaveOut => hosts::is_useful(world, ui),
+        Intent::ExcludeHost => hosts::is_useful(world, ui),
         Intent::GoBack => back::is_useful(state, ui),
         Intent::Drift => model::has_drifted(state),
         Intent::Copy => {

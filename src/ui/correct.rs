@@ -2,7 +2,8 @@
 //! back to that step and then returns to the decision automatically.
 
 use super::{
-    compose::Joined, decide::answer_now, dialog::Choices, model::is_done, ui_state::UiState,
+    compose::Joined, dialog::Choices, model::is_done, pending_decision::answer_now,
+    ui_state::UiState,
 };
 use runbook::model::{Decision, HostName, Input, InputId, LOCAL, Step, StepId};
 use session::{Answer, Command, Given, State, no_way_back};

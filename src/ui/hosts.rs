@@ -32,7 +32,7 @@ pub fn meant(world: World<'_>, ui: &UiState) -> Option<Reason> {
             .iter()
             .find(|end| Some(&end.host) == chosen)
             .or(ends.first());
-        return end.map(|end| Reason::SeenTo(end.host.clone()));
+        return end.map(|end| Reason::MarkRepaired(end.host.clone()));
     }
     let (step, _) = ui.shown_step(state)?;
     let dead = step.rows.iter().find(|row| seems_dead(row));
@@ -43,20 +43,20 @@ pub fn meant(world: World<'_>, ui: &UiState) -> Option<Reason> {
     let found = troubled.or(back).or(dead.map(|row| &row.host));
     let host = found.or(chosen)?.clone();
     Some(match state.is_left_out(&host) {
-        None => Reason::LeaveOut(host),
+        None => Reason::ExcludeHost(host),
         // It cannot be included any more, because a change was made without it. It can only be repaired.
         Some(one) if one.answers_again() && state.keeps_out(&host).is_some() => {
-            Reason::SeenTo(host)
+            Reason::MarkRepaired(host)
         }
-        Some(_) => Reason::TakeIn(host),
+        Some(_) => Reason::IncludeHost(host),
     })
 }
 
 pub fn is_useful(world: World<'_>, ui: &UiState) -> bool {
     match meant(world, ui) {
-        Some(Reason::SeenTo(_)) => true,
-        Some(Reason::TakeIn(host)) => world.state.keeps_out(&host).is_none(),
-        Some(Reason::LeaveOut(host)) => {
+        Some(Reason::MarkRepaired(_)) => true,
+        Some(Reason::IncludeHost(host)) => world.state.keeps_out(&host).is_none(),
+        Some(Reason::ExcludeHost(host)) => {
             let row = world.state.current().and_then(|step| step.row(&host));
             row.is_some_and(seems_dead) && world.state.keeps_in(&host).is_none()
         }
@@ -67,9 +67,9 @@ pub fn is_useful(world: World<'_>, ui: &UiState) -> bool {
 /// The label of the key, with the host's name.
 pub fn label(world: World<'_>, ui: &UiState) -> Option<String> {
     Some(match meant(world, ui)? {
-        Reason::LeaveOut(host) => format!("exclude {host}"),
-        Reason::TakeIn(host) => format!("include {host}"),
-        Reason::SeenTo(host) => format!("{host} is repaired"),
+        Reason::ExcludeHost(host) => format!("exclude {host}"),
+        Reason::IncludeHost(host) => format!("include {host}"),
+        Reason::MarkRepaired(host) => format!("{host} is repaired"),
         _ => return None,
     })
 }

@@ -59,7 +59,7 @@ commands! {
     Understand "See more before you decide":
         Explain Evidence Preview OpenTable Output UndoList Drift;
     Trouble "Solve a problem":
-        Retry Settle Override ByHand DidByHand Skip LeaveOut NewInventory;
+        Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost NewInventory;
     Record "Report and take notes":
         Note Brief Copy;
     Stop "Stop, go back, leave":

@@ -124,11 +124,11 @@ table! {
         "Show the details of the step, with every command and check. The same key goes back.";
     Number ['1' '2' '3' '4' '5' '6' '7' '8' '9'] WALK "choose"
         "Select the answer with this number.";
-    Settle ['d'] WALK "unknown result"
+    ResolveDoubt ['d'] WALK "unknown result"
         "Say whether an action with an unknown result has happened, or let Firstlight check again.";
     Retry ['R'] WALK "run again"
         "Run the failed action of the selected host again.";
-    LeaveOut ['x'] STEPS "exclude host"
+    ExcludeHost ['x'] STEPS "exclude host"
         "Exclude the selected host if it is dead, or include it again. After the end: confirm that it is repaired.";
     Override ['o'] WALK "override"
         "Count a failed check as passed. Asks for a reason.";

@@ -2,13 +2,12 @@
 
 use super::{
     act::{World, evidence},
-    decide,
     dialog::{self, Choices},
     doc::Doc,
     editor::Editor,
     evidence_files,
     model::{self, Item},
-    rows, secret,
+    pending_decision, rows, secret,
     select::selected,
     text,
     ui_state::UiState,
@@ -45,13 +44,13 @@ pub fn run(world: World<'_>, ui: &mut UiState) {
     let id = step.id.clone();
     let waits = step.status == StepStatus::Ready;
     if waits
-        && decide::to_be_given(state, model)
+        && pending_decision::to_be_given(state, model)
             .iter()
             .any(|(_, answer)| answer.is_none())
     {
         return ui.say(text::CHOOSE);
     }
-    let is_decision = decide::pending_decision(world, ui).is_some();
+    let is_decision = pending_decision::pending_decision(world, ui).is_some();
     // A decision has already shown what will run.
     let asks_first =
         model::asks_first(state, model) && !(is_decision && model.confirm == Confirm::Key);
@@ -106,14 +105,14 @@ pub fn run(world: World<'_>, ui: &mut UiState) {
 /// Records the proposed answers of a step, as far as nobody has given them yet. The step runs afterwards. Returns false
 /// if there are none.
 pub fn answer_proposed(state: &State, ui: &mut UiState, model: &Step) -> bool {
-    let proposed = decide::to_be_given(state, model).into_iter();
+    let proposed = pending_decision::to_be_given(state, model).into_iter();
     let given: Vec<_> = proposed
         .filter_map(|(input, answer)| Some((input, Given::Text(answer?))))
         .collect();
     if given.is_empty() {
         return false;
     }
-    decide::answer_first(ui, &model.id, given);
+    pending_decision::answer_first(ui, &model.id, given);
     true
 }
 
@@ -155,7 +154,7 @@ pub fn open_answer(world: World<'_>, ui: &mut UiState, id: &InputId) {
         | InputKind::Host(_)
         | InputKind::YesNoUnsure
         | InputKind::Pick { .. } => {
-            let offers = decide::offers(world.state, question);
+            let offers = pending_decision::offers(world.state, question);
             Choices::Answer(input).open(
                 ui,
                 offers

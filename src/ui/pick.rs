@@ -29,7 +29,7 @@ const LABELS: [(&str, &str); 10] = [
     ("impact", "running tasks"),
     ("later", "+later"),
     ("loss", "you lose"),
-    ("version", "written by Aurora"),
+    ("version", "written by version"),
 ];
 /// Most characters of one detail.
 const DETAIL_CHARS_MAX: usize = 400;

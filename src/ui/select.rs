@@ -4,9 +4,10 @@
 use super::{
     act::World,
     correct,
-    decide::{self, PendingDecision},
     keymap::Intent,
     model::{self, Item},
+    pending_decision,
+    pending_decision::PendingDecision,
     secret,
     ui_state::UiState,
 };
@@ -37,7 +38,7 @@ fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
         .checklist(model)
         .map(|item| Item::Check(item.id.clone()))
         .collect();
-    if let Some(pending) = decide::pending_decision(world, ui) {
+    if let Some(pending) = pending_decision::pending_decision(world, ui) {
         return [asks, answers(state, pending)].concat();
     }
     asks.extend(
@@ -62,7 +63,7 @@ fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
 
 /// The numbered items of a decision: the offered answers, and the offer to correct a finding.
 pub fn answers(state: &State, pending: PendingDecision<'_>) -> Vec<Item> {
-    let Some((input, offers)) = decide::asked(state, pending.model) else {
+    let Some((input, offers)) = pending_decision::asked(state, pending.model) else {
         return Vec::new();
     };
     let correct =
@@ -84,7 +85,7 @@ pub fn selected(world: World<'_>, ui: &UiState) -> Option<Item> {
     let open = items.iter().find(|item| {
         is_open(world, ui, item) && !matches!(item, Item::Ask(id) if ui.secrets_passed.contains(id))
     });
-    if open.is_some() || decide::is_undecided(world, ui) {
+    if open.is_some() || pending_decision::is_undecided(world, ui) {
         return open.cloned();
     }
     items
@@ -106,7 +107,7 @@ fn is_open(world: World<'_>, ui: &UiState, item: &Item) -> bool {
         // The proposed answer is selected first.
         Item::Offer(id, value) => {
             model::input(state, id)
-                .and_then(|input| decide::proposed(state, input))
+                .and_then(|input| pending_decision::proposed(state, input))
                 .as_ref()
                 == Some(value)
         }

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use super::{
     act::Request,
-    decide::Agreed,
     dialog::{Dialog, DialogKind},
     keymap::Context,
     model::{self, Item},
+    pending_decision::Agreed,
     rows::TableUi,
     secret::Entering,
     touch::Touched,

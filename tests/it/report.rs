@@ -141,7 +141,7 @@ fn troubled() -> Sim<Troubled> {
     sim.settle(12);
     say(
         &mut sim,
-        Command::Settle {
+        Command::ResolveDoubt {
             attempt: AttemptId(2),
             happened: true,
             reason: "seen on its console".to_owned(),

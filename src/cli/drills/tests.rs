@@ -103,7 +103,7 @@ impl Drill {
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(order) | Effect::TakeUp(order) => self.orders.push(order),
+                Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
                 Effect::Look(look) => self.looks.push(look),
             }
         }

@@ -6,7 +6,7 @@ use crate::{
     Context, Event, SEE_TO_IT,
     outdated::Cause,
     state::{Life, RowStatus, StepStatus, UndoStatus},
-    view::not_ready,
+    step_status::not_ready,
 };
 use runbook::model::{Confirm, Order, Step};
 
@@ -200,7 +200,7 @@ impl Draft<'_> {
             self.check_all_gates();
         }
         self.redo_outdated(Cause::NewTargets)?;
-        self.take_in_if_chosen(model)?;
+        self.include_if_chosen(model)?;
         let context = Context::here(&self.state);
         if let Some(end) = &model.ends
             && self.state.life == Life::Walking

@@ -5,7 +5,7 @@ use crate::{Answer, Event, outdated::Cause};
 use runbook::model::{Danger, HostName, InputKind, Step};
 
 impl Draft<'_> {
-    pub(super) fn leave_out(&mut self, host: &HostName, reason: &str) -> Decided {
+    pub(super) fn exclude_host(&mut self, host: &HostName, reason: &str) -> Decided {
         self.state.keeps_in(host).map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.emit(Event::HostLeftOut {
@@ -20,7 +20,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    pub(super) fn take_in(&mut self, host: &HostName, reason: &str) -> Decided {
+    pub(super) fn include_host(&mut self, host: &HostName, reason: &str) -> Decided {
         self.state.keeps_out(host).map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.redo_outdated(Cause::Included(host, reason))?;
@@ -31,7 +31,7 @@ impl Draft<'_> {
     }
 
     /// Includes hosts that are back, if the answer to a question asks for that.
-    pub(super) fn take_in_if_chosen(&mut self, model: &Step) -> Decided {
+    pub(super) fn include_if_chosen(&mut self, model: &Step) -> Decided {
         let takes_in = model.inputs.iter().any(|input| {
             let answer = self.state.answers.get(&input.id);
             matches!((&input.kind, answer), (InputKind::Choice(choices), Some(Answer::Text(text)))
@@ -43,10 +43,10 @@ impl Draft<'_> {
         let back = self.state.left_out.iter().filter(|one| one.answers_again());
         let back: Vec<HostName> = back.map(|one| one.host.clone()).collect();
         back.iter()
-            .try_for_each(|host| self.take_in(host, "it answers again"))
+            .try_for_each(|host| self.include_host(host, "it answers again"))
     }
 
-    pub(super) fn seen_to(&mut self, host: &HostName, how: &str) -> Decided {
+    pub(super) fn mark_repaired(&mut self, host: &HostName, how: &str) -> Decided {
         match self.state.is_left_out(host) {
             None => return Err(Refusal::NoSuch(format!("excluded host {host}"))),
             Some(one) if one.seen_to.is_some() => {

@@ -8,7 +8,7 @@ use super::Draft;
 use crate::{
     Context, KEEPER, Known, LEFT_OUT, Look, OWN_STOPS, Purpose,
     gate::LOOK_TIMEOUT_MS,
-    later::needed_programs,
+    later_actions::needed_programs,
     state::{Life, RowStatus},
 };
 use runbook::{

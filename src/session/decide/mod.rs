@@ -95,7 +95,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
             Command::Note { .. }
             | Command::Leave { .. }
             | Command::Resume { .. }
-            | Command::SeenTo { .. } => {}
+            | Command::MarkRepaired { .. } => {}
             // Still useful after the end: an excluded host may be back.
             Command::Looked {
                 purpose: Purpose::Back { .. },
@@ -204,20 +204,20 @@ impl<'a> Draft<'a> {
                 require_reason(text)?;
                 self.emit(Event::Noted { text: text.clone() })
             }
-            Command::Settle {
+            Command::ResolveDoubt {
                 attempt,
                 happened,
                 reason,
-            } => self.settle(*attempt, *happened, reason),
+            } => self.resolve_doubt(*attempt, *happened, reason),
             Command::LookAgain { attempt } => self.check_if_it_happened(*attempt),
             Command::UndoByHand { entry, reason } => self.undo_by_hand(*entry, reason),
             Command::Abandon { reason } => self.abandon(reason),
-            Command::Hold => self.emit_unless(self.state.held, Event::Held),
-            Command::Release => self.emit_unless(!self.state.held, Event::Released),
+            Command::Pause => self.emit_unless(self.state.held, Event::Held),
+            Command::Continue => self.emit_unless(!self.state.held, Event::Released),
             Command::Leave { why } => self.emit(Event::Left { why: why.clone() }),
-            Command::LeaveOut { host, reason } => self.leave_out(host, reason),
-            Command::TakeIn { host, reason } => self.take_in(host, reason),
-            Command::SeenTo { host, how } => self.seen_to(host, how),
+            Command::ExcludeHost { host, reason } => self.exclude_host(host, reason),
+            Command::IncludeHost { host, reason } => self.include_host(host, reason),
+            Command::MarkRepaired { host, how } => self.mark_repaired(host, how),
             Command::TakeInventory {
                 operator,
                 name,

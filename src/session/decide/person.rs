@@ -10,7 +10,7 @@ use crate::{
     outdated::Cause,
     questions::is_lost,
     state::{Life, RowStatus, StepStatus, UndoStatus},
-    view::{blocks, no_way_back, not_ready, out_of_turn, row_gates},
+    step_status::{blocks, no_way_back, not_ready, out_of_turn, row_gates},
 };
 use runbook::model::{
     Confirm, HostName, Input, InputId, InputKind, ItemId, LOCAL, Step, StepId, Target,
@@ -530,7 +530,12 @@ impl Draft<'_> {
         })
     }
 
-    pub(super) fn settle(&mut self, attempt: AttemptId, happened: bool, reason: &str) -> Decided {
+    pub(super) fn resolve_doubt(
+        &mut self,
+        attempt: AttemptId,
+        happened: bool,
+        reason: &str,
+    ) -> Decided {
         let doubtful = self
             .state
             .attempts

@@ -193,7 +193,7 @@ impl Draft<'_> {
             known,
             timeout_ms,
         };
-        self.effect(Effect::TakeUp(order));
+        self.effect(Effect::Reattach(order));
     }
 
     /// Finds out whether an action has happened. If its host may have a saved result, that is asked first, before

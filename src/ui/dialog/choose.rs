@@ -4,12 +4,12 @@ use super::{Content, Form, Height, Reason, ask_reason};
 use crate::{
     act::World,
     compose::{Joined, non_empty, only_if, prefixed},
-    correct, decide,
+    correct,
     doc::Doc,
     evidence_files::{self, SavedFile},
     keymap::Context,
     model::{self, Item},
-    on_step, pick, rows, secret, text,
+    on_step, pending_decision, pick, rows, secret, text,
     theme::Role,
     ui_state::UiState,
     view::Scene,
@@ -93,11 +93,11 @@ impl Choices {
                 ),
                 (
                     "it has happened, and I say how I know".to_owned(),
-                    Effect::AskReason(Reason::Settle(attempt, true)),
+                    Effect::AskReason(Reason::ResolveDoubt(attempt, true)),
                 ),
                 (
                     "it has not happened, and I say how I know".to_owned(),
-                    Effect::AskReason(Reason::Settle(attempt, false)),
+                    Effect::AskReason(Reason::ResolveDoubt(attempt, false)),
                 ),
             ],
             Self::Retry(step) => hosts_to_retry(state, step),
@@ -105,7 +105,7 @@ impl Choices {
                 let Some(input) = model::input(state, id) else {
                     return Vec::new();
                 };
-                decide::offers(state, input)
+                pending_decision::offers(state, input)
                     .into_iter()
                     .map(|offer| {
                         let effect = match self {
@@ -114,7 +114,7 @@ impl Choices {
                             }
                             _ => Effect::Send(Command::Answer {
                                 input: id.clone(),
-                                given: decide::chosen(input, offer.value),
+                                given: pending_decision::chosen(input, offer.value),
                             }),
                         };
                         (offer.shown + &prefixed(": ", offer.means), effect)

@@ -24,17 +24,17 @@ pub enum Reason {
     /// Why a failed check counts as passed.
     Override(StepId, HostName, usize),
     /// How the engineer knows whether an action has happened.
-    Settle(AttemptId, bool),
+    ResolveDoubt(AttemptId, bool),
     /// How a change was undone, or why it stays.
     UndoByHand(UndoId),
     /// Why a host is excluded.
-    LeaveOut(HostName),
+    ExcludeHost(HostName),
     /// Why a service is ended with SIGKILL.
     Kill(StepId, HostName),
     /// Why a host is included again.
-    TakeIn(HostName),
+    IncludeHost(HostName),
     /// How an excluded host was repaired.
-    SeenTo(HostName),
+    MarkRepaired(HostName),
 }
 
 impl Reason {
@@ -51,16 +51,16 @@ impl Reason {
                 gate,
                 reason,
             },
-            Self::Settle(attempt, happened) => Command::Settle {
+            Self::ResolveDoubt(attempt, happened) => Command::ResolveDoubt {
                 attempt,
                 happened,
                 reason,
             },
             Self::UndoByHand(entry) => Command::UndoByHand { entry, reason },
-            Self::LeaveOut(host) => Command::LeaveOut { host, reason },
+            Self::ExcludeHost(host) => Command::ExcludeHost { host, reason },
             Self::Kill(step, host) => Command::Kill { step, host, reason },
-            Self::TakeIn(host) => Command::TakeIn { host, reason },
-            Self::SeenTo(host) => Command::SeenTo { host, how: reason },
+            Self::IncludeHost(host) => Command::IncludeHost { host, reason },
+            Self::MarkRepaired(host) => Command::MarkRepaired { host, how: reason },
         }
     }
 }
@@ -88,11 +88,11 @@ fn title_and_question(about: &Reason) -> (&'static str, &'static str) {
             "Override a check",
             "Why should it count as passed? The record and the report will mark it as overridden.",
         ),
-        Reason::Settle(_, true) => (
+        Reason::ResolveDoubt(_, true) => (
             "It has happened",
             "How do you know that the action has happened?",
         ),
-        Reason::Settle(_, false) => (
+        Reason::ResolveDoubt(_, false) => (
             "It has not happened",
             "How do you know that the action has not happened?",
         ),
@@ -100,7 +100,7 @@ fn title_and_question(about: &Reason) -> (&'static str, &'static str) {
             "Undone by hand",
             "How did you undo it, or why should it stay? Firstlight then takes it off the list and does not undo it.",
         ),
-        Reason::LeaveOut(_) => (
+        Reason::ExcludeHost(_) => (
             "Exclude this host",
             "Why is it dead? Make sure that it is really down. If it is only unreachable from here, its service still takes part. The last page says what to do when it returns.",
         ),
@@ -108,11 +108,11 @@ fn title_and_question(about: &Reason) -> (&'static str, &'static str) {
             "End it with SIGKILL",
             "Why? It ignores its stop command. SIGKILL ends it at once: a file that it is writing may be incomplete. Firstlight checks the process again right before.",
         ),
-        Reason::TakeIn(_) => (
+        Reason::IncludeHost(_) => (
             "Include this host again",
             "How do you know that it is healthy again?",
         ),
-        Reason::SeenTo(_) => (
+        Reason::MarkRepaired(_) => (
             "This host is repaired",
             "What was done there? This removes the host from the to-do list.",
         ),
@@ -156,7 +156,7 @@ impl Content for TypeReason {
                     }
                 }
             }
-            Reason::Settle(attempt, _) => {
+            Reason::ResolveDoubt(attempt, _) => {
                 if let Some(known) = state.attempts.get(attempt) {
                     let action = format!("{}: {}", known.host, plan::describe(&known.kind));
                     doc.labelled("action ", Role::Warn, &action);
@@ -175,10 +175,10 @@ impl Content for TypeReason {
                 doc.labelled("step   ", Role::Strong, model::title(state, step));
             }
             Reason::ByHand(_, Some(host))
-            | Reason::LeaveOut(host)
-            | Reason::TakeIn(host)
+            | Reason::ExcludeHost(host)
+            | Reason::IncludeHost(host)
             | Reason::Kill(_, host) => doc.labelled("host   ", Role::Strong, host.as_str()),
-            Reason::SeenTo(host) => {
+            Reason::MarkRepaired(host) => {
                 doc.labelled("host   ", Role::Strong, host.as_str());
                 for end in state.open_ends().iter().filter(|end| &end.host == host) {
                     for todo in &end.todo {

@@ -133,7 +133,7 @@ impl Fixture {
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(order) | Effect::TakeUp(order) => self.orders.push(order),
+                Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
                 Effect::Look(look) => self.looks.push(look),
             }
         }
@@ -267,7 +267,7 @@ impl Fixture {
         let at = self.clock;
         self.ui.drawn(facts, at);
         let mut ui = std::mem::take(&mut self.ui);
-        let asks = crate::decide::ask_for_phrase(self.world(), &mut ui);
+        let asks = crate::pending_decision::ask_for_phrase(self.world(), &mut ui);
         self.ui = ui;
         if asks { self.frame() } else { buffer }
     }

@@ -145,11 +145,11 @@ fn the_host_that_the_page_names_is_excluded() {
     // There is no selection, and only s3 does not answer.
     let mut fixture = blocked();
     let meant = |fixture: &Fixture| hosts::meant(fixture.world(), &fixture.ui);
-    assert_eq!(meant(&fixture), Some(Reason::LeaveOut("s3".into())));
+    assert_eq!(meant(&fixture), Some(Reason::ExcludeHost("s3".into())));
     fixture.key(KeyCode::Tab);
     assert_eq!(
         meant(&fixture),
-        Some(Reason::LeaveOut("s3".into())),
+        Some(Reason::ExcludeHost("s3".into())),
         "{}",
         fixture.screen()
     );

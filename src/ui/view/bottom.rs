@@ -7,12 +7,11 @@ use super::Scene;
 use crate::{
     available_keys::is_useful,
     canvas::{Canvas, GAP, right_of},
-    decide,
     dialog::{Dialog, DialogKind, Form},
     hosts,
     keymap::{self, Binding, Context, Intent},
     model::Item,
-    on_step,
+    on_step, pending_decision,
     theme::Role,
     touch::Touched,
 };
@@ -118,14 +117,14 @@ impl Keys<'_> {
         let Self { scene, context, .. } = *self;
         let Scene { world, ui, .. } = scene;
         let label = match binding.intent {
-            Intent::LeaveOut if let Some(label) = hosts::label(world, ui) => {
+            Intent::ExcludeHost if let Some(label) = hosts::label(world, ui) => {
                 return format!("{} {label}", binding.key_name());
             }
             Intent::Acknowledge if context == Context::Plan => "accept",
             Intent::Act if matches!(self.selected, Some(Item::Ask(_))) => "answer",
             Intent::Run | Intent::Act if context == Context::Plan => "start",
             Intent::Act if let Some(pending) = scene.decision() => {
-                match decide::first_asked(world.state, pending.model) {
+                match pending_decision::first_asked(world.state, pending.model) {
                     Some(_) => "choose",
                     None if pending.runs() => "run",
                     None => "continue",

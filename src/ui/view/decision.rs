@@ -4,9 +4,10 @@ use super::{Scene, offers::offers, page};
 use crate::{
     compose::only_if,
     correct,
-    decide::{self, PendingDecision},
     doc::Doc,
     model::{self, Item},
+    pending_decision,
+    pending_decision::PendingDecision,
     pick,
     theme::Role,
 };
@@ -184,7 +185,7 @@ fn body(
     }
     doc.gap();
     page::checklist(state, doc, step, model);
-    if let Some((input, offered)) = decide::asked(state, model) {
+    if let Some((input, offered)) = pending_decision::asked(state, model) {
         doc.text(Role::Dim, &input.title);
         offers(state, doc, input, &offered, entries);
         if let Some(earlier) = correct::rests_on(state, decision) {
@@ -198,7 +199,7 @@ fn body(
             );
         }
     }
-    let then = decide::covered_by(state, &model.id);
+    let then = pending_decision::covered_by(state, &model.id);
     if !then.is_empty() && model.danger > Danger::Reads {
         doc.labelled("then  ", Role::Dim, &then.join(" \u{b7} "));
     }

@@ -1,16 +1,18 @@
 //! The answers to a question, each with its number and meaning. A long list shows only the entries around the selected
 //! one, so that the rest of the page stays visible.
 
+use unicode_width::UnicodeWidthStr as _;
+
 use crate::{
     compose::only_if,
-    decide::{self, Offer},
     doc::{Doc, centred},
+    pending_decision,
+    pending_decision::Offer,
     pick,
     theme::Role,
 };
 use runbook::model::{Input, InputKind};
 use session::{Context, State};
-use unicode_width::UnicodeWidthStr as _;
 
 /// Most lines of details for the selected entry.
 const DETAILS_MAX: usize = 3;
@@ -20,7 +22,13 @@ const VALUE_WIDEST: usize = 24;
 /// The answers as text of this width, with at most this many entries.
 pub fn offers_text(state: &State, input: &Input, width: u16, most: usize) -> String {
     Doc::record(width, |doc| {
-        offers(state, doc, input, &decide::offers(state, input), most);
+        offers(
+            state,
+            doc,
+            input,
+            &pending_decision::offers(state, input),
+            most,
+        );
     })
 }
 

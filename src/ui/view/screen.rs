@@ -8,10 +8,11 @@ use super::{
 use crate::{
     act::World,
     canvas::{Canvas, below, beside_marks, last_columns, right_of, split_bottom, split_top},
-    decide::{self, PendingDecision},
     dialog,
     doc::{Doc, scroll_to},
     model::Item,
+    pending_decision,
+    pending_decision::PendingDecision,
     select,
     theme::{Role, Theme},
     touch::Touched,
@@ -71,7 +72,7 @@ impl<'a> Scene<'a> {
     }
 
     pub fn decision(self) -> Option<PendingDecision<'a>> {
-        decide::pending_decision(self.world, self.ui)
+        pending_decision::pending_decision(self.world, self.ui)
     }
 
     pub fn selected(self) -> Option<Item> {
@@ -82,7 +83,7 @@ impl<'a> Scene<'a> {
         match self.state().life {
             Life::Opening => Page::Plan,
             Life::Ended { .. } if self.ui.viewing.is_none() => Page::Over,
-            _ if decide::shows_progress(self.world, self.ui) => Page::Progress,
+            _ if pending_decision::shows_progress(self.world, self.ui) => Page::Progress,
             _ => self.decision().map_or(Page::Step, Page::Decision),
         }
     }

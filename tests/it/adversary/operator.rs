@@ -139,7 +139,7 @@ impl Walk<'_> {
             return false;
         };
         if self.sim.state.held {
-            return self.does(&Command::Release);
+            return self.does(&Command::Continue);
         }
         if let Some(at) = self
             .sim
@@ -256,7 +256,7 @@ impl Walk<'_> {
 
     fn settle(&mut self, attempt: AttemptId, truly: bool) -> bool {
         let acted = self.sim.world.acted.contains(&attempt);
-        let said = self.does(&Command::Settle {
+        let said = self.does(&Command::ResolveDoubt {
             attempt,
             happened: acted == truly,
             reason: WHY.to_owned(),
@@ -400,7 +400,7 @@ impl Walk<'_> {
         let machine = &mut cluster.machines[at];
         (machine.log, machine.flags, machine.held, machine.blocked) =
             (None, Flags::Own, None, None);
-        self.does(&Command::SeenTo {
+        self.does(&Command::MarkRepaired {
             host,
             how: WHY.to_owned(),
         });
@@ -432,7 +432,7 @@ impl Walk<'_> {
             16 if self.sim.state.life == Life::Walking && self.rng.bool() => {
                 self.does(&Command::Abandon { reason: reason() });
             }
-            17 => drop(self.does(&Command::Hold)),
+            17 => drop(self.does(&Command::Pause)),
             18 => {
                 let truly = self.rng.bool();
                 self.undo_by_hand(truly);
@@ -456,9 +456,9 @@ impl Walk<'_> {
                 let out = self.sim.state.is_left_out(&host).is_some();
                 let reason = reason();
                 self.does(&if out {
-                    Command::TakeIn { host, reason }
+                    Command::IncludeHost { host, reason }
                 } else {
-                    Command::LeaveOut { host, reason }
+                    Command::ExcludeHost { host, reason }
                 });
             }
             24 => self.sees_to_who_is_back(),

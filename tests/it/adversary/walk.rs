@@ -270,7 +270,7 @@ impl<'a> Walk<'a> {
                     self.told(&looked);
                 }
             }
-            Effect::TakeUp(order) => {
+            Effect::Reattach(order) => {
                 let outcome = self.sim.world.reattach(&order);
                 self.note(|_| format!("{} is taken up: {outcome:?}", order.attempt));
                 self.told(&Command::Finished {

@@ -301,7 +301,7 @@ fn an_abandon_with_a_dead_host_brings_the_others_back() {
     assert_ne!(ran.code, Some(0), "{}", ran.tail());
     say(
         &rig,
-        &Command::LeaveOut {
+        &Command::ExcludeHost {
             host: DEAD.into(),
             reason: "its disk died".to_owned(),
         },

@@ -242,7 +242,7 @@ fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
         })
         .is_err()
     );
-    sim.say(&Command::Settle {
+    sim.say(&Command::ResolveDoubt {
         attempt,
         happened: true,
         reason: "the file is there".to_owned(),
@@ -829,7 +829,7 @@ fn what_drifted_under_a_doubt_is_run_again_once_the_doubt_is_settled() {
         else {
             panic!()
         };
-        sim.say(&Command::Settle {
+        sim.say(&Command::ResolveDoubt {
             attempt,
             happened,
             reason: "the file tells".to_owned(),
@@ -866,9 +866,9 @@ fn what_drifted_is_not_run_again_where_nothing_relies_on_it_any_more() {
 #[test]
 fn nothing_starts_while_held() {
     let mut sim = sim(Scripted::default());
-    sim.say(&Command::Hold).unwrap();
+    sim.say(&Command::Pause).unwrap();
     assert!(matches!(sim.run(), Err(Refusal::NotYet(_))));
-    sim.say(&Command::Release).unwrap();
+    sim.say(&Command::Continue).unwrap();
     sim.run().unwrap();
 }
 

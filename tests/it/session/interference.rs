@@ -267,7 +267,7 @@ fn a_host_that_takes_part_again_is_not_begun_by_a_claim() {
     sim.begin();
     comes_to(&mut sim, "move-aside");
     let (host, reason) = (HostName::from("s3"), "it is dead".to_owned());
-    sim.say(&Command::LeaveOut {
+    sim.say(&Command::ExcludeHost {
         host: host.clone(),
         reason: reason.clone(),
     })
@@ -278,7 +278,7 @@ fn a_host_that_takes_part_again_is_not_begun_by_a_claim() {
         reason: "done".to_owned(),
     })
     .unwrap();
-    sim.say(&Command::TakeIn {
+    sim.say(&Command::IncludeHost {
         host: host.clone(),
         reason,
     })

@@ -101,7 +101,7 @@ phases:
 const WHY: &str = "its disk died";
 
 fn out(host: &str) -> Command {
-    Command::LeaveOut {
+    Command::ExcludeHost {
         host: host.into(),
         reason: WHY.to_owned(),
     }
@@ -159,7 +159,7 @@ fn everything_goes_on_without_a_host_that_is_left_out_and_says_so() {
         RowStatus::Stopped { .. }
     ));
     assert_eq!(
-        sim.say(&Command::LeaveOut {
+        sim.say(&Command::ExcludeHost {
             host: "s3".into(),
             reason: " ".to_owned()
         }),
@@ -194,7 +194,7 @@ fn everything_goes_on_without_a_host_that_is_left_out_and_says_so() {
         ["move /var/lib/aurora/scheduler/db aside"]
     );
     // It is said to be done after the end, and once.
-    let seen_to = Command::SeenTo {
+    let seen_to = Command::MarkRepaired {
         host: "s3".into(),
         how: "moved, and started".to_owned(),
     };
@@ -293,7 +293,7 @@ fn an_abandon_does_not_wait_for_a_dead_host_and_keeps_what_is_changed_there() {
         matches!(ends.as_slice(), [only] if only.contains("undo this change")),
         "{ends:?}"
     );
-    sim.say(&Command::SeenTo {
+    sim.say(&Command::MarkRepaired {
         host: "s3".into(),
         how: "released by hand".to_owned(),
     })
@@ -387,7 +387,7 @@ fn another_leader_is_found_where_the_one_that_was_found_died() {
 
 #[test]
 fn a_host_is_taken_in_again_while_nothing_rests_on_what_it_missed() {
-    let again = || Command::TakeIn {
+    let again = || Command::IncludeHost {
         host: "s3".into(),
         reason: "it answers again".to_owned(),
     };
@@ -469,7 +469,7 @@ fn a_host_that_comes_back_by_itself_is_seen_and_holds_up_what_changes_something(
     seen(&mut stopped);
     stopped.run().unwrap();
     // Or it is as it has to be, and may run.
-    let seen_to = Command::SeenTo {
+    let seen_to = Command::MarkRepaired {
         host: "s3".into(),
         how: "log moved aside, started".to_owned(),
     };

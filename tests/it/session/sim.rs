@@ -187,7 +187,7 @@ impl<W: World> Sim<W> {
                     outcome,
                 }
             }
-            Effect::TakeUp(order) => {
+            Effect::Reattach(order) => {
                 let outcome = self.world.reattach(&order);
                 Command::Finished {
                     attempt: order.attempt,

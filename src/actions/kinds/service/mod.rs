@@ -6,7 +6,7 @@
 //! restarts can be taken over by a later process, because the host keeps their commands. Blocking a start, in
 //! `hold`, also writes files and cannot be taken over.
 
-pub(crate) mod hold;
+pub(crate) mod block_start;
 mod managers;
 pub(crate) mod signs;
 mod stopping;
@@ -317,8 +317,12 @@ impl Action for Service {
         let wanted_running = match self {
             Service::Running(_) => true,
             Service::Stopped(_) => false,
-            Service::Held { beside, .. } => return hold::look_held(context, name, beside).await,
-            Service::Free { beside, .. } => return hold::look_free(context, name, beside).await,
+            Service::Held { beside, .. } => {
+                return block_start::look_held(context, name, beside).await;
+            }
+            Service::Free { beside, .. } => {
+                return block_start::look_free(context, name, beside).await;
+            }
             _ => return not_a_check(),
         };
         let (state, ran) = status(context, context.world.service(name)?).await?;
@@ -372,11 +376,11 @@ impl Action for Service {
                 by,
                 ..
             } => {
-                hold::hold(
+                block_start::hold(
                     context,
                     name,
                     beside,
-                    &hold::Reason {
+                    &block_start::Reason {
                         because,
                         stays: *stays,
                     },
@@ -385,7 +389,7 @@ impl Action for Service {
                 .await
             }
             Service::Release { beside, by, .. } => {
-                hold::release(context, name, beside, by.as_ref()).await
+                block_start::release(context, name, beside, by.as_ref()).await
             }
             _ => not_an_action(),
         }
@@ -479,7 +483,7 @@ async fn check_needs(
         .map(|program| Need::Program(program))
         .collect();
     if let Some((beside, by)) = mark {
-        hold::not_by_others(context, beside, by).await?;
+        block_start::not_by_others(context, beside, by).await?;
         let directory = above(beside.as_str());
         let Some(found) = context.stat(directory).await? else {
             return failed(format!("{directory} does not exist"));

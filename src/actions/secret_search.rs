@@ -6,7 +6,7 @@
 
 use std::borrow::Cow;
 
-use super::written::{Part, passed_over, written};
+use super::secret_notations::{Part, passed_over, written};
 
 /// Replacement for a secret.
 pub(super) const HIDDEN: &str = "***";

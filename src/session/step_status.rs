@@ -1,10 +1,9 @@
 //! Describes the progress of a step, and why it is blocked. All pages show these texts unchanged.
 
 use super::{
-    Closing, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus,
+    Closing, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus, cluster_health,
     gate::gate_view,
     questions::is_lost,
-    serves,
     state::{Life, Row},
 };
 use runbook::model::{Danger, HostName, Input, Step, StepId, Target};
@@ -53,7 +52,7 @@ pub fn step_condition(state: &State, step: &StepState, now: Stamp) -> StepCondit
 /// False for a step that only reports the state of the cluster, and has found a problem.
 fn reports_no_problem(state: &State, step: &StepState) -> bool {
     let tells = state.step_model(&step.id).filter(|(phase, _)| phase.serves);
-    tells.is_none_or(|(_, model)| serves::step_result(model, step) == Serves::Yes)
+    tells.is_none_or(|(_, model)| cluster_health::step_result(model, step) == Serves::Yes)
 }
 
 fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
