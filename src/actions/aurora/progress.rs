@@ -11,7 +11,7 @@ use logs::replog::{FileEntry, Source, SourceError};
 /// Time between two messages.
 const EVERY: Duration = Duration::from_secs(5);
 
-/// Reads a replica's directory on the host of the context, in a thread of its own.
+/// Reads a replica's directory on the step's host, in a separate thread.
 pub(super) async fn read_replica<T: Send + 'static>(
     context: &Context<'_>,
     path: &str,

@@ -64,7 +64,7 @@ impl FoundScheduler {
     }
 }
 
-/// A scheduler that ended while it was read. Nobody vouches for its process any more, so only its name and its place are
+/// A scheduler that ended while it was read. Its process cannot be checked any more, so only its name and its place are
 /// used.
 pub(super) struct EndedScheduler {
     pub name: String,

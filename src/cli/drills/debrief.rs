@@ -95,8 +95,7 @@ pub struct Against {
     pub recommended: String,
 }
 
-/// Something that a person did against a check or the evidence: the name, which is empty if nobody knows it, and the rest
-/// of the sentence.
+/// A decision against a check or the evidence: the person's name (empty if unknown), and the rest of the sentence.
 pub type Overridden = (String, String);
 
 impl Loss {

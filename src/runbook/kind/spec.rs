@@ -167,7 +167,7 @@ impl<S: Spec + Clone + PartialEq + Serialize + Debug + Send + Sync> Erased for S
     }
 }
 
-/// What an action does to a service or a file, or what a check expects of one. From these, the session knows which
+/// The effect of an action on a service or a file, or the state that a check expects. From these, the session knows which
 /// services it has stopped and which files it has kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role<'a> {

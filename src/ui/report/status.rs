@@ -91,7 +91,7 @@ pub struct Summary {
     /// The outcome's warning about updates and drains that can still kill tasks.
     #[serde(skip)]
     pub watch: Option<String>,
-    /// What the step that cannot be undone has done, once the session is ending or over.
+    /// The result of the step that has no undo. It is set once the session is ending or over.
     #[serde(skip)]
     pub permanent: Option<String>,
     /// The last diagnosis, in the words that the engineer read; empty if there is none.
