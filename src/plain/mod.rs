@@ -215,6 +215,9 @@ impl Dialogue {
         if next.as_ref().map(Question::key) == self.asked.as_ref().map(|(known, _)| known.key()) {
             return;
         }
+        // The answer can arrive as soon as the question is printed, so the echo and the time are set before.
+        (self.terminal.echo)(!next.as_ref().is_some_and(Question::is_secret));
+        let mut since = Instant::now();
         if let Some(question) = &next
             && let Some(text) = self.news(question)
         {
@@ -226,13 +229,13 @@ impl Dialogue {
                 self.says(&question_text(state, step, question::WIDTH));
                 self.paged = Some(step.clone());
             }
+            since = Instant::now();
             self.says(&text);
             if self.heard.elapsed() >= LONG {
                 (self.terminal.ring)();
             }
         }
-        (self.terminal.echo)(!next.as_ref().is_some_and(Question::is_secret));
-        self.asked = next.map(|question| (question, Instant::now()));
+        self.asked = next.map(|question| (question, since));
     }
 
     /// Returns the text of a question, or only the news about a step that is still blocked. Process numbers and times

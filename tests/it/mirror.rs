@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::session::sim::opened;
 
-const RUNBOOK: &str = r#"
+pub const RUNBOOK: &str = r#"
 format: 1
 id: small
 title: Small
@@ -90,7 +90,7 @@ impl Mirror for Fake {
 }
 
 /// Says what it was asked to do.
-struct World(mpsc::UnboundedSender<StepId>);
+pub struct World(pub mpsc::UnboundedSender<StepId>);
 
 #[async_trait]
 impl Perform for World {

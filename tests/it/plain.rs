@@ -7,10 +7,20 @@ use std::{
     time::{Duration, Instant},
 };
 
+use firstlight::{
+    actions::Secrets,
+    engine::{Engine, system_clock},
+    journal::{Head, Journal, MemoryDisk},
+    plain,
+    session::{Life, State},
+};
 use rustix::process::Signal;
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::{
+    mirror::{RUNBOOK, World},
     screen::{PROGRAM, Terminal, program},
+    session::sim::opened,
     wizard::{Home, begin, is_whole, stands_at},
 };
 
@@ -81,6 +91,38 @@ pub fn answered_seeing(
     };
     reader.join().unwrap();
     (code, text())
+}
+
+/// A script can answer before the program has returned from printing the question.
+#[tokio::test]
+async fn an_immediate_answer_is_accepted() {
+    static KEYBOARD: Mutex<Option<UnboundedSender<(String, Instant)>>> = Mutex::new(None);
+    fn say(text: &str) {
+        assert!(!text.contains("came before the question"));
+        // Dropping the keyboard ends the input, and the dialogue with it.
+        if text.ends_with("[yes]")
+            && let Some(keyboard) = KEYBOARD.lock().unwrap().take()
+        {
+            keyboard.send((String::new(), Instant::now())).unwrap();
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
+    let (keyboard, lines) = unbounded_channel();
+    *KEYBOARD.lock().unwrap() = Some(keyboard);
+    let state = State::open(opened(RUNBOOK), system_clock()).unwrap();
+    let journal = Journal::on(Box::new(MemoryDisk::default()), Head::EMPTY);
+    let (started, _steps) = unbounded_channel();
+    let (engine, handle) = Engine::new(state, journal, Arc::new(World(started)), system_clock);
+    tokio::spawn(engine.run());
+    let terminal = plain::Terminal {
+        say,
+        echo: |_| (),
+        ring: || (),
+        on_activity: None,
+    };
+    let snapshots = handle.snapshots.clone();
+    plain::run(handle, lines, Secrets::default(), terminal).await;
+    assert_eq!(snapshots.borrow().state.life, Life::Walking);
 }
 
 #[test]
