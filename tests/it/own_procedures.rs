@@ -443,3 +443,26 @@ phases:
     let (code, said) = shop.firstlight(&settle);
     assert_eq!(code, Some(0), "{said}");
 }
+
+#[test]
+fn doctor_runs_every_final_check_of_a_step() {
+    let shop = Shop::new();
+    let runbook = "format: 1\nid: own\ntitle: Own\nsummary: s\nneeds: { groups: { all: { vars: [dir] } }, services: [search] }\nphases:\n  \
+        - id: end\n    title: End\n    always: true\n    serves: true\n    steps:\n      \
+        - { id: up, title: Up, why: w, expect: e, by_hand: b, on: all, danger: reads, confirm: none, gates: [\
+        { service: { running: search } }, { files: { exists: { path: '{{ host.dir }}/index' } } }] }\n";
+    let own = shop.at(".config/firstlight/runbooks");
+    fs::create_dir_all(&own).unwrap();
+    fs::write(own.join("own.yaml"), runbook.replace("[search]", "[]")).unwrap();
+    let (code, said) = shop.firstlight(&["doctor", "./shop.yaml"]);
+    assert!(
+        code == Some(16) && said.contains("firstlight lint own"),
+        "{said}"
+    );
+    fs::write(own.join("own.yaml"), runbook).unwrap();
+    let (code, said) = shop.firstlight(&["doctor", "./shop.yaml"]);
+    assert!(code == Some(22) && said.contains("index"), "{said}");
+    fs::write(shop.at("data/index"), "").unwrap();
+    let (code, said) = shop.firstlight(&["doctor", "./shop.yaml"]);
+    assert_eq!(code, Some(0), "{said}");
+}

@@ -54,13 +54,16 @@ pub(super) async fn unrepaired(
 
 /// Returns the runbooks for the groups of this inventory. Adds a row for each, with the values that it misses.
 fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> Vec<Runbook> {
-    let mut found = Vec::new();
+    let (mut found, mut unreadable) = (Vec::new(), Vec::new());
     for name in own_runbooks::names() {
-        if let Ok(source) = locate::runbook(&name)
-            && let Ok(runbook) = load_runbook(&source.name, &source.bytes)
-            && !runbook.needs.groups.is_empty()
-            && runbook_checks::fits(&runbook, inventory)
-        {
+        let source = locate::runbook(&name).ok();
+        let Some(runbook) =
+            source.and_then(|source| load_runbook(&source.name, &source.bytes).ok())
+        else {
+            unreadable.push(name);
+            continue;
+        };
+        if !runbook.needs.groups.is_empty() && runbook_checks::fits(&runbook, inventory) {
             rows.push(match check_against(file, &runbook, inventory) {
                 Ok(()) => {
                     found.push(runbook);
@@ -75,6 +78,10 @@ fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> 
     if found.is_empty() {
         let seen = "no runbook is for its groups; to list all, run `firstlight runbooks`";
         rows.push(Checked::Inventory.unknown(seen));
+        for name in unreadable {
+            let row = Checked::Inventory.unknown(format!("the runbook `{name}` cannot be read"));
+            rows.push(row.mending(format!("find its mistakes with `firstlight lint {name}`")));
+        }
     }
     found
 }

@@ -117,7 +117,7 @@ fn checks_of(
         .collect()
 }
 
-/// Returns one check of each step that runbooks run on a host of this group before their first change, and at their
+/// Returns the checks of the steps that runbooks run on a host of this group before their first change, and at their
 /// end. Leaves out checks that need results of other steps.
 pub(super) fn first_and_last(
     on: &CheckedHost,
@@ -148,8 +148,8 @@ pub(super) fn first_and_last(
             for gate in step.gates.iter().filter(|gate| gate.when.is_none()) {
                 let mut kind = gate.kind.clone();
                 if template::render_kind(&mut kind, &names).is_ok() {
+                    let mend = mend.clone();
                     found.push(Check { row, kind, mend });
-                    break;
                 }
             }
         }
