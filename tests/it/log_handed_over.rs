@@ -202,10 +202,13 @@ fn a_log_that_says_nothing_of_aurora_is_no_good_news() {
             )
         })
         .collect();
-    assert_eq!(
-        scan(&[&laid(dir.path(), "cut.log", votes + &cut)]).0,
-        Some(13)
-    );
+    let cut = laid(dir.path(), "cut.log", votes + &cut);
+    assert_eq!(scan(&[&cut]).0, Some(13));
+    // The lines have no year, so it comes from the file's time.
+    let written = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_795_400_000);
+    fs::File::open(&cut).unwrap().set_modified(written).unwrap();
+    let (_, value) = scan(&[&cut, "--until", "2026-11-22T15:40:00Z"]);
+    assert_eq!(value["hosts"]["cut"]["unread"], 4, "{value}");
     let mut tar = vec![0; 1024];
     tar[257..262].copy_from_slice(b"ustar");
     let (code, value) = scan(&[&laid(

@@ -108,6 +108,7 @@ impl Scanner {
                 before = None;
                 continue;
             }
+            let before_ms = self.time_ms;
             let (levelled, is_known) = match head(line) {
                 // Two programs that collect logs, or a script, wrote it twice.
                 Head::Levelled(_) if line == newest => continue,
@@ -137,7 +138,9 @@ impl Scanner {
             if levelled {
                 // No continuation followed: the line was complete, or cut off.
                 if let Some(whole) = before {
-                    self.widest_lines.add(whole, self.at_line.saturating_sub(1));
+                    let at = self.at_line.saturating_sub(1);
+                    let at = self.is_in_period(before_ms).then_some(at);
+                    self.widest_lines.add(whole, at);
                 }
                 self.widest_lines
                     .note_width(if is_known { line.len() } else { 0 });
@@ -152,13 +155,17 @@ impl Scanner {
 
     /// Returns whether the current time is outside of the requested period.
     fn is_outside_period(&self) -> bool {
+        !self.is_in_period(self.time_ms)
+    }
+
+    fn is_in_period(&self, time_ms: Option<i64>) -> bool {
         let early = self
             .from_ms
-            .is_some_and(|from| self.time_ms.is_none_or(|ms| ms < from));
+            .is_some_and(|from| time_ms.is_none_or(|ms| ms < from));
         let late = self
             .to_ms
-            .is_some_and(|to| self.time_ms.is_some_and(|ms| ms > to));
-        early || late
+            .is_some_and(|to| time_ms.is_some_and(|ms| ms > to));
+        !early && !late
     }
 
     /// Reads the time of a line with a level.
@@ -305,7 +312,8 @@ impl Scanner {
             if knows {
                 self.widest_lines.note_width(text.len());
             } else {
-                self.widest_lines.add_cell(text.as_bytes(), entry.number);
+                let at = self.is_in_period(self.time_ms).then_some(entry.number);
+                self.widest_lines.add_cell(text.as_bytes(), at);
             }
             is_known |= knows;
         }
@@ -506,10 +514,14 @@ impl Scanner {
 
     /// Counts a line that looks like a scheduler's, but cannot be read.
     pub(super) fn count_unread(&mut self, line: &[u8]) {
-        if self.is_outside_period() {
-            return;
+        if !self.is_outside_period() {
+            self.add_unread(line, 1);
         }
-        self.scan.unread += 1;
+    }
+
+    /// Adds `count` unread lines, of which this one is the first.
+    pub(super) fn add_unread(&mut self, line: &[u8], count: u64) {
+        self.scan.unread += count;
         if self.scan.unread_first.is_none() {
             self.scan.unread_first = Some(self.sample(self.time_ms, line));
         }

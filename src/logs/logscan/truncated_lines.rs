@@ -20,23 +20,25 @@ pub(super) struct WidestLines {
     marked: u64,
     /// The letters at the end of lines of this width, with one bit for each.
     ends: u32,
+    /// The number of lines of this width between `--since` and `--until`, and the first of them.
+    in_period: u64,
     first: Option<(u64, Vec<u8>)>,
 }
 
 impl WidestLines {
-    /// Checks a complete line that no pattern matches.
-    pub fn add(&mut self, line: &[u8], at: u64) {
+    /// Checks a complete line that no pattern matches. `at` is its number, or `None` outside the period.
+    pub fn add(&mut self, line: &[u8], at: Option<u64>) {
         self.add_with_signs(line, at, &CUT_SIGNS);
     }
 
     /// Checks a line from a table that no pattern matches. The same text may be in many rows.
-    pub fn add_cell(&mut self, line: &[u8], at: u64) {
+    pub fn add_cell(&mut self, line: &[u8], at: Option<u64>) {
         if self.first.as_ref().is_none_or(|(_, first)| first != line) {
             self.add_with_signs(line, at, &CELL_SIGNS);
         }
     }
 
-    fn add_with_signs(&mut self, line: &[u8], at: u64, signs: &[&[u8]]) {
+    fn add_with_signs(&mut self, line: &[u8], at: Option<u64>, signs: &[&[u8]]) {
         self.note_width(line.len());
         if line.len() == self.width {
             self.count += 1;
@@ -44,7 +46,10 @@ impl WidestLines {
                 self.ends |= 1 << (end - b'a');
             }
             self.marked += u64::from(signs.iter().any(|sign| line.ends_with(sign)));
-            self.first.get_or_insert_with(|| (at, line.to_vec()));
+            if let Some(at) = at {
+                self.in_period += 1;
+                self.first.get_or_insert_with(|| (at, line.to_vec()));
+            }
         }
     }
 
@@ -70,9 +75,8 @@ impl Scanner {
             && widest_lines.count * CUT_SHARE >= self.at_line;
         if by_ends || widest_lines.marked >= MARKED_MIN {
             let now = std::mem::replace(&mut self.at_line, at);
-            self.count_unread(&line);
+            self.add_unread(&line, widest_lines.in_period);
             self.at_line = now;
-            self.scan.unread += widest_lines.count - 1;
         }
     }
 }
