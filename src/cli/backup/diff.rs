@@ -174,10 +174,16 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
         );
     }
     for (lead, side) in [("    + ", &tasks.added), ("    - ", &tasks.removed)] {
-        // Ids are listed only if there are few.
-        if side.count <= rows as u64 {
-            side.ids.iter().for_each(|id| page.words(lead, id));
+        let shown = side.ids.len().min(rows);
+        for id in side.ids.iter().take(shown) {
+            page.words(lead, id);
         }
+        rest(
+            page,
+            side.ids.len(),
+            shown,
+            side.count - side.ids.len() as u64,
+        );
     }
 }
 

@@ -5,13 +5,17 @@ use ::text::words;
 
 /// Says how many of `count` rows were not shown. `unlisted` more are not even in the report.
 pub(super) fn rest(page: &mut Page, count: usize, shown: usize, unlisted: u64) {
-    let more = count.saturating_sub(shown) as u64 + unlisted;
-    if more > 0 {
-        page.line(&format!(
-            "  … {} more; --all shows them",
-            words::grouped(more)
-        ));
-    }
+    let hidden = count.saturating_sub(shown) as u64;
+    let hint = match (hidden, unlisted) {
+        (0, 0) => return,
+        (0, _) => "",
+        (_, 0) => "; --all shows them",
+        _ => "; --all shows some of them",
+    };
+    page.line(&format!(
+        "  … {} more{hint}",
+        words::grouped(hidden + unlisted)
+    ));
 }
 
 /// Begins a section of a page.
