@@ -28,7 +28,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     for (number, (phase, steps, progress)) in (1..).zip(phases(state)) {
         let all = steps.len();
         let count = match progress {
-            Progress::Open(closed) => format!("{closed}/{all}"),
+            Progress::Open(closed) => format!("{closed}/{all} done"),
             Progress::NotNeeded => "not needed".to_owned(),
             Progress::CutOff(done) => format!("{done}/{all}, ended"),
             Progress::Done => format!("{all}/{all} done"),
