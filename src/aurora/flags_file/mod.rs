@@ -29,7 +29,7 @@ mod start_script;
 mod tokens;
 mod unit;
 
-use similar::TextDiff;
+use diffy::{DiffOptions, PatchFormatter};
 use thiserror::Error;
 
 use self::tokens::{Quote, Region, WrittenFlag, scheduler_arguments, split_name, texts, words};
@@ -375,10 +375,13 @@ fn runs_without_flags(command: &[&str]) -> String {
 
 /// Returns a unified diff. Empty if the texts are equal.
 pub fn diff(before: &str, after: &str) -> String {
-    TextDiff::from_lines(before, after)
-        .unified_diff()
-        .context_radius(DIFF_CONTEXT)
-        .to_string()
+    let patch = DiffOptions::new()
+        .set_context_len(DIFF_CONTEXT)
+        .create_patch(before, after);
+    let formatter = PatchFormatter::new().suppress_blank_empty(false);
+    let text = formatter.fmt_patch(&patch).to_string();
+    // The first two lines name the files.
+    text.split_inclusive('\n').skip(2).collect()
 }
 
 /// Returns whether a script's first line names `/bin/sh`.
