@@ -579,7 +579,7 @@ fn is_earlier(found: &SessionMark, own: &SessionMark) -> bool {
     found.session == own.session && generation(&found.claim) < generation(&own.claim)
 }
 
-/// Explains why a session stops after it found this lock instead of its own.
+/// Explains that a session stops because another lock has replaced its lock.
 pub(super) fn stopped_by(found: &SessionMark, own: &SessionMark) -> String {
     if found.session == own.session {
         format!(

@@ -40,7 +40,7 @@ pub async fn run(running: &Running) -> anyhow::Result<Option<Exit>> {
         Ok(end) => end,
         Err(why) => {
             running.leave(&why).await;
-            remote.quit(&why);
+            remote.quit();
             end.await
         }
     };

@@ -77,7 +77,7 @@ impl State {
         ))
     }
 
-    /// Warns of excluded hosts that have not come back, before a step destroys data. Nobody but the engineer knows
+    /// Warns of excluded hosts that have not come back, before a step destroys data. Only the engineer knows
     /// whether one of them has the only good copy. After a change that cannot be undone, the warning comes too late.
     pub fn says_who_is_away(&self, model: &Step) -> Option<String> {
         let away = self

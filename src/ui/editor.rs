@@ -105,3 +105,16 @@ impl Editor {
         self.before.truncate(kept.len());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::Editor;
+
+    #[test]
+    fn a_word_is_erased_after_a_wide_space() {
+        let mut editor = Editor::default();
+        editor.paste("one\u{3000}two ");
+        editor.erase_word();
+        assert_eq!(editor.text(), "one\u{3000}");
+    }
+}

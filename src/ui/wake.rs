@@ -98,7 +98,7 @@ impl Remote {
     }
 
     /// Ends the wizard. The session can be resumed. The caller records the reason.
-    pub fn quit(&self, _why: &str) {
+    pub fn quit(&self) {
         self.raise(&self.flags.quit);
     }
 

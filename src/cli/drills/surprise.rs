@@ -125,7 +125,7 @@ struct RawSurprises {
     /// Version of this format: 1.
     #[serde(rename = "format")]
     _format: u64,
-    /// `aurora`, `etcd`, or the directory of your own practice system, as seen from this file. The default is `aurora`.
+    /// `aurora`, `etcd`, or the directory of your practice system, relative to this file. The default is `aurora`.
     #[serde(default)]
     system: Option<String>,
     /// The events.

@@ -507,7 +507,7 @@ impl Master {
         if state.kept_open.is_none() {
             state.kept_open = std::os::unix::net::UnixStream::connect(&link.socket).ok();
         }
-        // It never logs in by itself: that would be one more login for each host.
+        // This command only uses the open connection, so that each host needs one login.
         let socket = link.socket.display();
         let ssh = format!(
             "ssh -F /dev/null {BATCH} -oControlMaster=no -oProxyCommand=false -S '{socket}'"

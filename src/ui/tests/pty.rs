@@ -106,7 +106,7 @@ fn child() {
         })),
         "quit" => drop(std::thread::spawn(move || {
             std::thread::sleep(Duration::from_millis(400));
-            outside.quit("terminated");
+            outside.quit();
         })),
         _ => {}
     }

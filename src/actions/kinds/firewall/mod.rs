@@ -1,7 +1,7 @@
 //! `firewall`: blocks outside traffic to a port, opens it again, and checks the rules.
 //!
-//! The rules are in their own table, or in their own chain with one jump to it, named after the session. So
-//! other rules are not touched, and a block is removed as a whole. The rules come before those that accept
+//! The rules are in their own table, or in their own chain with one jump to it, named after the session. This
+//! keeps other rules unchanged, and one command removes the block. The rules come before those that accept
 //! established connections, so that existing connections are cut too. They only reject: the host's other rules
 //! still apply to allowed addresses. Rejected clients get a reset, so that they fail immediately instead of
 //! waiting for a timeout.
