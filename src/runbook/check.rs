@@ -148,7 +148,7 @@ pub fn merge(shape: Shape, later: Problems) -> Problems {
 fn touched(path: &DocPath) -> Vec<DocPath> {
     let mut all = vec![path.clone()];
     if let Some((Seg::Key(last), above)) = path.0.split_last()
-        && last == "type"
+        && &**last == "type"
     {
         // The type of an input decides which keys it can have.
         all.push(DocPath(above.to_vec()));
@@ -156,7 +156,7 @@ fn touched(path: &DocPath) -> Vec<DocPath> {
     let actions = path
         .0
         .iter()
-        .position(|seg| matches!(seg, Seg::Key(key) if key == "do"));
+        .position(|seg| matches!(seg, Seg::Key(key) if &**key == "do"));
     if let Some(step) = actions.and_then(|at| path.0.get(..at)) {
         // The actions of a step decide how dangerous it is and how it is undone.
         let step = DocPath(step.to_vec());
@@ -171,12 +171,12 @@ fn names_are_unsure(repaired: &[DocPath]) -> bool {
         "id", "register", "on", "type", "needs", "inputs", "phases", "steps", "do", "gates",
     ];
     repaired.iter().any(|path| match path.0.as_slice() {
-        [Seg::Key(first), ..] if first == "needs" => true,
+        [Seg::Key(first), ..] if &**first == "needs" => true,
         [.., Seg::Key(above), Seg::Index(_)] => {
-            matches!(above.as_str(), "inputs" | "phases" | "steps")
+            matches!(&**above, "inputs" | "phases" | "steps")
         }
         [.., Seg::Key(last)] => {
-            DEFINING.contains(&last.as_str()) || did_you_mean(last, DEFINING).is_some()
+            DEFINING.contains(&&**last) || did_you_mean(last, DEFINING).is_some()
         }
         _ => true,
     })

@@ -71,7 +71,7 @@ impl<'a> Checker<'a> {
         path.0
             .iter()
             .try_fold(&self.values, |value, seg| match seg {
-                Seg::Key(key) => value.get(key),
+                Seg::Key(key) => value.get(&**key),
                 Seg::Index(at) => value.get(at),
             })
     }

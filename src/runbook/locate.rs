@@ -69,7 +69,7 @@ impl Node {
             })?,
             Content::Map(entries) => entries.iter().find_map(|entry| {
                 let rest = entry.value.find_scalar(wanted)?;
-                Some((Seg::Key(entry.key.clone()), rest))
+                Some((Seg::Key(entry.key.as_str().into()), rest))
             })?,
         };
         Some([vec![first], rest].concat())
@@ -79,7 +79,7 @@ impl Node {
         match (&self.content, seg) {
             (Content::Map(entries), Seg::Key(key)) => entries
                 .iter()
-                .find(|entry| &entry.key == key)
+                .find(|entry| entry.key == **key)
                 .map(|entry| &entry.value),
             (Content::List(items), Seg::Index(index)) => items.get(*index),
             _ => None,
@@ -142,7 +142,7 @@ impl Builder<'_> {
             .iter()
             .filter_map(|open| match &open.node.content {
                 Content::List(items) => Some(Seg::Index(items.len())),
-                _ => open.key.clone().map(|(key, _)| Seg::Key(key)),
+                _ => open.key.clone().map(|(key, _)| Seg::Key(key.into())),
             });
         let problem = Problem::new(
             self.file,

@@ -3,7 +3,10 @@
 //! All readers of runbooks and inventories report problems in this form: file, place, path in the document, message
 //! and suggestion. A check collects as many problems as it can and reports them together.
 
-use std::fmt::{self, Display, Formatter};
+use std::{
+    fmt::{self, Display, Formatter},
+    sync::Arc,
+};
 
 /// The smallest similarity (Jaro-Winkler, 0 to 1) at which a known word is suggested. With less, a suggestion would
 /// mislead more often than help.
@@ -20,7 +23,7 @@ pub struct Place {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Seg {
     /// A key of a map.
-    Key(String),
+    Key(Arc<str>),
     /// An index of a list, from 0.
     Index(usize),
 }
@@ -38,17 +41,20 @@ impl DocPath {
     /// This path, then a key.
     #[must_use]
     pub fn key(&self, key: &str) -> Self {
-        let mut path = self.clone();
-        path.0.push(Seg::Key(key.to_owned()));
-        path
+        self.then(Seg::Key(key.into()))
     }
 
     /// This path, then an index.
     #[must_use]
     pub fn index(&self, index: usize) -> Self {
-        let mut path = self.clone();
-        path.0.push(Seg::Index(index));
-        path
+        self.then(Seg::Index(index))
+    }
+
+    fn then(&self, last: Seg) -> Self {
+        let mut parts = Vec::with_capacity(self.0.len() + 1);
+        parts.extend_from_slice(&self.0);
+        parts.push(last);
+        Self(parts)
     }
 
     /// Returns each item of the list at `key`, with its path.

@@ -86,7 +86,7 @@ impl<'a> Walker<'a> {
     fn resolve(&self, schema: &'a Value) -> &'a Value {
         let reference = schema.get("$ref").and_then(Value::as_str);
         reference
-            .and_then(|to| self.root.pointer(to.strip_prefix('#')?))
+            .and_then(|to| self.root.get("$defs")?.get(to.strip_prefix("#/$defs/")?))
             .unwrap_or(schema)
     }
 
@@ -308,13 +308,13 @@ impl<'a> Walker<'a> {
 
     /// Checks one of several fixed words. `others` are the other forms that are possible here.
     fn word(&mut self, words: &[&str], mut others: Vec<&str>, spot: Spot<'a, '_>) {
-        let listed = one_of(words.to_vec());
         match &spot.node.content {
             Content::Scalar { text, .. } if words.contains(&text.as_str()) => {
                 *spot.value = text.as_str().into();
             }
             Content::Scalar { text, .. } => {
                 others.dedup();
+                let listed = one_of(words.to_vec());
                 let wanted = [vec![listed.as_str()], others].concat().join(" or ");
                 self.refuse(
                     spot,
@@ -322,7 +322,7 @@ impl<'a> Walker<'a> {
                     did_you_mean(text, words.to_vec()),
                 );
             }
-            _ => self.expected(spot, &listed),
+            _ => self.expected(spot, &one_of(words.to_vec())),
         }
     }
 
