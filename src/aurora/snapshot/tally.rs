@@ -60,11 +60,14 @@ struct Bits<R> {
 impl<R: Read> Read for Bits<R> {
     fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
         let count = self.from.read(into)?;
-        self.seen = into
-            .get(..count)
-            .unwrap_or_default()
+        // A build for size does not vectorize a loop over single bytes.
+        let (words, rest) = into.get(..count).unwrap_or_default().as_chunks();
+        let word = words
             .iter()
-            .fold(self.seen, |seen, byte| seen | byte);
+            .fold(0, |seen, word| seen | u128::from_ne_bytes(*word));
+        for byte in word.to_ne_bytes().iter().chain(rest) {
+            self.seen |= byte;
+        }
         Ok(count)
     }
 }

@@ -12,7 +12,7 @@ use std::{
 };
 
 use aho_corasick::{AhoCorasick, MatchKind};
-use memchr::memmem;
+use memchr::memmem::Finder;
 use schemars::JsonSchema;
 
 use serde::Serialize;
@@ -60,7 +60,7 @@ pub struct Pattern {
     /// The pattern as it was written.
     pub text: String,
     /// Literal parts, and what is allowed before each.
-    parts: Vec<(Gap, Vec<u8>)>,
+    parts: Vec<(Gap, Finder<'static>)>,
     /// The text that may follow the last part.
     tail: Gap,
 }
@@ -127,7 +127,7 @@ impl Pattern {
                 return Err("{ without } or status}".to_owned());
             } else {
                 let (literal, after) = rest.split_at(rest.find('{').unwrap_or(rest.len()));
-                parts.push((gap, literal.into()));
+                parts.push((gap, Finder::new(literal).into_owned()));
                 (Gap::Nothing, after)
             };
         }
@@ -156,8 +156,8 @@ impl Pattern {
                 (status, rest) = (Some(found), rest.get(found.len()..)?);
             }
             rest = match gap {
-                Gap::Nothing | Gap::Status => rest.strip_prefix(literal.as_slice())?,
-                Gap::Anything => rest.get(memmem::find(rest, literal)? + literal.len()..)?,
+                Gap::Nothing | Gap::Status => rest.strip_prefix(literal.needle())?,
+                Gap::Anything => rest.get(literal.find(rest)? + literal.needle().len()..)?,
             };
         }
         match self.tail {
@@ -172,7 +172,7 @@ impl Pattern {
         self.parts
             .first()
             .filter(|(gap, _)| *gap == Gap::Nothing)
-            .map(|(_, literal)| literal.as_slice())
+            .map(|(_, literal)| literal.needle())
     }
 }
 
@@ -401,7 +401,7 @@ impl Index {
         for &(at, pattern) in patterns {
             let Some(start) = pattern.start() else {
                 index.floating.push(at);
-                literals.extend(pattern.parts.first().map(|(_, literal)| literal.as_slice()));
+                literals.extend(pattern.parts.first().map(|(_, literal)| literal.needle()));
                 continue;
             };
             match start.first_chunk() {
