@@ -127,7 +127,9 @@ fn session(place: &Path, number: usize) -> Result<String> {
     }
     let shipped = RUNBOOKS.first().ok_or("no runbook ships")?;
     let id = format!("2026-03-01-bench-{number:03}");
-    let inventory = load_inventory("bench", &std::fs::read(&path)?)?;
+    let mut inventory = load_inventory("bench", &std::fs::read(&path)?)?;
+    // Otherwise `resume` would start the cluster first.
+    inventory.practice = false;
     sessions(place).create(&opened(&id, shipped.yaml, inventory), system_clock())?;
     Ok(id)
 }
