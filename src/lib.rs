@@ -56,9 +56,10 @@
 //! |---|---|
 //! | row | one host of a step, with its state |
 //! | attempt | one run of an action on one host. It has a number, and is on disk before it begins |
-//! | look | a check that changes nothing. It *holds* (passes), *fails* or is *unknown* |
-//! | gate | a look that must pass before a row is done |
-//! | guard | a look right before an action. If it does not pass, the action does not run |
+//! | check | a question about the cluster that changes nothing. It *holds* (passes), *fails* or is *unknown* |
+//! | gate | a check that must pass before a row is done |
+//! | guard | a check right before an action. If it does not pass, the action does not run |
+//! | recheck | running the gates of earlier steps again, to find results that are outdated |
 //! | precondition | the part of a guard that the host checks itself, in the command that makes the change |
 //! | register | the name of a step's results. Later steps use them as `outputs.NAME` |
 //! | in doubt | an attempt whose result nobody saw |

@@ -3,14 +3,14 @@
 use async_trait::async_trait;
 
 use super::{
-    context::{ActionError, ActionResult, Context, LookResult, failed},
+    context::{ActionError, ActionResult, CheckResult, Context, failed},
     left_behind::Standing,
 };
 use hosts::Precondition;
 use session::{Prediction, Report};
 
 /// Refuses to run a change as a check.
-pub(crate) fn not_a_check() -> LookResult {
+pub(crate) fn not_a_check() -> CheckResult {
     Err("this kind changes something and cannot be used as a check".to_owned())
 }
 
@@ -23,7 +23,7 @@ pub(crate) fn not_an_action() -> ActionResult {
 #[async_trait]
 pub(crate) trait Action: Sync {
     /// Checks once.
-    async fn look(&self, _: &Context<'_>) -> LookResult {
+    async fn check(&self, _: &Context<'_>) -> CheckResult {
         not_a_check()
     }
 
@@ -55,8 +55,8 @@ pub(crate) trait Action: Sync {
 /// Implements a kind that only checks.
 #[async_trait]
 pub(crate) trait Probe: Sync {
-    /// See [`Action::look`].
-    async fn look(&self, context: &Context<'_>) -> LookResult;
+    /// See [`Action::check`].
+    async fn check(&self, context: &Context<'_>) -> CheckResult;
 
     /// See [`Action::preconditions`].
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
@@ -71,8 +71,8 @@ pub(crate) trait Probe: Sync {
 
 #[async_trait]
 impl<P: Probe> Action for P {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
-        Probe::look(self, context).await
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        Probe::check(self, context).await
     }
 
     async fn act(&self, _: &Context<'_>) -> ActionResult {

@@ -45,7 +45,7 @@ struct Open {
 }
 
 /// The place at which the future content of a path is now.
-enum Place {
+enum Origin {
     Nothing,
     /// The empty directory that remains after its contents were moved.
     Emptied(Stat),
@@ -129,7 +129,7 @@ impl Before {
         name: &HostName,
         path: &str,
         count: usize,
-    ) -> Result<(Place, usize), HostError> {
+    ) -> Result<(Origin, usize), HostError> {
         let (mut name, mut path, mut since) = (name.clone(), path.to_owned(), 0);
         for (at, (host, kind)) in self.actions.iter().enumerate().take(count).rev() {
             let Some(files) = kind.get::<Files>().filter(|_| *host == name) else {
@@ -143,22 +143,22 @@ impl Before {
                         (None, Some("")) => {
                             let was = Box::pin(self.stat(&name, from.as_str(), at)).await?;
                             let left = was.filter(|was| was.kind == FileKind::Directory);
-                            return Ok((left.map_or(Place::Nothing, Place::Emptied), at + 1));
+                            return Ok((left.map_or(Origin::Nothing, Origin::Emptied), at + 1));
                         }
-                        (None, Some(_)) => return Ok((Place::Nothing, at + 1)),
+                        (None, Some(_)) => return Ok((Origin::Nothing, at + 1)),
                         (None, None) => continue,
                     }
                 }
                 Files::MoveBack {
                     from, to, absent, ..
                 } => match (below(&path, to.as_str()), below(&path, from.as_str())) {
-                    (Some(_), _) if *absent => return Ok((Place::Nothing, at + 1)),
+                    (Some(_), _) if *absent => return Ok((Origin::Nothing, at + 1)),
                     (Some(rest), _) => format!("{}{rest}", bare(from.as_str())),
-                    (None, Some(_)) => return Ok((Place::Nothing, at + 1)),
+                    (None, Some(_)) => return Ok((Origin::Nothing, at + 1)),
                     (None, None) => continue,
                 },
                 Files::Remove { path: gone, .. } if below(&path, gone.as_str()).is_some() => {
-                    return Ok((Place::Nothing, at + 1));
+                    return Ok((Origin::Nothing, at + 1));
                 }
                 Files::Copy {
                     from,
@@ -184,7 +184,7 @@ impl Before {
             since = since.max(at + 1);
             path = from;
         }
-        Ok((Place::At(name, path), since))
+        Ok((Origin::At(name, path), since))
     }
 
     async fn stat(
@@ -195,9 +195,9 @@ impl Before {
     ) -> Result<Option<Stat>, HostError> {
         let (place, since) = self.place(name, path, count).await?;
         let found = match place {
-            Place::Nothing => None,
-            Place::Emptied(left) => Some(left),
-            Place::At(on, path) => self.real(&on)?.stat(&path).await?,
+            Origin::Nothing => None,
+            Origin::Emptied(left) => Some(left),
+            Origin::At(on, path) => self.real(&on)?.stat(&path).await?,
         };
         let is_there = found.is_some();
         let later = self
@@ -269,7 +269,7 @@ struct HostAhead {
 }
 
 impl HostAhead {
-    async fn place(&self, path: &str) -> Result<Place, HostError> {
+    async fn place(&self, path: &str) -> Result<Origin, HostError> {
         Ok(self
             .before
             .place(self.host.name(), path, self.before.actions.len())
@@ -280,7 +280,7 @@ impl HostAhead {
     /// Returns the host and path where the content of a file is now.
     async fn content(&self, path: &str) -> Result<(Arc<dyn Host>, String), HostError> {
         match self.place(path).await? {
-            Place::At(on, path) => Ok((self.before.real(&on)?, path)),
+            Origin::At(on, path) => Ok((self.before.real(&on)?, path)),
             _ => Err(HostError::NotFound(path.to_owned())),
         }
     }
@@ -399,7 +399,7 @@ impl Host for HostAhead {
         let mut found = Vec::new();
         for path in paths {
             found.extend(match self.place(path).await? {
-                Place::At(on, path) => self.before.real(&on)?.read_files(&[&path], limit).await?,
+                Origin::At(on, path) => self.before.real(&on)?.read_files(&[&path], limit).await?,
                 _ => vec![None],
             });
         }
@@ -414,18 +414,18 @@ impl Host for HostAhead {
 
     async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>, HostError> {
         let entries = match self.place(path).await? {
-            Place::At(on, path) => self.before.real(&on)?.list(&path, limit).await?,
-            Place::Emptied(_) => Vec::new(),
-            Place::Nothing => return Err(HostError::NotFound(path.to_owned())),
+            Origin::At(on, path) => self.before.real(&on)?.list(&path, limit).await?,
+            Origin::Emptied(_) => Vec::new(),
+            Origin::Nothing => return Err(HostError::NotFound(path.to_owned())),
         };
         self.with_earlier(path, entries, false).await
     }
 
     async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>, HostError> {
         let entries = match self.place(path).await? {
-            Place::At(on, path) => self.before.real(&on)?.tree(&path, limit, digested).await?,
-            Place::Emptied(_) => Vec::new(),
-            Place::Nothing => return Err(HostError::NotFound(path.to_owned())),
+            Origin::At(on, path) => self.before.real(&on)?.tree(&path, limit, digested).await?,
+            Origin::Emptied(_) => Vec::new(),
+            Origin::Nothing => return Err(HostError::NotFound(path.to_owned())),
         };
         self.with_earlier(path, entries, true).await
     }
@@ -456,7 +456,9 @@ impl Host for HostAhead {
 
     async fn is_mount_point(&self, path: &str) -> Result<bool, HostError> {
         match self.place(path).await? {
-            Place::At(on, path) if on == *self.host.name() => self.host.is_mount_point(&path).await,
+            Origin::At(on, path) if on == *self.host.name() => {
+                self.host.is_mount_point(&path).await
+            }
             _ => Ok(false),
         }
     }
@@ -493,7 +495,7 @@ impl Host for HostAhead {
 
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>, HostError> {
         match self.place(path).await? {
-            Place::At(on, path) if on == *self.host.name() => self.host.lock_holder(&path).await,
+            Origin::At(on, path) if on == *self.host.name() => self.host.lock_holder(&path).await,
             _ => Ok(None),
         }
     }

@@ -18,7 +18,7 @@ use runbook::{
     model::{GroupName, HostName, Register},
     text::Text,
 };
-use session::{Finding, Known, LEFT_OUT, Outcome, Prediction, Report};
+use session::{EarlierOutputs, Finding, LEFT_OUT, Outcome, Prediction, Report};
 
 /// Path in a message if an internal error prevented access to the file.
 const DEFECT: &str = "an evidence file";
@@ -28,7 +28,7 @@ pub(super) struct Context<'a> {
     pub world: &'a World,
     pub name: &'a HostName,
     pub host: Arc<dyn Host>,
-    pub known: &'a Known,
+    pub known: &'a EarlierOutputs,
     pub sink: Sink,
     pub stop: Stop,
     pub deadline: Instant,
@@ -67,7 +67,7 @@ impl<'a> Context<'a> {
         world: &'a World,
         name: &'a HostName,
         host: Arc<dyn Host>,
-        known: &'a Known,
+        known: &'a EarlierOutputs,
         within: Duration,
     ) -> Self {
         Self {
@@ -342,7 +342,7 @@ impl ActionError {
 pub(super) type ActionResult = Result<Report, ActionError>;
 pub(super) type PredictResult = Result<Prediction, ActionError>;
 /// The result of a check. The error is the reason why nothing could be seen.
-pub(super) type LookResult = Result<Report, String>;
+pub(super) type CheckResult = Result<Report, String>;
 
 /// Returns [`ActionError::Refused`].
 pub(super) fn refused<T>(why: impl Into<String>) -> Result<T, ActionError> {

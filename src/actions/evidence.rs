@@ -260,7 +260,7 @@ pub enum Tag {
     /// An attempt of an action, which saves a file once.
     Attempt(String),
     /// A check, which may be repeated.
-    Look(String),
+    Check(String),
 }
 
 impl Tag {
@@ -268,7 +268,9 @@ impl Tag {
     fn file_name(&self, name: &str, sha256: &str) -> String {
         let whole = match self {
             Self::Attempt(attempt) => format!("{attempt}-{name}"),
-            Self::Look(look) => format!("{look}-{}-{name}", sha256.get(..DIGITS).unwrap_or(sha256)),
+            Self::Check(check) => {
+                format!("{check}-{}-{name}", sha256.get(..DIGITS).unwrap_or(sha256))
+            }
         };
         let whole = whole.replace(
             |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c),
@@ -331,9 +333,9 @@ mod tests {
     fn a_look_that_finds_something_else_leaves_what_it_found_before() {
         let dir = tempfile::tempdir().unwrap();
         let evidence = Evidence::in_session(dir.path());
-        let look = Tag::Look("compare-local-g0".to_owned());
-        let first = evidence.keep(&look, "ids.json", b"1").unwrap();
-        let second = evidence.keep(&look, "ids.json", b"2").unwrap();
+        let check = Tag::Check("compare-local-g0".to_owned());
+        let first = evidence.keep(&check, "ids.json", b"1").unwrap();
+        let second = evidence.keep(&check, "ids.json", b"2").unwrap();
         assert_ne!(first.file, second.file);
         assert_eq!(evidence.read(&first.to_value()).unwrap(), b"1");
     }
@@ -366,7 +368,7 @@ mod tests {
     fn names_are_plain_whatever_they_are_made_of() {
         let dir = tempfile::tempdir().unwrap();
         let evidence = Evidence::in_session(dir.path());
-        let tag = Tag::Look(format!("../{}\n", "h".repeat(400)));
+        let tag = Tag::Check(format!("../{}\n", "h".repeat(400)));
         let kept = evidence.keep(&tag, "a/b c.json", b"").unwrap();
         assert!(
             kept.file.ends_with("-a_b_c.json") && kept.file.len() < 200,

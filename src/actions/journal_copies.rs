@@ -28,7 +28,7 @@ use tokio::{
 use super::{
     prediction_copies::PredictionCopies,
     session_mark::{
-        FoundMark, JOURNAL, MarkPlaces, Marked, Place, SessionMark, no_answer, stopped_by,
+        FoundMark, JOURNAL, LockPlace, MarkPlaces, Marked, SessionMark, no_answer, stopped_by,
     },
 };
 
@@ -246,7 +246,7 @@ impl From<HostError> for Behind {
 
 /// Writes the copy of one host.
 struct Writer {
-    place: Place,
+    place: LockPlace,
     mark: SessionMark,
     journal: PathBuf,
     /// Length of the copy; `None` if it must be read first.

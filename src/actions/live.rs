@@ -8,7 +8,9 @@ use crate::{Evidence, Sink, Stopper, World};
 use engine::{Perform, journal::SessionDir};
 use hosts::Stop;
 use runbook::{kind::Kind, model::HostName};
-use session::{Known, Look, Order, Outcome, OutputStore, Prediction, Report};
+use session::{
+    ActionRequest, CheckRequest, EarlierOutputs, Outcome, OutputStore, Prediction, Report,
+};
 
 /// Executes a session's actions on the hosts of the inventory.
 pub struct Live {
@@ -31,7 +33,7 @@ impl Live {
 
     /// If the output file of the attempt cannot be opened, the action continues: only its output is lost, not the
     /// evidence.
-    fn sink(&self, order: &Order, output: OutputStore) -> Sink {
+    fn sink(&self, order: &ActionRequest, output: OutputStore) -> Sink {
         let path = self.dir.output(order.attempt);
         let file = OpenOptions::new()
             .create(true)
@@ -58,7 +60,7 @@ impl Live {
 
 #[async_trait]
 impl Perform for Live {
-    async fn attempt(&self, order: Order, output: OutputStore) -> Outcome {
+    async fn attempt(&self, order: ActionRequest, output: OutputStore) -> Outcome {
         crate::attempt(
             &self.world,
             &order,
@@ -68,7 +70,7 @@ impl Perform for Live {
         .await
     }
 
-    async fn reattach(&self, order: Order, output: OutputStore) -> Outcome {
+    async fn reattach(&self, order: ActionRequest, output: OutputStore) -> Outcome {
         crate::reattach(
             &self.world,
             &order,
@@ -78,8 +80,8 @@ impl Perform for Live {
         .await
     }
 
-    async fn look(&self, look: Look) -> Report {
-        crate::look(&self.world, &look).await
+    async fn check(&self, check: CheckRequest) -> Report {
+        crate::check(&self.world, &check).await
     }
 
     async fn foresee(
@@ -88,7 +90,7 @@ impl Perform for Live {
         kind: &Kind,
         before: &[(HostName, Kind)],
     ) -> Prediction {
-        crate::predict(&self.world, host, kind, &Known::new(), before).await
+        crate::predict(&self.world, host, kind, &EarlierOutputs::new(), before).await
     }
 
     fn stop(&self) {

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::{
     evidence::{EVIDENCE, Evidence},
     journal_copies::time_for,
-    session_mark::{FoundMark, MarkPlaces, Place, SessionMark},
+    session_mark::{FoundMark, LockPlace, MarkPlaces, SessionMark},
 };
 use hosts::{FileKind, HostError, above};
 
@@ -34,7 +34,7 @@ pub(super) struct PredictionCopies {
 
 impl PredictionCopies {
     /// Copies the newest files of a session, unless the host has them.
-    pub(super) async fn renew(&mut self, journal: &Path, place: &Place, mark: &SessionMark) {
+    pub(super) async fn renew(&mut self, journal: &Path, place: &LockPlace, mark: &SessionMark) {
         let evidence = journal.with_file_name(EVIDENCE);
         for newest in ENDS.iter().filter_map(|ends| newest(&evidence, ends)) {
             if !self.there.contains(&newest)
@@ -51,7 +51,7 @@ impl PredictionCopies {
 }
 
 async fn written(
-    place: &Place,
+    place: &LockPlace,
     mark: &SessionMark,
     name: &str,
     bytes: &[u8],
@@ -108,7 +108,7 @@ pub async fn bring_predictions(
 }
 
 async fn bring(
-    place: &Place,
+    place: &LockPlace,
     mark: &SessionMark,
     beside: &str,
     session: &Path,

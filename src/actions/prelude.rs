@@ -6,7 +6,7 @@ pub(crate) use serde_json::{Map, Value, json};
 pub(crate) use crate::{
     action::{Action, Probe, not_a_check, not_an_action},
     context::{
-        ActionError, ActionResult, Context, LookResult, PredictResult, failed, feasible, finding,
+        ActionError, ActionResult, CheckResult, Context, PredictResult, failed, feasible, finding,
         in_doubt, nothing_changed, partly_done, passes_if, refused,
     },
     declare::{add_member, fields, outputs},

@@ -11,7 +11,7 @@ use super::{
 use crate::{kinds::action_of, prelude::*};
 use hosts::{Host, Stop};
 use runbook::text::Slot;
-use session::{Known, Look, Order, Outcome, Purpose};
+use session::{ActionRequest, CheckRequest, EarlierOutputs, Outcome, Purpose};
 
 /// Longest time for one safety check, because it runs right before the action.
 const GUARD_MAX: Duration = Duration::from_secs(30);
@@ -25,7 +25,7 @@ const ENDING: Duration = Duration::from_secs(8);
 
 /// Runs an action once, after its safety checks. Takes at most the given time and the time to end its child
 /// processes.
-pub async fn attempt(world: &World, order: &Order, sink: &Sink, stop: &Stop) -> Outcome {
+pub async fn attempt(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
     finished(world, sink, guarded(world, order, sink, stop).await)
 }
 
@@ -33,7 +33,7 @@ pub async fn attempt(world: &World, order: &Order, sink: &Sink, stop: &Stop) -> 
 /// only finds the programs on the host and never starts one that changes something. So the outcome is the same
 /// as without the interruption. Safety checks are not repeated, because the action has already happened or
 /// never will. Only for kinds that support this.
-pub async fn reattach(world: &World, order: &Order, sink: &Sink, stop: &Stop) -> Outcome {
+pub async fn reattach(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
     let Some(host) = world
         .hosts
         .get(&order.host)
@@ -56,7 +56,7 @@ fn finished(world: &World, sink: &Sink, result: ActionResult) -> Outcome {
         .redact_outcome(result.map_or_else(Outcome::from, Outcome::Done))
 }
 
-async fn guarded(world: &World, order: &Order, sink: &Sink, stop: &Stop) -> ActionResult {
+async fn guarded(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop) -> ActionResult {
     check_secrets(&order.kind).map_err(ActionError::Failed)?;
     let host = world.host(&order.host).map_err(ActionError::Failed)?;
     let within = Duration::from_millis(order.timeout_ms).min(GUARD_MAX);
@@ -65,7 +65,7 @@ async fn guarded(world: &World, order: &Order, sink: &Sink, stop: &Stop) -> Acti
         let mut context = Context::new(world, &order.host, host.clone(), &order.known, within);
         context.stop = stop.clone();
         context.cancel_if_stopped(NOT_STARTED)?;
-        let report = look_within(&context, guard).await;
+        let report = check_within(&context, guard).await;
         match report.finding {
             Finding::Holds => {
                 preconditions.extend(action_of(guard).preconditions(&context, &report));
@@ -94,7 +94,7 @@ async fn guarded(world: &World, order: &Order, sink: &Sink, stop: &Stop) -> Acti
 
 async fn act_on(
     world: &World,
-    order: &Order,
+    order: &ActionRequest,
     host: Arc<dyn Host>,
     programs: Programs,
     sink: &Sink,
@@ -130,7 +130,7 @@ async fn act_on(
 /// Runs a check as an action. Its result is never unknown, because it changes nothing.
 async fn from_look(context: &Context<'_>, kind: &Kind) -> ActionResult {
     let report = tokio::select! {
-        report = look_within(context, kind) => report,
+        report = check_within(context, kind) => report,
         () = context.stop.stopped() => {
             return Err(ActionError::Cancelled("stopped; it only reads, so nothing was changed".to_owned()));
         }
@@ -146,26 +146,26 @@ async fn from_look(context: &Context<'_>, kind: &Kind) -> ActionResult {
 }
 
 /// Checks once. If the time is over, the result is unknown.
-pub async fn look(world: &World, look: &Look) -> Report {
-    let host = match world.host(&look.host) {
+pub async fn check(world: &World, request: &CheckRequest) -> Report {
+    let host = match world.host(&request.host) {
         Ok(host) => host,
         Err(why) => return Report::unknown(why),
     };
-    let within = Duration::from_millis(look.timeout_ms);
-    let mut context = Context::new(world, &look.host, host, &look.known, within);
+    let within = Duration::from_millis(request.timeout_ms);
+    let mut context = Context::new(world, &request.host, host, &request.known, within);
     // Only the checks of steps save evidence; the others just ask whether something is true.
     if let Purpose::Gate {
         step, host, gate, ..
-    } = &look.purpose
+    } = &request.purpose
     {
-        context.tag = Some(Tag::Look(format!("{step}-{host}-g{gate}")));
+        context.tag = Some(Tag::Check(format!("{step}-{host}-g{gate}")));
     }
     world
         .secrets
-        .redact_report(look_within(&context, &look.kind).await)
+        .redact_report(check_within(&context, &request.kind).await)
 }
 
-async fn look_within(context: &Context<'_>, kind: &Kind) -> Report {
+async fn check_within(context: &Context<'_>, kind: &Kind) -> Report {
     // Kinds that change something are never run as a check.
     if !kind.looks() {
         return not_a_check().unwrap_or_else(Report::unknown);
@@ -182,7 +182,7 @@ async fn look_within(context: &Context<'_>, kind: &Kind) -> Report {
         pending().await
     };
     let looked = tokio::select! {
-        looked = timeout_at(context.deadline, action_of(kind).look(context)) => looked,
+        looked = timeout_at(context.deadline, action_of(kind).check(context)) => looked,
         never = measure => never,
     };
     let late = phrase(". ", late, "");
@@ -196,7 +196,7 @@ pub async fn predict(
     world: &World,
     host: &HostName,
     kind: &Kind,
-    known: &Known,
+    known: &EarlierOutputs,
     before: &[(HostName, Kind)],
 ) -> Prediction {
     predict_within(world, host, kind, known, before, PREDICT_MAX).await
@@ -207,7 +207,7 @@ pub async fn predict_within(
     world: &World,
     host: &HostName,
     kind: &Kind,
-    known: &Known,
+    known: &EarlierOutputs,
     before: &[(HostName, Kind)],
     within: Duration,
 ) -> Prediction {
@@ -254,7 +254,7 @@ async fn predicted(context: &Context<'_>, kind: &Kind) -> Prediction {
             format!("it is unknown what {} would do", kind.name()),
         );
     }
-    let report = action.look(context).await.unwrap_or_else(Report::unknown);
+    let report = action.check(context).await.unwrap_or_else(Report::unknown);
     let would = format!("would check ({}); now: {}", kind.name(), report.seen);
     Prediction::new(report.finding, would).with(report.details)
 }

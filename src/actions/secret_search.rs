@@ -272,9 +272,9 @@ const NOTHING: Found = Found {
 };
 
 /// A position in a text, and the number of the pattern's character at the last skipped line break.
-type Place = (usize, Option<usize>);
+type Position = (usize, Option<usize>);
 
-fn add(places: &mut Vec<Place>, one: Place) {
+fn add(places: &mut Vec<Position>, one: Position) {
     if !places.iter().any(|(known, _)| *known == one.0) {
         places.push(one);
     }
@@ -288,7 +288,7 @@ impl Pattern {
     /// Compares the pattern without its first `skipped` characters at a position.
     fn at(&self, text: &[u8], start: usize, skipped: usize) -> Found {
         let mut found = NOTHING;
-        let mut places: Vec<Place> = vec![(start, None)];
+        let mut places: Vec<Position> = vec![(start, None)];
         for (number, unit) in self.units.iter().enumerate().skip(skipped) {
             let mut next = Vec::new();
             let may_break = self.may_break() && number - skipped >= BREAKS_AFTER;

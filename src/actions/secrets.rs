@@ -22,11 +22,11 @@ const MARK_END: char = '\u{27e7}';
 /// The secrets of a session, by the input that asked for them. Cheap to clone. They cannot be printed.
 #[derive(Clone, Default)]
 pub struct Secrets {
-    known: Arc<RwLock<Known>>,
+    known: Arc<RwLock<KnownSecrets>>,
 }
 
 #[derive(Default)]
-struct Known {
+struct KnownSecrets {
     by_input: BTreeMap<InputId, String>,
     /// Contains every secret that was ever entered, because a mistyped one is often almost right.
     spellings: Spellings,
@@ -53,7 +53,7 @@ impl Secrets {
         known.by_input.insert(input, secret);
     }
 
-    fn known(&self) -> RwLockReadGuard<'_, Known> {
+    fn known(&self) -> RwLockReadGuard<'_, KnownSecrets> {
         self.known.read().unwrap_or_else(PoisonError::into_inner)
     }
 

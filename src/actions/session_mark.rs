@@ -156,13 +156,13 @@ pub(super) enum Marked {
 
 /// The place of one host's lock.
 #[derive(Debug, Clone)]
-pub(super) struct Place {
+pub(super) struct LockPlace {
     pub name: HostName,
     pub host: Arc<dyn Host>,
     path: String,
 }
 
-impl Place {
+impl LockPlace {
     fn claim(&self, mark: &SessionMark) -> Claim {
         Claim {
             path: self.path.clone(),
@@ -198,7 +198,7 @@ impl Place {
                 Err(HostError::AlreadyThere(_)) => {}
                 Err(error) => return not_marked(&error),
             }
-            match self.look().await {
+            match self.find_lock().await {
                 Ok(Some(found)) if found.mark.claim == mark.claim => {
                     return Marked::Before(Box::new(found));
                 }
@@ -218,7 +218,7 @@ impl Place {
     }
 
     /// Returns the current lock, if there is one.
-    pub(super) async fn look(&self) -> Result<Option<FoundMark>, HostError> {
+    pub(super) async fn find_lock(&self) -> Result<Option<FoundMark>, HostError> {
         for tries in 1..=TRIES {
             let names = match self.host.list(&self.path, NAMES_MAX).await {
                 Ok(names) => names,
@@ -368,14 +368,14 @@ pub enum Begun {
 /// The places of a cluster's locks, in the same order for every session.
 #[derive(Debug, Clone, Default)]
 pub struct MarkPlaces {
-    pub(super) all: Vec<Place>,
+    pub(super) all: Vec<LockPlace>,
 }
 
 impl MarkPlaces {
     /// Returns the paths on the hosts of an inventory. Hosts without a replicated log have no lock.
     pub async fn of(inventory: &Inventory, hosts: &Hosts) -> Self {
         let places = all_hosts(inventory).filter_map(|name| {
-            Some(Place {
+            Some(LockPlace {
                 name: name.clone(),
                 path: path_on(inventory, name)?,
                 host: hosts.get(name)?,
@@ -406,7 +406,7 @@ impl MarkPlaces {
     /// Returns the path of a lock that was found without an inventory.
     pub fn at(name: HostName, host: Arc<dyn Host>, path: String) -> Self {
         Self {
-            all: vec![Place { name, host, path }],
+            all: vec![LockPlace { name, host, path }],
         }
     }
 
@@ -463,10 +463,12 @@ impl MarkPlaces {
     }
 
     /// Returns all locks, and an error for each host where they cannot be read.
-    pub async fn look(&self) -> (Vec<FoundMark>, Vec<String>) {
+    pub async fn find_locks(&self) -> (Vec<FoundMark>, Vec<String>) {
         let (mut found, mut unknown) = (Vec::new(), Vec::new());
-        for (place, looked) in
-            on_each(self.all.iter(), |place| timeout(ANSWER_MAX, place.look())).await
+        for (place, looked) in on_each(self.all.iter(), |place| {
+            timeout(ANSWER_MAX, place.find_lock())
+        })
+        .await
         {
             let why = no_answer(ANSWER_MAX);
             match looked.unwrap_or(Err(HostError::NotReached { why })) {
@@ -538,8 +540,8 @@ impl From<HostError> for Untaken {
     }
 }
 
-async fn take_one_over(place: &Place, mark: &SessionMark) -> Result<(), Untaken> {
-    let looked = timeout(ANSWER_MAX, place.look())
+async fn take_one_over(place: &LockPlace, mark: &SessionMark) -> Result<(), Untaken> {
+    let looked = timeout(ANSWER_MAX, place.find_lock())
         .await
         .map_err(|_| Untaken::NotNow("it does not answer".to_owned()))?;
     let found = match looked? {
@@ -597,9 +599,9 @@ pub(super) fn stopped_by(found: &SessionMark, own: &SessionMark) -> String {
 
 /// Runs a task on several hosts in parallel.
 async fn on_each<'a, W: Future>(
-    places: Iter<'a, Place>,
-    work: impl Fn(&'a Place) -> W,
-) -> impl Iterator<Item = (&'a Place, W::Output)> {
+    places: Iter<'a, LockPlace>,
+    work: impl Fn(&'a LockPlace) -> W,
+) -> impl Iterator<Item = (&'a LockPlace, W::Output)> {
     places.clone().zip(join_all(places.map(work)).await)
 }
 

@@ -23,7 +23,7 @@ pub struct World {
     /// The place for evidence. A process without a session has none.
     pub evidence: Option<Evidence>,
     /// The session's record, which must be writable for any change; none without a session.
-    pub record: Option<Arc<engine::journal::Place>>,
+    pub record: Option<Arc<engine::journal::JournalFile>>,
     pub(super) http: web::Client,
 }
 
@@ -60,7 +60,7 @@ impl World {
 
     /// Adds a record: without it, nothing is changed any more.
     #[must_use]
-    pub fn on_record(mut self, record: Option<Arc<engine::journal::Place>>) -> Self {
+    pub fn on_record(mut self, record: Option<Arc<engine::journal::JournalFile>>) -> Self {
         self.record = record;
         self
     }

@@ -78,6 +78,7 @@ impl<S: Copy> Tasks<S> {
         Some(self.ids.find(id)?.index())
     }
 
+    #[inline]
     pub fn at(&self, position: usize) -> Option<Task<'_, S>> {
         let row = self.rows.get(position)?;
         Some(Task {

@@ -95,7 +95,7 @@ impl ClusterLocks {
                 dir.keep_went_on(&format!("{operator} on {machine} took it over at {since}"))?;
                 return Err(refused(sessions, &found, cluster));
             }
-            let (mut all, _) = runtime.block_on(places.look());
+            let (mut all, _) = runtime.block_on(places.find_locks());
             all.retain(|one| one.mark.session == found.mark.session);
             if is_past(&all) {
                 tell!(
@@ -124,7 +124,7 @@ impl ClusterLocks {
 
     /// Returns whether someone else took this session over.
     async fn is_driven_elsewhere(&self) -> bool {
-        let (found, _) = self.places.look().await;
+        let (found, _) = self.places.find_locks().await;
         let mut marks = found.iter().map(|found| &found.mark);
         marks.any(|mark| mark.session == self.mark.session && mark.claim != self.mark.claim)
     }

@@ -39,7 +39,7 @@ fn with_locks(
     let hosts = connect::hosts(&inventory)?;
     let locks = super::runtime()?.block_on(async {
         let places = MarkPlaces::of(&inventory, &hosts).await;
-        let (found, unknown) = places.look().await;
+        let (found, unknown) = places.find_locks().await;
         let found = found
             .into_iter()
             .map(|found| with_local_copy(sessions, found))

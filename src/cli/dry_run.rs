@@ -14,9 +14,9 @@ use super::{
 };
 use crate::{exit::Exit, headless::Answers};
 use actions::{
-    World,
+    World, check,
     kinds::{Typed, typed},
-    look, predict_within,
+    predict_within,
 };
 use engine::system_clock;
 use runbook::{
@@ -24,8 +24,8 @@ use runbook::{
     model::{HostName, Input, InputKind, Step},
 };
 use session::{
-    Answer, AttemptId, Command, Context, Event, Finding, Given, Known, Look, Prediction, Purpose,
-    State, decide, kept_answer,
+    Answer, AttemptId, CheckRequest, Command, Context, EarlierOutputs, Event, Finding, Given,
+    Prediction, Purpose, State, decide, kept_answer,
 };
 
 pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
@@ -154,10 +154,10 @@ async fn predict_step(
     let foreseen = predict::step(state, step, before, async |host, kind, before| {
         if !passes_outputs_on(kind) {
             let within = Duration::from_millis(step.timeout_ms);
-            return predict_within(world, host, kind, &Known::new(), before, within).await;
+            return predict_within(world, host, kind, &EarlierOutputs::new(), before, within).await;
         }
         let outputs = state.outputs.iter();
-        let asked = Look {
+        let asked = CheckRequest {
             purpose: Purpose::Happened {
                 attempt: AttemptId(0),
             },
@@ -169,7 +169,7 @@ async fn predict_step(
             after_ms: 0,
             timeout_ms: step.timeout_ms,
         };
-        let report = look(world, &asked).await;
+        let report = check(world, &asked).await;
         let would = format!("would check ({}); now: {}", kind.name(), report.seen);
         found
             .borrow_mut()

@@ -37,7 +37,7 @@ fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
     let opened = opened.context("its first record is damaged, too")?;
     let inventory = &opened.inventory;
     let (mut found, unknown) = connect::with_hosts(inventory, async |hosts| {
-        MarkPlaces::of(inventory, hosts).await.look().await
+        MarkPlaces::of(inventory, hosts).await.find_locks().await
     })?;
     found.retain(|found| found.mark.session == id && cluster_locks::state_of_copy(found).is_ok());
     let cluster = quoted(&opened.inventory_name);

@@ -14,7 +14,7 @@ use runbook::{
     inventory::Inventory,
     load_runbook,
     model::Runbook,
-    plan::{Known, Plan, plan},
+    plan::{KnownValues, Plan, plan},
 };
 
 #[derive(clap::Args)]
@@ -92,9 +92,9 @@ pub fn plan_of(runbook: &Runbook, inventory: Option<&Inventory>, mode: Option<Mo
     plan(
         runbook,
         inventory,
-        &Known {
+        &KnownValues {
             mode,
-            ..Known::default()
+            ..KnownValues::default()
         },
     )
 }

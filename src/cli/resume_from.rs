@@ -81,7 +81,7 @@ fn read_lock(host: &str, cluster: Option<&str>) -> Result<FoundMark> {
         if places.count() == 0 {
             places = search_host(&one, hosts).await;
         }
-        places.look().await
+        places.find_locks().await
     })?;
     let what_next = "name the inventory that has this host and its log directory with `--cluster`";
     match found.into_iter().next() {
@@ -160,7 +160,7 @@ async fn search_host(one: &Inventory, hosts: &Hosts) -> MarkPlaces {
             };
             let places = MarkPlaces::at(name.clone(), host, path);
             if places
-                .look()
+                .find_locks()
                 .await
                 .0
                 .iter()
@@ -213,7 +213,7 @@ fn take_locks(
 ) -> Result<String> {
     let runtime = super::runtime()?;
     let places = runtime.block_on(MarkPlaces::of(inventory, hosts));
-    let (all, unknown) = runtime.block_on(places.look());
+    let (all, unknown) = runtime.block_on(places.find_locks());
     is_its_machine(inventory, &all, &found.mark.session)?;
     is_known(&places, &all, unknown.len(), &found.mark.session)?;
     let claims = all.iter().chain([found]).map(|one| one.mark.claim.as_str());
@@ -233,7 +233,7 @@ fn take_locks(
             "firstlight: not taken over on this host, where the previous driver may still be at work: {host}"
         );
     }
-    let (mut all, _) = runtime.block_on(places.look());
+    let (mut all, _) = runtime.block_on(places.find_locks());
     all.retain(|found| found.mark.claim == mark.claim && state_of_copy(found).is_ok());
     let newest = newest(&all).context("no host has a copy of the session's record")?;
     let from = format!("the copy on {}", newest.host);

@@ -3,21 +3,21 @@
 use async_trait::async_trait;
 
 use runbook::{kind::Kind, model::HostName};
-use session::{Finding, Look, Order, Outcome, OutputStore, Prediction, Report};
+use session::{ActionRequest, CheckRequest, Finding, Outcome, OutputStore, Prediction, Report};
 
 /// Runs what a session asks for.
 #[async_trait]
 pub trait Perform: Send + Sync + 'static {
     /// Runs an action after the checks before it, and returns within the order's time; after that the result is
     /// unknown. If it panics, the engine treats the result as unknown.
-    async fn attempt(&self, order: Order, output: OutputStore) -> Outcome;
+    async fn attempt(&self, order: ActionRequest, output: OutputStore) -> Outcome;
 
     /// Asks for the result of an action that an earlier process may have started, and never starts it. Returns within
     /// the order's time. If the host knows nothing about it, the result is unknown.
-    async fn reattach(&self, order: Order, output: OutputStore) -> Outcome;
+    async fn reattach(&self, order: ActionRequest, output: OutputStore) -> Outcome;
 
     /// Runs a check, and returns within its time; after that the finding is unknown.
-    async fn look(&self, look: Look) -> Report;
+    async fn check(&self, check: CheckRequest) -> Report;
 
     /// Makes the preview of an action after these earlier ones. Changes nothing.
     async fn foresee(

@@ -15,8 +15,8 @@ use super::{
 };
 use crate::journal::Journal;
 use session::{
-    AttemptId, Command, Decision, Effect, Event, Look, Outcome, OutputStore, Refusal, Report,
-    State, decide,
+    AttemptId, CheckRequest, Command, Decision, Effect, Event, Outcome, OutputStore, Refusal,
+    Report, State, decide,
 };
 
 /// Commands that can wait for the engine.
@@ -270,9 +270,9 @@ impl Engine {
                     performer.reattach(order, output).await
                 });
             }
-            Effect::Look(look) => {
-                let (sender, purpose) = (self.report.clone(), look.purpose.clone());
-                let task = self.look(look);
+            Effect::Check(request) => {
+                let (sender, purpose) = (self.report.clone(), request.purpose.clone());
+                let task = self.check(request);
                 tokio::spawn(async move {
                     let report = task.await.unwrap_or_else(|error| {
                         Report::unknown(format!(
@@ -312,13 +312,13 @@ impl Engine {
         });
     }
 
-    fn look(&self, look: Look) -> JoinHandle<Report> {
+    fn check(&self, request: CheckRequest) -> JoinHandle<Report> {
         let (performer, looks) = (Arc::clone(&self.performer), Arc::clone(&self.looks));
-        let longest = Duration::from_millis(look.timeout_ms).saturating_add(PAST_TIME);
+        let longest = Duration::from_millis(request.timeout_ms).saturating_add(PAST_TIME);
         tokio::spawn(async move {
-            tokio::time::sleep(Duration::from_millis(look.after_ms)).await;
+            tokio::time::sleep(Duration::from_millis(request.after_ms)).await;
             let _turn = looks.acquire().await;
-            tokio::time::timeout(longest, performer.look(look))
+            tokio::time::timeout(longest, performer.check(request))
                 .await
                 .unwrap_or_else(|_| Report::unknown("the check did not end in time"))
         })

@@ -7,9 +7,9 @@ use serde::Deserialize;
 
 use runbook::{
     Mode, Problems,
-    check::{Document, merge, read},
     checker::Checker,
     duration_ms,
+    load::{Document, merge, read},
     model::{HostName, InputId, StepId},
     problem::DocPath,
 };

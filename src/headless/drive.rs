@@ -385,7 +385,7 @@ impl Current<'_> {
                 Some(self.in_doubt(&row.host, *attempt, why, tried))
             }
             // Earlier results are being checked. If one has changed, its step runs first.
-            RowStatus::Stopped { why, .. } if !state.is_busy() && state.looking_back.is_empty() => {
+            RowStatus::Stopped { why, .. } if !state.is_busy() && state.rechecking.is_empty() => {
                 Some(self.after_stop(&row.host, why, tried))
             }
             RowStatus::Verifying { since } => self.verifying(row, *since, tried),
@@ -445,7 +445,7 @@ impl Current<'_> {
         }
         // The result of the action may be gone, such as a service that has crashed, so the action can run again.
         let acts = model.idempotent && model.actions.iter().any(|action| !action.kind.looks());
-        if acts && state.looking_back.is_empty() && tried.may_retry(state, &key, answers) {
+        if acts && state.rechecking.is_empty() && tried.may_retry(state, &key, answers) {
             return Some(self.again(key));
         }
         Some(Next::End(Exit::Blocked, blocked(state, model, self.now)))

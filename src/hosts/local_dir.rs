@@ -118,7 +118,12 @@ impl Disk {
             .map_err(io_error)?
             .len()
             .saturating_sub(offset);
-        into.resize(usize::try_from(len.min(there)).unwrap_or(usize::MAX), 0);
+        let size = usize::try_from(len.min(there)).unwrap_or(usize::MAX);
+        // A build for size makes `resize` write single bytes.
+        if into.len() < size {
+            *into = vec![0; size];
+        }
+        into.truncate(size);
         let mut filled = 0;
         while let Some(rest) = into.get_mut(filled..).filter(|rest| !rest.is_empty()) {
             match file.read_at(rest, offset + filled as u64) {

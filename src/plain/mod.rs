@@ -21,7 +21,7 @@ use actions::Secrets;
 use engine::{Handle, Health, system_clock};
 use runbook::model::{InputId, StepId};
 use session::{
-    Agreed, Command, Event, Finding, Given, Outcome, Refusal, State, awaits_look_back, clocks,
+    Agreed, Command, Event, Finding, Given, Outcome, Refusal, State, awaits_recheck, clocks,
 };
 use text::{hang, units::Stamp, words::duration};
 
@@ -192,7 +192,7 @@ impl Dialogue {
         self.waits(state, now);
         let next = question(state, now).filter(|next| {
             let model = next.step.as_ref().and_then(|step| state.model(step));
-            !model.is_some_and(|model| awaits_look_back(state, model))
+            !model.is_some_and(|model| awaits_recheck(state, model))
         });
         // Choosing what to do was already the confirmation.
         if let Some(question) = &next

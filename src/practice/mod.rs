@@ -32,7 +32,7 @@ pub use files::host_vars;
 pub use layout::{Home, Layout, default_dir};
 pub use master::run as run_master;
 pub use mesos_log::{Outcome, run as run_mesos_log};
-pub use options::{Machines, Options, SCHEDULERS_MAX, SPEED_DEFAULT, Scenario};
+pub use options::{Lesson, Machines, Options, SCHEDULERS_MAX, SPEED_DEFAULT, Scenario};
 pub use plan::{LOOPBACK, OUTSIDE, Plan, PlannedScheduler};
 pub use scheduler::run as run_scheduler;
 pub use supervisor::{exec_bound, run as run_supervisor};

@@ -5,9 +5,9 @@
 //! Firstlight; a warning is for the author to judge. The rules only read the checked model.
 
 use super::{
-    check::{CHANGES_NOTHING, changes, has_inverse, load_runbook},
     checker::Checker,
     kind::{Command, Role},
+    load::{CHANGES_NOTHING, changes, has_inverse, load_runbook},
     locate::locate,
     model::{Confirm, Danger, Runbook, Step, Undo},
     names::{is_secret, steps},

@@ -5,13 +5,13 @@
 //! rules. `plan` describes a runbook. There is no I/O here. The engine does not know Aurora's procedure, which is data
 //! in `runbooks/`.
 
-pub mod check;
 pub mod checker;
 pub mod compare;
 pub mod describe;
 pub mod inventory;
 pub mod kind;
 pub mod lint;
+pub mod load;
 pub mod locate;
 pub mod model;
 mod names;
@@ -27,8 +27,8 @@ pub mod shipped;
 pub mod template;
 pub mod text;
 
-pub use check::{CHANGES_NOTHING, load_runbook};
 pub use checker::duration_ms;
+pub use load::{CHANGES_NOTHING, load_runbook};
 pub use problem::{Problem, Problems, Severity};
 
 use schemars::JsonSchema;

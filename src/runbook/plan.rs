@@ -30,7 +30,7 @@ use ::text::{clean, words};
 
 /// The values that are known when a plan is made.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Known {
+pub struct KnownValues {
     /// The mode, if it is decided.
     pub mode: Option<Mode>,
     /// The answers so far: a scalar, or the chosen entry of a pick. A secret is never shown.
@@ -168,7 +168,7 @@ fn escape(text: &str) -> String {
 }
 
 /// Makes the plan of a procedure, for a cluster if one is given.
-pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &Known) -> Plan {
+pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> Plan {
     let all = Row {
         runbook,
         inventory,
@@ -423,7 +423,7 @@ fn source(runbook: &Runbook, user: &Step, name: &str) -> Option<String> {
 struct Row<'a> {
     runbook: &'a Runbook,
     inventory: Option<&'a Inventory>,
-    known: &'a Known,
+    known: &'a KnownValues,
     /// `None` for a text about a whole step, or if the hosts are not known yet.
     host: Option<&'a HostName>,
 }

@@ -79,9 +79,9 @@ impl Service {
         let mut whole = self
             .looks
             .iter()
-            .filter(|look| look.host.is_none())
+            .filter(|check| check.host.is_none())
             .peekable();
-        whole.peek().is_some() && whole.all(|look| look.finding == Finding::Holds)
+        whole.peek().is_some() && whole.all(|check| check.finding == Finding::Holds)
     }
 
     /// The first few problems; empty if there are none.
@@ -93,22 +93,22 @@ impl Service {
             .flat_map(|finding| {
                 self.looks
                     .iter()
-                    .filter(move |look| look.finding == finding)
+                    .filter(move |check| check.finding == finding)
             });
-        for look in looks {
-            let host = look.host.as_ref().map(HostName::as_str);
+        for check in looks {
+            let host = check.host.as_ref().map(HostName::as_str);
             // The first failure on a host usually causes the others, such as a closed port without its process.
             if host.is_some_and(|host| told.iter().any(|(hosts, _)| hosts.contains(&host))) {
                 continue;
             }
             // The report has the details in brackets.
-            let aside = look
+            let aside = check
                 .seen
                 .strip_suffix(')')
                 .and_then(|seen| seen.split_once(" ("));
             let aside =
-                aside.filter(|(_, aside)| look.finding == Finding::Fails && !aside.contains('('));
-            let seen = aside.map_or(look.seen.as_str(), |(seen, _)| seen);
+                aside.filter(|(_, aside)| check.finding == Finding::Fails && !aside.contains('('));
+            let seen = aside.map_or(check.seen.as_str(), |(seen, _)| seen);
             match told
                 .iter_mut()
                 .find(|(hosts, known)| !hosts.is_empty() && *known == seen)
@@ -256,12 +256,12 @@ impl State {
 }
 
 /// Reports a failure once if a later check finds it again.
-fn add_look(mut told: Vec<ServiceLook>, look: ServiceLook) -> Vec<ServiceLook> {
+fn add_look(mut told: Vec<ServiceLook>, check: ServiceLook) -> Vec<ServiceLook> {
     let mut same = told.iter().filter(|one| {
-        (&one.host, one.finding, &one.seen) == (&look.host, look.finding, &look.seen)
+        (&one.host, one.finding, &one.seen) == (&check.host, check.finding, &check.seen)
     });
-    if look.finding == Finding::Holds || same.next().is_none() {
-        told.push(look);
+    if check.finding == Finding::Holds || same.next().is_none() {
+        told.push(check);
     }
     told
 }
@@ -300,7 +300,7 @@ pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
 
 /// The worst finding of the checks on a host.
 pub fn worst(model: &Step, row: &Row) -> Finding {
-    let found: Vec<Finding> = looks_of(model, row).map(|look| look.finding).collect();
+    let found: Vec<Finding> = looks_of(model, row).map(|check| check.finding).collect();
     match row.status {
         RowStatus::Done { .. } if found.contains(&Finding::Fails) => Finding::Fails,
         RowStatus::Done { .. } if !found.contains(&Finding::Unknown) => Finding::Holds,

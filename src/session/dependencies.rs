@@ -28,7 +28,7 @@ impl State {
 
     /// The same, with the checks on which those steps rely in turn. If one of them has to run again, its own start may
     /// be outdated, too, such as a backup that was staged in a process that has ended.
-    pub(super) fn gates_to_look_back_at(
+    pub(super) fn gates_to_recheck(
         &self,
     ) -> impl Iterator<Item = (&StepState, &Row, usize, &GateState)> {
         let relied_on: Vec<&StepId> = self

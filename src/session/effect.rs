@@ -11,7 +11,7 @@ use runbook::{
 };
 
 /// Complete outputs of earlier steps, by register, host and member.
-pub type Known = BTreeMap<Register, BTreeMap<HostName, Value>>;
+pub type EarlierOutputs = BTreeMap<Register, BTreeMap<HostName, Value>>;
 
 /// A register with the times in which this session had stopped a service, so that checks of the logs do not report them
 /// as problems. Each host has a list of pairs: start and end in milliseconds UTC. No register of a runbook can have
@@ -29,17 +29,17 @@ pub const KEEPER: &str = "session.keeper";
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Run an action. The result comes back as `Command::Finished`.
-    Attempt(Order),
+    Attempt(ActionRequest),
     /// Find out what became of an action that an earlier process may have started. It never starts again. The result
     /// comes back as `Command::Finished`; it is unknown if the host knows nothing about the action.
-    Reattach(Order),
+    Reattach(ActionRequest),
     /// Run a check. The result comes back as `Command::Looked`.
-    Look(Look),
+    Check(CheckRequest),
 }
 
 /// An action to run, with the checks that must pass immediately before.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Order {
+pub struct ActionRequest {
     /// Identifies the attempt in the journal, in its output file and on the host.
     pub attempt: AttemptId,
     pub step: StepId,
@@ -50,21 +50,21 @@ pub struct Order {
     /// The checks immediately before the action.
     pub guards: Vec<Kind>,
     /// Outputs of earlier steps that it needs in full.
-    pub known: Known,
+    pub known: EarlierOutputs,
     /// Longest time in milliseconds. After that the result is unknown.
     pub timeout_ms: u64,
 }
 
 /// A check to run.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Look {
+pub struct CheckRequest {
     /// Why it runs.
     pub purpose: Purpose,
     pub host: HostName,
     /// The check, with all values filled in.
     pub kind: Kind,
     /// Outputs of earlier steps that it needs in full.
-    pub known: Known,
+    pub known: EarlierOutputs,
     /// Milliseconds to wait before it starts.
     pub after_ms: u64,
     /// Longest time in milliseconds. After that the finding is unknown.

@@ -52,7 +52,9 @@ pub use cluster_health::{Serves, Service, ServiceLook, worst as worst_of};
 pub use command::{Command, Given};
 pub use context::{Context, is_fit};
 pub use decide::{Decision, Refusal, decide};
-pub use effect::{Effect, KEEPER, Known, LEFT_OUT, Look, OWN_STOPS, Order, Purpose};
+pub use effect::{
+    ActionRequest, CheckRequest, EarlierOutputs, Effect, KEEPER, LEFT_OUT, OWN_STOPS, Purpose,
+};
 pub use event::{Answer, BY_WORD, Event, Evidence, GateOrder, Opened};
 pub use found_out::FoundOut;
 pub use gate::{GateView, gate_view};
@@ -70,7 +72,7 @@ pub use state::{
     Session, State, StepState, StepStatus, UndoEntry, UndoStatus,
 };
 pub use step_status::{
-    Clock, KEPT_AT, StepCondition, awaits_look_back, blocks, clocks, no_way_back, row_gates,
+    Clock, KEPT_AT, StepCondition, awaits_recheck, blocks, clocks, no_way_back, row_gates,
     step_condition, to_come,
 };
 pub use text::units::Stamp;

@@ -2,7 +2,7 @@
 //! although nobody has judged its data.
 
 use super::{
-    Effect, Event, Finding, Known, LeftOut, Look, Purpose, Report, State,
+    CheckRequest, EarlierOutputs, Effect, Event, Finding, LeftOut, Purpose, Report, State,
     decide::{Decided, Draft},
 };
 use runbook::{
@@ -166,11 +166,11 @@ impl Draft<'_> {
             },
             host.clone(),
         );
-        self.effect(Effect::Look(Look {
+        self.effect(Effect::Check(CheckRequest {
             purpose,
             host,
             kind,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             after_ms,
             timeout_ms: TIMEOUT_MS,
         }));

@@ -64,7 +64,7 @@ pub struct State {
     /// Results of earlier steps that have changed.
     pub drift: Vec<Drift>,
     /// Checks of earlier steps that run again now: step, host, number.
-    pub looking_back: BTreeSet<(StepId, HostName, usize)>,
+    pub rechecking: BTreeSet<(StepId, HostName, usize)>,
     /// Services that this session started or stopped, oldest first.
     pub switched: Arc<Vec<Switched>>,
     /// Excluded hosts, in this order.

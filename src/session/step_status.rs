@@ -104,8 +104,8 @@ pub fn row_gates(model: &Step, row: &Row, now: Stamp) -> Vec<GateView> {
 }
 
 /// True while it is unknown whether an earlier step has to run again before this one.
-pub fn awaits_look_back(state: &State, model: &Step) -> bool {
-    model.danger > Danger::Reads && !state.looking_back.is_empty()
+pub fn awaits_recheck(state: &State, model: &Step) -> bool {
+    model.danger > Danger::Reads && !state.rechecking.is_empty()
 }
 
 /// The reasons why a step is blocked, each with its host if it concerns only one. Empty if the step can continue.
@@ -188,7 +188,7 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
     if at >= current {
         return Some("that step is not completed".to_owned());
     }
-    if !state.attempts.is_empty() || !state.looking_back.is_empty() || state.drifted().is_some() {
+    if !state.attempts.is_empty() || !state.rechecking.is_empty() || state.drifted().is_some() {
         return Some(
             "an action is running, has an unknown result, or has to run again first".to_owned(),
         );

@@ -28,7 +28,7 @@ pub const LEAVE_ASK: u64 = u64::MAX;
 
 /// Everything that is known when a key comes.
 #[derive(Clone, Copy)]
-pub struct World<'a> {
+pub struct Situation<'a> {
     pub state: &'a State,
     pub health: &'a Health,
     pub output: &'a OutputStore,
@@ -41,7 +41,7 @@ pub struct World<'a> {
     pub takes_secrets: bool,
 }
 
-impl World<'_> {
+impl Situation<'_> {
     /// False if the session can only be watched.
     pub fn is_writing(self) -> bool {
         matches!(self.health, Health::Writing)
@@ -80,66 +80,67 @@ pub struct Pressed {
 }
 
 /// Handles a key, and returns the requests that follow.
-pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> Vec<Request> {
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> Vec<Request> {
     if pressed.event.kind != KeyEventKind::Release {
-        press(world, ui, pressed);
+        press(situation, ui, pressed);
     }
     take(&mut ui.requests)
 }
 
-pub fn press(world: World<'_>, ui: &mut UiState, pressed: Pressed) {
+pub fn press(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
     ui.message = None;
     ui.decided = None;
-    let context = ui.context(world.state);
+    let context = ui.context(situation.state);
     match keymap::intent(context, pressed.event) {
-        Some(Intent::Interrupt) => interrupt(world, ui, pressed.read),
+        Some(Intent::Interrupt) => interrupt(situation, ui, pressed.read),
         Some(Intent::Redraw) => ui.requests.push(Request::Redraw),
-        Some(Intent::Suspend) if world.state.is_busy() => {
+        Some(Intent::Suspend) if situation.state.is_busy() => {
             ui.say(
                 "an action is running: suspending would stop its clock. Wait until it has ended",
             );
         }
         Some(Intent::Suspend) => ui.requests.push(Request::Suspend),
         meant if ui.dialog.is_some() => {
-            dialog::key(world, ui, pressed, meant);
+            dialog::key(situation, ui, pressed, meant);
             // Confirmed steps have waited until the dialog is closed.
             if ui.requests.is_empty() {
-                pending_decision::run_confirmed(world, ui);
+                pending_decision::run_confirmed(situation, ui);
             }
         }
-        meant if ui.open_table().is_some() => rows::key(world, ui, pressed, meant),
-        _ if context.is_page() && secret::key(world, ui, pressed) => {}
+        meant if ui.open_table().is_some() => rows::key(situation, ui, pressed, meant),
+        _ if context.is_page() && secret::key(situation, ui, pressed) => {}
         None => {
             ui.message =
                 keymap::elsewhere(pressed.event).map(|binding| text::not_here(binding.label));
         }
-        Some(Intent::Number) => pending_decision::select_number(world, ui, pressed.event.code),
+        Some(Intent::Number) => pending_decision::select_number(situation, ui, pressed.event.code),
         Some(Intent::Run | Intent::Act)
-            if let Some(pending) = pending_decision::pending_decision(world, ui) =>
+            if let Some(pending) = pending_decision::pending_decision(situation, ui) =>
         {
-            if pending_decision::was_read(ui, pending.asked(world.state), pressed) {
-                pending_decision::accept_answer(world, ui, pending);
+            if pending_decision::was_read(ui, pending.asked(situation.state), pressed) {
+                pending_decision::accept_answer(situation, ui, pending);
             }
         }
         // Accepts the consequences and starts the session, unless a question is selected.
         Some(Intent::Act)
-            if context == Context::Plan && !matches!(selected(world, ui), Some(Item::Ask(_))) =>
+            if context == Context::Plan
+                && !matches!(selected(situation, ui), Some(Item::Ask(_))) =>
         {
             if pending_decision::was_read(ui, Some(PLAN), pressed) {
-                session::begin(world.state)
+                session::begin(situation.state)
                     .into_iter()
                     .for_each(|command| ui.ask(command));
             }
         }
-        Some(meant) => intent(world, ui, meant),
+        Some(meant) => intent(situation, ui, meant),
     }
 }
 
 /// Handles pasted text.
-pub fn paste(world: World<'_>, ui: &mut UiState, pasted: &str) {
+pub fn paste(situation: Situation<'_>, ui: &mut UiState, pasted: &str) {
     ui.message = None;
-    if ui.context(world.state).is_page() {
-        secret::open_selected(world, ui);
+    if ui.context(situation.state).is_page() {
+        secret::open_selected(situation, ui);
     }
     if let Some(dialog) = &mut ui.dialog {
         if dialog.form().refuses_paste {
@@ -174,8 +175,8 @@ pub fn answered(ui: &mut UiState, ask: u64, answer: Result<u64, Refusal>) {
 
 /// Handles a new session state. Shows changed results after a resume once, and leaves if the engineer is waiting for
 /// that.
-pub fn changed(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
-    let state = world.state;
+pub fn changed(situation: Situation<'_>, ui: &mut UiState) -> Vec<Request> {
+    let state = situation.state;
     // Show a new step from its first line.
     let turn = state.current().map(|step| step.id.clone());
     if ui.turn != turn {
@@ -195,8 +196,8 @@ pub fn changed(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
     if !model::has_drifted(state) && matches!(ui.dialog_kind(), Some(DialogKind::Drift(_))) {
         ui.dialog = None;
     }
-    secret::ask_for_lost(world, ui);
-    let looks_back = !state.looking_back.is_empty();
+    secret::ask_for_lost(situation, ui);
+    let looks_back = !state.rechecking.is_empty();
     if ui.looked_back && !looks_back && ui.says(text::RESUMED) {
         let again = state.current().is_some_and(|step| step.reopened.is_some());
         let down = prefixed(". ", state.says_down());
@@ -204,43 +205,43 @@ pub fn changed(world: World<'_>, ui: &mut UiState) -> Vec<Request> {
             .then(|| format!("resumed: the results of earlier steps are unchanged{down}"));
     }
     ui.looked_back = looks_back;
-    if ui.says(text::CHOOSE) && !pending_decision::is_undecided(world, ui) {
+    if ui.says(text::CHOOSE) && !pending_decision::is_undecided(situation, ui) {
         ui.message = None;
     }
     if ui.leaving && !state.is_busy() {
-        leave_when_idle(world, ui);
+        leave_when_idle(situation, ui);
     } else {
-        pending_decision::run_confirmed(world, ui);
+        pending_decision::run_confirmed(situation, ui);
     }
     take(&mut ui.requests)
 }
 
 /// Executes a command of the keymap while no dialog is open.
-pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) {
-    if search::intent(world, ui, meant) {
+pub fn intent(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
+    if search::intent(situation, ui, meant) {
         return;
     }
-    let state = world.state;
+    let state = situation.state;
     match meant {
-        Intent::NextItem | Intent::PreviousItem | Intent::NextRow | Intent::PreviousRow => select(world, ui, meant),
-        Intent::PageDown | Intent::PageUp | Intent::Top | Intent::Bottom => scroll(world, ui, meant),
+        Intent::NextItem | Intent::PreviousItem | Intent::NextRow | Intent::PreviousRow => select(situation, ui, meant),
+        Intent::PageDown | Intent::PageUp | Intent::Top | Intent::Bottom => scroll(situation, ui, meant),
         Intent::NextStep => step_by(state, ui, 1),
         Intent::PreviousStep => step_by(state, ui, -1),
         // Otherwise Esc keeps the selection.
         Intent::CurrentStep if ui.viewing.is_some() || ui.long => look_at(ui, None),
-        Intent::Explain => explain(world, ui),
-        Intent::Output | Intent::Search if world.output.is_empty() => ui.say("no action has written any output yet"),
+        Intent::Explain => explain(situation, ui),
+        Intent::Output | Intent::Search if situation.output.is_empty() => ui.say("no action has written any output yet"),
         Intent::Output => ui.output = Some(OutputUi::default()),
         Intent::Search => {
             ui.output.get_or_insert_default();
             ui.open(dialog::Search::default());
         }
-        Intent::Palette => ui.open(dialog::Palette::new(world, ui)),
+        Intent::Palette => ui.open(dialog::Palette::new(situation, ui)),
         Intent::Help => ui.open(dialog::Help),
-        Intent::Brief => ui.open(dialog::Brief(report::brief(state, world.now, true))),
+        Intent::Brief => ui.open(dialog::Brief(report::brief(state, situation.now, true))),
         Intent::Note if secret::may_be_typed(state) => ui.say(text::NO_NOTES_YET),
-        Intent::Note => dialog::ask_reason(world, ui, Reason::Note),
-        Intent::Evidence => evidence(world, ui),
+        Intent::Note => dialog::ask_reason(situation, ui, Reason::Note),
+        Intent::Evidence => evidence(situation, ui),
         Intent::Preview => dialog::Preview::ask(state, ui),
         Intent::NewInventory => dialog::NewInventory::ask(ui),
         Intent::OpenTable => rows::open_any(state, ui),
@@ -248,24 +249,24 @@ pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) {
         Intent::UndoList => Choices::Changes.open(ui, None),
         Intent::Drift if model::has_drifted(state) => ui.open(dialog::Drift),
         Intent::Drift => ui.say("no result of an earlier step has changed"),
-        Intent::Copy => copy_commands(world, ui),
+        Intent::Copy => copy_commands(situation, ui),
         Intent::Leave if state.is_over() => ui.requests.push(Request::End),
         Intent::Leave => ui.open(dialog::Leave),
-        Intent::Run => on_step::run(world, ui),
-        Intent::Act => on_step::act(world, ui),
-        Intent::Acknowledge => on_step::acknowledge(world, ui),
-        Intent::Override => on_step::choose_failed_check(world, ui),
+        Intent::Run => on_step::run(situation, ui),
+        Intent::Act => on_step::act(situation, ui),
+        Intent::Acknowledge => on_step::acknowledge(situation, ui),
+        Intent::Override => on_step::choose_failed_check(situation, ui),
         Intent::ByHand => on_step::by_hand(state, ui),
-        Intent::Retry => on_step::retry(world, ui),
+        Intent::Retry => on_step::retry(situation, ui),
         Intent::ResolveDoubt => on_step::settle(state, ui),
         Intent::Skip => {
             if let Some((step, _)) = on_step::current(state, ui) {
-                dialog::ask_reason(world, ui, Reason::Skip(step.id.clone()));
+                dialog::ask_reason(situation, ui, Reason::Skip(step.id.clone()));
             }
         }
-        Intent::GoBack => back::go_back(world, ui),
-        Intent::ExcludeHost => match hosts::meant(world, ui) {
-            Some(about) => dialog::ask_reason(world, ui, about),
+        Intent::GoBack => back::go_back(situation, ui),
+        Intent::ExcludeHost => match hosts::meant(situation, ui) {
+            Some(about) => dialog::ask_reason(situation, ui, about),
             None => ui.say("no host is selected that you could exclude, and no excluded host is waiting for repair"),
         },
         Intent::Hold if state.held => ui.ask(Command::Continue),
@@ -287,13 +288,13 @@ pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) {
 }
 
 /// Leaves at once if no action is running, else as soon as none is.
-pub fn leave_when_idle(world: World<'_>, ui: &mut UiState) {
-    ui.leaving = world.state.is_busy();
+pub fn leave_when_idle(situation: Situation<'_>, ui: &mut UiState) {
+    ui.leaving = situation.state.is_busy();
     if ui.leaving {
         ui.dialog = None;
         ui.say(text::LEAVING);
         ui.ask(Command::Pause);
-    } else if world.state.is_over() || !world.is_writing() {
+    } else if situation.state.is_over() || !situation.is_writing() {
         ui.requests.push(Request::End);
     } else {
         let why = "the engineer left".to_owned();
@@ -302,12 +303,12 @@ pub fn leave_when_idle(world: World<'_>, ui: &mut UiState) {
     }
 }
 
-fn interrupt(world: World<'_>, ui: &mut UiState, read: Duration) {
+fn interrupt(situation: Situation<'_>, ui: &mut UiState, read: Duration) {
     match &ui.dialog {
         _ if ui.leaving => ui.say(text::LEAVING),
         Some(dialog) if matches!(dialog.kind, DialogKind::Leave(_)) => {
             if dialog.answers_frame(read) {
-                leave_when_idle(world, ui);
+                leave_when_idle(situation, ui);
             }
         }
         _ => {
@@ -318,12 +319,12 @@ fn interrupt(world: World<'_>, ui: &mut UiState, read: Duration) {
 }
 
 /// Switches between the page of a step and its decision or the progress.
-fn explain(world: World<'_>, ui: &mut UiState) {
+fn explain(situation: Situation<'_>, ui: &mut UiState) {
     let long = !ui.long;
     if long
         && ui.viewing.is_none()
-        && pending_decision::pending_decision(world, ui).is_none()
-        && !pending_decision::shows_progress(world, ui)
+        && pending_decision::pending_decision(situation, ui).is_none()
+        && !pending_decision::shows_progress(situation, ui)
     {
         return ui.say("these are the step's details; PgDn shows more");
     }
@@ -362,12 +363,12 @@ fn look_at(ui: &mut UiState, step: Option<StepId>) {
     ui.scroll = 0;
 }
 
-pub fn evidence(world: World<'_>, ui: &mut UiState) {
-    let Some((step, _)) = ui.shown_step(world.state) else {
+pub fn evidence(situation: Situation<'_>, ui: &mut UiState) {
+    let Some((step, _)) = ui.shown_step(situation.state) else {
         return;
     };
-    let pending = pending_decision::pending_decision(world, ui);
-    let chosen = selected(world, ui).filter(|item| item.host().is_some());
+    let pending = pending_decision::pending_decision(situation, ui);
+    let chosen = selected(situation, ui).filter(|item| item.host().is_some());
     let item = match chosen.or_else(|| Some(Item::Row(step.rows.first()?.host.clone()))) {
         _ if pending.is_some_and(|pending| pending.has_evidence()) => None,
         None if pending.is_some() => return ui.say(text::ALL_SHOWN),
@@ -380,9 +381,9 @@ pub fn evidence(world: World<'_>, ui: &mut UiState) {
     });
 }
 
-fn copy_commands(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
-    if !world.may_copy {
+fn copy_commands(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
+    if !situation.may_copy {
         return ui.say(text::NO_COPY);
     }
     if let Some((step, model)) = ui.shown_step(state)
@@ -391,13 +392,13 @@ fn copy_commands(world: World<'_>, ui: &mut UiState) {
             .or(model::hosts(state, step, model).first())
     {
         let commands = model::host_commands(state, model, host).join("\n");
-        copy(world, ui, commands);
+        copy(situation, ui, commands);
     }
 }
 
 /// Copies a text to the clipboard, if that is allowed.
-pub fn copy(world: World<'_>, ui: &mut UiState, text: String) {
-    if !world.may_copy {
+pub fn copy(situation: Situation<'_>, ui: &mut UiState, text: String) {
+    if !situation.may_copy {
         return ui.say(text::NO_COPY);
     }
     ui.say("copied to the clipboard");

@@ -16,7 +16,7 @@ use std::{
 use tokio::sync::watch;
 
 use super::{
-    act::{self, LEAVE_ASK, Pressed, Request, World},
+    act::{self, LEAVE_ASK, Pressed, Request, Situation},
     activity::{self, Activity, OnActivity},
     background,
     dialog::{NewInventory, Preview},
@@ -286,7 +286,7 @@ impl App {
             self.ui.scroll = 0;
         }
         self.back = back;
-        let works = pending_decision::shows_progress(self.world(), &self.ui);
+        let works = pending_decision::shows_progress(self.situation(), &self.ui);
         match self.works {
             None if works => self.works = Some(Instant::now()),
             Some(since) if !works => {
@@ -335,14 +335,16 @@ impl App {
                 let last = self.last_key.replace((event.code, read));
                 let held = last
                     .is_some_and(|(code, at)| code == event.code && read.saturating_sub(at) < HELD);
-                todo = self.with_ui(|world, ui| act::key(world, ui, Pressed { event, read, held }));
+                todo = self.with_ui(|situation, ui| {
+                    act::key(situation, ui, Pressed { event, read, held })
+                });
             }
             Wake::Mouse(event, read) => {
-                todo = self.with_ui(|world, ui| touch::mouse(world, ui, event, read));
+                todo = self.with_ui(|situation, ui| touch::mouse(situation, ui, event, read));
             }
-            Wake::Paste(text) => self.with_ui(|world, ui| act::paste(world, ui, &text)),
+            Wake::Paste(text) => self.with_ui(|situation, ui| act::paste(situation, ui, &text)),
             Wake::Loaded(number, result) => {
-                self.with_ui(|world, ui| rows::loaded(world, ui, number, result));
+                self.with_ui(|situation, ui| rows::loaded(situation, ui, number, result));
             }
             Wake::Preview(number, lines) => Preview::arrived(&mut self.ui, number, lines),
             Wake::NewInventory(number, result) => {
@@ -391,9 +393,9 @@ impl App {
     }
 
     /// Changes the state of the screen.
-    fn with_ui<T>(&mut self, change: impl FnOnce(World<'_>, &mut UiState) -> T) -> T {
+    fn with_ui<T>(&mut self, change: impl FnOnce(Situation<'_>, &mut UiState) -> T) -> T {
         let mut ui = std::mem::take(&mut self.ui);
-        let result = change(self.world(), &mut ui);
+        let result = change(self.situation(), &mut ui);
         self.ui = ui;
         result
     }
@@ -467,7 +469,7 @@ impl App {
             }
             Request::Load(number, _) => {
                 let why = "tables cannot be opened here".to_owned();
-                self.with_ui(|world, ui| rows::loaded(world, ui, number, Err(why)));
+                self.with_ui(|situation, ui| rows::loaded(situation, ui, number, Err(why)));
             }
             Request::Preview(number, step) if let Some(foresee) = self.options.foresee.clone() => {
                 spawn("tui-foresee", move || {
@@ -510,8 +512,8 @@ impl App {
         });
     }
 
-    fn world(&self) -> World<'_> {
-        World {
+    fn situation(&self) -> Situation<'_> {
+        Situation {
             state: &self.snapshot.state,
             health: &self.snapshot.health,
             output: &self.output,
@@ -525,7 +527,7 @@ impl App {
     fn draw(&mut self) -> io::Result<()> {
         let now = (self.options.clock)();
         let theme = self.options.theme;
-        let world = World {
+        let situation = Situation {
             state: &self.snapshot.state,
             health: &self.snapshot.health,
             output: &self.output,
@@ -535,7 +537,7 @@ impl App {
             takes_secrets: self.options.keep_secret.is_some(),
         };
         let scene = Scene {
-            world,
+            situation,
             ui: &self.ui,
             theme,
             info: &self.info,
@@ -555,7 +557,7 @@ impl App {
         let is_quick = ended.saturating_sub(began) <= QUICK;
         self.ui.drawn(facts, if is_quick { began } else { ended });
         self.screen
-            .entitle(&theme.clean(&title::title(self.world(), &self.ui)))?;
+            .entitle(&theme.clean(&title::title(self.situation(), &self.ui)))?;
         self.drawn = Instant::now();
         let asks = self.ui.decided.is_some() && self.with_ui(pending_decision::ask_for_phrase);
         (self.dirty, self.urgent) = (asks, asks);

@@ -1,7 +1,7 @@
 //! Decides which commands the bottom line and the list of commands show.
 
 use super::{
-    act::World,
+    act::Situation,
     back, evidence_files, hosts,
     keymap::{Context, Intent},
     model::{self, Item},
@@ -12,8 +12,13 @@ use super::{
 use session::{RowStatus, StepCondition, StepStatus, step_condition};
 
 /// True if a command does something at this moment.
-pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant: Intent) -> bool {
-    let state = world.state;
+pub fn is_useful(
+    situation: Situation<'_>,
+    ui: &UiState,
+    selected: Option<&Item>,
+    meant: Intent,
+) -> bool {
+    let state = situation.state;
     if meant == Intent::Note && secret::may_be_typed(state) {
         return false;
     }
@@ -24,7 +29,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
         );
     };
     // The pages of a decision and of the progress differ from the page of the step.
-    if let Some(pending) = pending_decision::pending_decision(world, ui) {
+    if let Some(pending) = pending_decision::pending_decision(situation, ui) {
         match meant {
             Intent::Act | Intent::Explain => return true,
             Intent::Evidence => return pending.has_evidence(),
@@ -32,7 +37,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
             Intent::Run | Intent::NextRow | Intent::Copy => return false,
             _ => {}
         }
-    } else if pending_decision::shows_progress(world, ui) {
+    } else if pending_decision::shows_progress(situation, ui) {
         match meant {
             // The page already tells about a host that is back.
             Intent::ExcludeHost if state.runs_again().is_some() => {}
@@ -52,7 +57,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
     let context = page_context(state);
     let walks = context == Context::Walk;
     let current = walks && state.has_its_turn(&step.id);
-    let condition = step_condition(state, step, world.now);
+    let condition = step_condition(state, step, situation.now);
     let again =
         step.asks_again() && matches!(condition, StepCondition::Failed | StepCondition::Blocked);
     let claimed = step.is_only_claimed(model) || again;
@@ -79,14 +84,14 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
                 && !claimed
                 && rows.any(|row| model::is_stopped(row) || model::checks_since(row).is_some())
         }
-        Intent::Override => current && !failed_checks(world, &step.id).is_empty(),
+        Intent::Override => current && !failed_checks(situation, &step.id).is_empty(),
         Intent::ByHand => walks && !step.is_closed(),
         Intent::Skip => current && model.may_skip,
-        Intent::ExcludeHost => hosts::is_useful(world, ui),
+        Intent::ExcludeHost => hosts::is_useful(situation, ui),
         Intent::GoBack => back::is_useful(state, ui),
         Intent::Drift => model::has_drifted(state),
         Intent::Copy => {
-            world.may_copy && (walks || context == Context::Over && ui.viewing.is_some())
+            situation.may_copy && (walks || context == Context::Over && ui.viewing.is_some())
         }
         Intent::NextRow => selected.is_some(),
         Intent::Preview => !step.is_closed() && !model::only_looks(model),
@@ -95,7 +100,7 @@ pub fn is_useful(world: World<'_>, ui: &UiState, selected: Option<&Item>, meant:
         Intent::UndoList => {
             !state.undo.is_empty() || state.left_stopped().is_some() || !state.stays().is_empty()
         }
-        Intent::Search | Intent::Output => !world.output.is_empty(),
+        Intent::Search | Intent::Output => !situation.output.is_empty(),
         Intent::OpenTable => evidence_files::any_table(state),
         Intent::Hold | Intent::NewInventory | Intent::Abandon => walks,
         _ => true,

@@ -1,7 +1,7 @@
 //! Goes back to an earlier step. The session decides whether that is possible.
 
 use super::{
-    act::World,
+    act::Situation,
     correct,
     dialog::{Reason, ask_reason},
     model, on_step,
@@ -45,10 +45,10 @@ pub fn is_useful(state: &State, ui: &UiState) -> bool {
 }
 
 /// Opens the dialog for the reason, or for another answer if the current one has failed.
-pub fn go_back(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
+pub fn go_back(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
     if let Some(input) = chosen_wrongly(state, ui) {
-        return on_step::open_answer(world, ui, &input.id);
+        return on_step::open_answer(situation, ui, &input.id);
     }
     let Some(step) = behind(state, ui) else {
         return ui.say("this is the first decision; show an earlier step with [ and press b there to restart from it");
@@ -59,6 +59,6 @@ pub fn go_back(world: World<'_>, ui: &mut UiState) {
         None if ui.viewing.is_none() && correct::has_findings(state, &step) => {
             correct::open(state, ui, step);
         }
-        None => ask_reason(world, ui, Reason::GoBack(step)),
+        None => ask_reason(situation, ui, Reason::GoBack(step)),
     }
 }

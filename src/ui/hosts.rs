@@ -1,6 +1,6 @@
 //! Excludes dead hosts, includes them again, and marks them as repaired. The session decides whether that is possible.
 
-use super::{act::World, dialog::Reason, ui_state::UiState};
+use super::{act::Situation, dialog::Reason, ui_state::UiState};
 use runbook::model::LOCAL;
 use session::{Finding, NOT_REACHED, Row, RowStatus};
 
@@ -23,8 +23,8 @@ pub fn seems_dead(row: &Row) -> bool {
 }
 
 /// Returns the effect of `x`: exclude, include or repair, and which host.
-pub fn meant(world: World<'_>, ui: &UiState) -> Option<Reason> {
-    let state = world.state;
+pub fn meant(situation: Situation<'_>, ui: &UiState) -> Option<Reason> {
+    let state = situation.state;
     let chosen = ui.chosen_host().filter(|host| host.as_str() != LOCAL);
     if state.is_over() {
         let ends = state.open_ends();
@@ -52,21 +52,21 @@ pub fn meant(world: World<'_>, ui: &UiState) -> Option<Reason> {
     })
 }
 
-pub fn is_useful(world: World<'_>, ui: &UiState) -> bool {
-    match meant(world, ui) {
+pub fn is_useful(situation: Situation<'_>, ui: &UiState) -> bool {
+    match meant(situation, ui) {
         Some(Reason::MarkRepaired(_)) => true,
-        Some(Reason::IncludeHost(host)) => world.state.keeps_out(&host).is_none(),
+        Some(Reason::IncludeHost(host)) => situation.state.keeps_out(&host).is_none(),
         Some(Reason::ExcludeHost(host)) => {
-            let row = world.state.current().and_then(|step| step.row(&host));
-            row.is_some_and(seems_dead) && world.state.keeps_in(&host).is_none()
+            let row = situation.state.current().and_then(|step| step.row(&host));
+            row.is_some_and(seems_dead) && situation.state.keeps_in(&host).is_none()
         }
         _ => false,
     }
 }
 
 /// The label of the key, with the host's name.
-pub fn label(world: World<'_>, ui: &UiState) -> Option<String> {
-    Some(match meant(world, ui)? {
+pub fn label(situation: Situation<'_>, ui: &UiState) -> Option<String> {
+    Some(match meant(situation, ui)? {
         Reason::ExcludeHost(host) => format!("exclude {host}"),
         Reason::IncludeHost(host) => format!("include {host}"),
         Reason::MarkRepaired(host) => format!("{host} is repaired"),

@@ -25,7 +25,6 @@ mod pending_decision;
 
 mod hosts;
 mod input;
-mod intent;
 mod key;
 mod keymap;
 mod model;

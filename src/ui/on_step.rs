@@ -1,7 +1,7 @@
 //! Handles keys on the first page and on the current step: start, run, answer, tick, run again.
 
 use super::{
-    act::{World, evidence},
+    act::{Situation, evidence},
     dialog::{self, Choices},
     doc::Doc,
     editor::Editor,
@@ -30,10 +30,10 @@ pub fn current<'a>(state: &'a State, ui: &mut UiState) -> Option<(&'a StepState,
 }
 
 /// Runs the current step, or opens the dialog that shows what will run.
-pub fn run(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
+pub fn run(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
     if state.life == Life::Opening {
-        if dialog::is_accepted(world, ui, &Command::Begin) {
+        if dialog::is_accepted(situation, ui, &Command::Begin) {
             ui.open(dialog::Begin);
         }
         return;
@@ -50,7 +50,7 @@ pub fn run(world: World<'_>, ui: &mut UiState) {
     {
         return ui.say(text::CHOOSE);
     }
-    let is_decision = pending_decision::pending_decision(world, ui).is_some();
+    let is_decision = pending_decision::pending_decision(situation, ui).is_some();
     // A decision has already shown what will run.
     let asks_first =
         model::asks_first(state, model) && !(is_decision && model.confirm == Confirm::Key);
@@ -64,7 +64,7 @@ pub fn run(world: World<'_>, ui: &mut UiState) {
         Doc::record(RECORD_WIDTH, |doc| view::confirm_body(state, &id, doc))
     };
     let seen_seq = state.seq;
-    let ready = waits && session::blocks(state, &id, world.now).is_empty();
+    let ready = waits && session::blocks(state, &id, situation.now).is_empty();
     if !(ready && asks_first || step.is_only_claimed(model) || step.asks_again()) {
         return ui.ask(Command::Run {
             step: id,
@@ -78,7 +78,7 @@ pub fn run(world: World<'_>, ui: &mut UiState) {
         return ui.say("paused: press p to continue, then confirm");
     }
     // The checks of earlier results may still choose another step.
-    if ready && session::awaits_look_back(state, model) {
+    if ready && session::awaits_recheck(state, model) {
         return ui.say(
             "Firstlight is still checking the results of earlier steps: try again in a moment",
         );
@@ -117,24 +117,24 @@ pub fn answer_proposed(state: &State, ui: &mut UiState, model: &Step) -> bool {
 }
 
 /// Handles Enter on the page of a step.
-pub fn act(world: World<'_>, ui: &mut UiState) {
-    match selected(world, ui) {
-        _ if act_runs(world, ui) => run(world, ui),
-        Some(Item::Ask(id)) => match evidence_files::of_input(world.state, &id) {
+pub fn act(situation: Situation<'_>, ui: &mut UiState) {
+    match selected(situation, ui) {
+        _ if act_runs(situation, ui) => run(situation, ui),
+        Some(Item::Ask(id)) => match evidence_files::of_input(situation.state, &id) {
             Some(file) => rows::open(ui, file, Some(id)),
-            None => open_answer(world, ui, &id),
+            None => open_answer(situation, ui, &id),
         },
-        Some(Item::Row(_) | Item::Gate(..)) => evidence(world, ui),
+        Some(Item::Row(_) | Item::Gate(..)) => evidence(situation, ui),
         _ => {}
     }
 }
 
 /// Opens the dialog of a question. Without its table, rows can still be typed.
-pub fn open_answer(world: World<'_>, ui: &mut UiState, id: &InputId) {
-    let Some(question) = model::input(world.state, id) else {
+pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
+    let Some(question) = model::input(situation.state, id) else {
         return;
     };
-    let (input, now) = (id.clone(), view::answer_text(world.state, question));
+    let (input, now) = (id.clone(), view::answer_text(situation.state, question));
     match &question.kind {
         InputKind::Text(_) | InputKind::Rows { .. } | InputKind::Duration | InputKind::Path => {
             let editor = Editor::with(&now.unwrap_or_default());
@@ -144,7 +144,9 @@ pub fn open_answer(world: World<'_>, ui: &mut UiState, id: &InputId) {
                 is_secret: false,
             });
         }
-        InputKind::Secret if !world.takes_secrets => ui.say("this session cannot take a secret"),
+        InputKind::Secret if !situation.takes_secrets => {
+            ui.say("this session cannot take a secret");
+        }
         InputKind::Secret => ui.open(dialog::Answer {
             input,
             editor: Editor::default(),
@@ -154,7 +156,7 @@ pub fn open_answer(world: World<'_>, ui: &mut UiState, id: &InputId) {
         | InputKind::Host(_)
         | InputKind::YesNoUnsure
         | InputKind::Pick { .. } => {
-            let offers = pending_decision::offers(world.state, question);
+            let offers = pending_decision::offers(situation.state, question);
             Choices::Answer(input).open(
                 ui,
                 offers
@@ -166,17 +168,17 @@ pub fn open_answer(world: World<'_>, ui: &mut UiState, id: &InputId) {
 }
 
 /// True if Enter runs the step, because there is nothing to open.
-pub fn act_runs(world: World<'_>, ui: &UiState) -> bool {
-    let waits = ui.shown_step(world.state).is_some_and(|(step, _)| {
-        step.status == StepStatus::Ready && world.state.has_its_turn(&step.id)
+pub fn act_runs(situation: Situation<'_>, ui: &UiState) -> bool {
+    let waits = ui.shown_step(situation.state).is_some_and(|(step, _)| {
+        step.status == StepStatus::Ready && situation.state.has_its_turn(&step.id)
     });
-    waits && selected(world, ui).is_none_or(|item| item.host().is_some())
+    waits && selected(situation, ui).is_none_or(|item| item.host().is_some())
 }
 
 /// Accepts the selected consequence or ticks the selected item, and selects the next one that is open.
-pub fn acknowledge(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
-    ui.select(selected(world, ui));
+pub fn acknowledge(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
+    ui.select(selected(situation, ui));
     match ui.selected.clone() {
         Some(_) if !ui.facts.selected_seen => {
             ui.say("this item was out of sight: read it, then press space again");
@@ -215,11 +217,11 @@ fn tick(state: &State, ui: &mut UiState, item: ItemId) {
     });
 }
 
-pub fn choose_failed_check(world: World<'_>, ui: &mut UiState) {
-    let Some((step, _)) = current(world.state, ui) else {
+pub fn choose_failed_check(situation: Situation<'_>, ui: &mut UiState) {
+    let Some((step, _)) = current(situation.state, ui) else {
         return;
     };
-    let failed = failed_checks(world, &step.id);
+    let failed = failed_checks(situation, &step.id);
     if failed.is_empty() {
         return ui.say("this step has no failed check");
     }
@@ -246,8 +248,8 @@ pub fn by_hand(state: &State, ui: &mut UiState) {
     }
 }
 
-pub fn retry(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
+pub fn retry(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
     let Some((step, model)) = current(state, ui) else {
         return;
     };
@@ -277,7 +279,7 @@ pub fn retry(world: World<'_>, ui: &mut UiState) {
     if hosts.is_empty() {
         return ui.say("nothing in this step has failed");
     }
-    secret::retry(world, ui, &step.id, hosts);
+    secret::retry(situation, ui, &step.id, hosts);
 }
 
 /// Hosts on which the action has failed or has an unknown result.
@@ -314,9 +316,9 @@ pub struct FailedCheck {
     pub line: String,
 }
 
-pub fn failed_checks(world: World<'_>, id: &StepId) -> Vec<FailedCheck> {
+pub fn failed_checks(situation: Situation<'_>, id: &StepId) -> Vec<FailedCheck> {
     let mut failed = Vec::new();
-    let Some((step, model)) = model::step(world.state, id) else {
+    let Some((step, model)) = model::step(situation.state, id) else {
         return failed;
     };
     for row in step
@@ -324,7 +326,7 @@ pub fn failed_checks(world: World<'_>, id: &StepId) -> Vec<FailedCheck> {
         .iter()
         .filter(|row| model::checks_since(row).is_some())
     {
-        for (gate, (view, result)) in row_gates(model, row, world.now)
+        for (gate, (view, result)) in row_gates(model, row, situation.now)
             .iter()
             .zip(&row.gates)
             .enumerate()

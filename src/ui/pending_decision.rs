@@ -1,7 +1,7 @@
 //! The current decision: its answers, and the later steps that it also confirms.
 
 use super::{
-    act::{Pressed, World},
+    act::{Pressed, Situation},
     correct,
     model::{self, DONE, Item},
     on_step,
@@ -102,8 +102,8 @@ fn followed<'a>(state: &'a State, ui: &UiState) -> Option<(&'a StepState, &'a St
 }
 
 /// The decision on the screen. Steps that run again or are already confirmed do not ask.
-pub fn pending_decision<'a>(world: World<'a>, ui: &UiState) -> Option<PendingDecision<'a>> {
-    let state = world.state;
+pub fn pending_decision<'a>(situation: Situation<'a>, ui: &UiState) -> Option<PendingDecision<'a>> {
+    let state = situation.state;
     let (step, model) = followed(state, ui)?;
     let decision = model.decision.as_ref()?;
     if step.status != StepStatus::Ready
@@ -133,18 +133,18 @@ pub fn has_decisions(state: &State) -> bool {
 
 /// True while steps run without questions, in a runbook with decisions. Then the progress is shown instead of single
 /// steps.
-pub fn shows_progress(world: World<'_>, ui: &UiState) -> bool {
-    let state = world.state;
+pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
+    let state = situation.state;
     let Some((step, model)) = followed(state, ui).filter(|_| !state.held && has_decisions(state))
     else {
         return false;
     };
-    match step_condition(state, step, world.now) {
+    match step_condition(state, step, situation.now) {
         StepCondition::Running | StepCondition::Verifying => !step.is_only_claimed(model),
         // The session is about to start it.
         StepCondition::Ready => {
             step.reopened.is_none()
-                && blocks(state, &step.id, world.now).is_empty()
+                && blocks(state, &step.id, situation.now).is_empty()
                 && ui.agreed.confirmed.covers(state, model)
         }
         _ => false,
@@ -273,11 +273,11 @@ pub fn to_be_given(state: &State, model: &Step) -> Vec<(InputId, Option<String>)
 }
 
 /// True if the engineer has to choose, because no answer is recommended.
-pub fn is_undecided(world: World<'_>, ui: &UiState) -> bool {
-    let asked =
-        pending_decision(world, ui).and_then(|pending| first_asked(world.state, pending.model));
+pub fn is_undecided(situation: Situation<'_>, ui: &UiState) -> bool {
+    let asked = pending_decision(situation, ui)
+        .and_then(|pending| first_asked(situation.state, pending.model));
     asked.is_some_and(|input| {
-        matches!(input.kind, InputKind::Choice(_)) && proposed(world.state, input).is_none()
+        matches!(input.kind, InputKind::Choice(_)) && proposed(situation.state, input).is_none()
     })
 }
 
@@ -299,10 +299,10 @@ pub fn covered_by<'a>(state: &'a State, id: &StepId) -> Vec<&'a str> {
 }
 
 /// Selects the answer with this number.
-pub fn select_number(world: World<'_>, ui: &mut UiState, code: KeyCode) {
-    if let Some(pending) = pending_decision(world, ui)
+pub fn select_number(situation: Situation<'_>, ui: &mut UiState, code: KeyCode) {
+    if let Some(pending) = pending_decision(situation, ui)
         && let Some(number @ 1..) = code.as_char().and_then(|digit| digit.to_digit(10))
-        && let Some(answer) = select::answers(world.state, pending)
+        && let Some(answer) = select::answers(situation.state, pending)
             .into_iter()
             .nth(number as usize - 1)
     {
@@ -311,11 +311,11 @@ pub fn select_number(world: World<'_>, ui: &mut UiState, code: KeyCode) {
 }
 
 /// Accepts the selected answer and continues with the step.
-pub fn accept_answer(world: World<'_>, ui: &mut UiState, pending: PendingDecision<'_>) {
-    let (state, id) = (world.state, &pending.step.id);
-    match selected(world, ui) {
+pub fn accept_answer(situation: Situation<'_>, ui: &mut UiState, pending: PendingDecision<'_>) {
+    let (state, id) = (situation.state, &pending.step.id);
+    match selected(situation, ui) {
         Some(Item::Correct(earlier)) => correct::open(state, ui, earlier),
-        None if is_undecided(world, ui) => ui.say(text::CHOOSE),
+        None if is_undecided(situation, ui) => ui.say(text::CHOOSE),
         Some(Item::Offer(input, value))
             if let Some(question) = first_asked(state, pending.model)
                 && !(state.answers.contains_key(&input)
@@ -324,7 +324,7 @@ pub fn accept_answer(world: World<'_>, ui: &mut UiState, pending: PendingDecisio
             ui.decided = Some(id.clone());
             answer_first(ui, id, vec![(input, chosen(question, value))]);
         }
-        _ => on_step::run(world, ui),
+        _ => on_step::run(situation, ui),
     }
 }
 
@@ -338,9 +338,9 @@ pub fn chosen(question: &Input, value: String) -> Given {
 
 /// Asks for the phrase of the step to which the chosen answer leads, because that is one decision for the engineer. The
 /// page of that step must be visible completely, and nothing else may have run in between. Returns whether it asks.
-pub fn ask_for_phrase(world: World<'_>, ui: &mut UiState) -> bool {
-    let state = world.state;
-    let Some(pending) = pending_decision(world, ui) else {
+pub fn ask_for_phrase(situation: Situation<'_>, ui: &mut UiState) -> bool {
+    let state = situation.state;
+    let Some(pending) = pending_decision(situation, ui) else {
         return false;
     };
     let Some(decided) = ui.decided.take_if(|id| *id != pending.step.id) else {
@@ -357,7 +357,7 @@ pub fn ask_for_phrase(world: World<'_>, ui: &mut UiState) -> bool {
     if !(direct && read && phrase && ui.dialog.is_none() && ui.output.is_none()) {
         return false;
     }
-    on_step::run(world, ui);
+    on_step::run(situation, ui);
     // No key was pressed for this step, so only its dialog may open.
     ui.requests.clear();
     ui.dialog.is_some()
@@ -373,8 +373,8 @@ pub fn answer_first(ui: &mut UiState, step: &StepId, answers: Vec<(InputId, Give
 }
 
 /// Starts a step that was confirmed earlier, or whose answers are recorded now.
-pub fn run_confirmed(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
+pub fn run_confirmed(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
     let Some((step, model)) =
         model::current(state).filter(|(step, _)| step.status == StepStatus::Ready)
     else {
@@ -385,14 +385,14 @@ pub fn run_confirmed(world: World<'_>, ui: &mut UiState) {
             .dialog
             .as_ref()
             .is_some_and(|dialog| dialog.form().delays_steps);
-    let can = !state.held && world.is_writing() && !is_delayed;
+    let can = !state.held && situation.is_writing() && !is_delayed;
     if let Some((id, inputs)) = &ui.agreed.answered
         && *id == step.id
     {
         if inputs.iter().all(|input| state.answers.contains_key(input)) {
             ui.agreed.answered = None;
             if can {
-                on_step::run(world, ui);
+                on_step::run(situation, ui);
             }
         }
         return;
@@ -409,7 +409,7 @@ pub fn run_confirmed(world: World<'_>, ui: &mut UiState) {
     let question = Some((step.id.clone(), step.asked_seq));
     if can
         && ui.agreed.begun != question
-        && let Some(command) = ui.agreed.confirmed.next(state, world.now)
+        && let Some(command) = ui.agreed.confirmed.next(state, situation.now)
     {
         ui.agreed.begun = question;
         ui.ask(command);

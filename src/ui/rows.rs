@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{
-    act::{Pressed, Request, World},
+    act::{Pressed, Request, Situation},
     compose::only_if,
     dialog,
     editor::Editor,
@@ -13,7 +13,7 @@ use super::{
     model, text,
     ui_state::UiState,
 };
-use ::text::table::{Browse, Index, Place, Table};
+use ::text::table::{Browse, Index, ListEntry, Table};
 use runbook::model::InputId;
 use session::{Answer, State};
 
@@ -134,8 +134,8 @@ impl TableUi {
 
     fn row_at_cursor(&self) -> Option<usize> {
         match self.browse.place(self.browse.cursor())? {
-            Place::Row(row) => Some(row),
-            Place::Group(_) => None,
+            ListEntry::Row(row) => Some(row),
+            ListEntry::Group(_) => None,
         }
     }
 
@@ -196,7 +196,7 @@ impl TableUi {
                 browse.group_by(index, next.map(|(at, _)| at));
             }
             Intent::Details => match (browse.place(browse.cursor()), browse.group()) {
-                (Some(Place::Group(group)), Some(column)) => {
+                (Some(ListEntry::Group(group)), Some(column)) => {
                     self.outer.push((browse.typed().to_owned(), column));
                     browse.enter_group(table, index, group);
                 }
@@ -268,7 +268,12 @@ pub fn open(ui: &mut UiState, kept: SavedFile, answers: Option<InputId>) {
 }
 
 /// Shows a loaded table, unless it is no longer wanted.
-pub fn loaded(world: World<'_>, ui: &mut UiState, ask: u64, result: Result<Arc<Loaded>, String>) {
+pub fn loaded(
+    situation: Situation<'_>,
+    ui: &mut UiState,
+    ask: u64,
+    result: Result<Arc<Loaded>, String>,
+) {
     let Some(table) = &mut ui.table else { return };
     if !matches!(table.load, Load::Waiting(number) if number == ask) {
         return;
@@ -281,7 +286,7 @@ pub fn loaded(world: World<'_>, ui: &mut UiState, ask: u64, result: Result<Arc<L
     if let Some(answer) = table
         .answers
         .as_ref()
-        .and_then(|id| answer_text(world.state, id))
+        .and_then(|id| answer_text(situation.state, id))
         && !mark_answer(&mut table.browse, found, &answer)
     {
         ui.say(&format!(
@@ -336,7 +341,7 @@ fn mark_answer(browse: &mut Browse, found: &Loaded, answer: &str) -> bool {
 }
 
 /// Handles a key while a table is open.
-pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
     let Some(table) = &mut ui.table else { return };
     let from = if table.row.is_some() {
         ui.facts.row_scroll
@@ -375,11 +380,11 @@ pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<I
             _ => ui.table = None,
         },
         Intent::Help => ui.open(dialog::Help),
-        Intent::Take => match take(world.state, table) {
+        Intent::Take => match take(situation.state, table) {
             Ok(question) => ui.open(question),
             Err(why) => ui.say(&why),
         },
-        Intent::Copy if !world.may_copy => ui.say(text::NO_COPY),
+        Intent::Copy if !situation.may_copy => ui.say(text::NO_COPY),
         Intent::Copy => copy(ui),
         Intent::ColumnsRight if ui.facts.table_right > 0 => table.left += 1,
         Intent::ColumnsLeft => table.left = table.left.saturating_sub(1),

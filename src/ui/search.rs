@@ -4,7 +4,7 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{
-    act::World,
+    act::Situation,
     keymap::Intent,
     ui_state::{OutputUi, UiState},
 };
@@ -17,7 +17,7 @@ const SIDEWAYS: usize = 20;
 const SEEN: usize = 50;
 
 /// Handles a command in the output; false if the output is closed, or if the command does nothing there.
-pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) -> bool {
+pub fn intent(situation: Situation<'_>, ui: &mut UiState, meant: Intent) -> bool {
     let (Some(shown), facts) = (&mut ui.output, &ui.facts) else {
         return false;
     };
@@ -26,7 +26,7 @@ pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) -> bool {
     } else {
         meant
     };
-    let (count, dropped) = world.output.len();
+    let (count, dropped) = situation.output.len();
     let from = facts.output_top as usize;
     match meant {
         _ if let Some(line) = meant.moved(from, facts.output_height.saturating_sub(1)) => {
@@ -44,25 +44,25 @@ pub fn intent(world: World<'_>, ui: &mut UiState, meant: Intent) -> bool {
                 .min(shown.left.saturating_sub(SIDEWAYS));
         }
         Intent::Close | Intent::Output | Intent::Leave => ui.output = None,
-        Intent::NextMatch | Intent::PreviousMatch => find(world, ui, meant),
+        Intent::NextMatch | Intent::PreviousMatch => find(situation, ui, meant),
         _ => return false,
     }
     true
 }
 
 /// Goes to the next match. From the newest line, the search goes up.
-pub fn find(world: World<'_>, ui: &mut UiState, meant: Intent) {
+pub fn find(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
     if ui.query.is_empty() {
         return;
     }
-    let (count, dropped) = world.output.len();
+    let (count, dropped) = situation.output.len();
     let shown = ui.output.unwrap_or_default();
     let line = shown.found.unwrap_or(ui.facts.output_top);
     let here = shown
         .top
         .map_or(count, |_| line.saturating_sub(dropped) as usize);
     let query = ui.query.to_lowercase();
-    let found = world.output.with(|lines| {
+    let found = situation.output.with(|lines| {
         let at = if meant == Intent::NextMatch {
             (here + 1..lines.len())
                 .find(|at| lines.get(*at).is_some_and(|line| matches(line, &query)))

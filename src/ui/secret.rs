@@ -4,7 +4,7 @@
 use crossterm::event::KeyCode;
 
 use super::{
-    act::{Pressed, Request, World},
+    act::{Pressed, Request, Situation},
     keymap,
     model::{self, Item},
     on_step,
@@ -36,9 +36,9 @@ pub fn may_be_typed(state: &State) -> bool {
 }
 
 /// Opens the question for a secret again, once, if the current step needs it: secrets are lost when the process ends.
-pub fn ask_for_lost(world: World<'_>, ui: &mut UiState) {
-    let state = world.state;
-    if ui.dialog.is_some() || !model::is_walking(state) || !world.is_writing() {
+pub fn ask_for_lost(situation: Situation<'_>, ui: &mut UiState) {
+    let state = situation.state;
+    if ui.dialog.is_some() || !model::is_walking(state) || !situation.is_writing() {
         return;
     }
     let lost = model::current(state).and_then(|(_, model)| {
@@ -48,14 +48,14 @@ pub fn ask_for_lost(world: World<'_>, ui: &mut UiState) {
     });
     if let Some(input) = lost {
         ui.secrets_asked.push(input.id.clone());
-        on_step::open_answer(world, ui, &input.id);
+        on_step::open_answer(situation, ui, &input.id);
     }
 }
 
 /// The selected question, if it takes a secret now.
-fn selected_secret(world: World<'_>, ui: &UiState) -> Option<InputId> {
-    let state = world.state;
-    let Some(Item::Ask(id)) = selected(world, ui) else {
+fn selected_secret(situation: Situation<'_>, ui: &UiState) -> Option<InputId> {
+    let state = situation.state;
+    let Some(Item::Ask(id)) = selected(situation, ui) else {
         return None;
     };
     let is_asked = state.life == Life::Opening
@@ -66,14 +66,14 @@ fn selected_secret(world: World<'_>, ui: &UiState) -> Option<InputId> {
 }
 
 /// Handles a key while a secret is selected; false if the key has its usual meaning.
-pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
-    let Some((key, id)) = keymap::pressed(pressed.event).zip(selected_secret(world, ui)) else {
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
+    let Some((key, id)) = keymap::pressed(pressed.event).zip(selected_secret(situation, ui)) else {
         return false;
     };
     match key.code {
         KeyCode::Esc => pass(ui, id),
         KeyCode::Char(_) if !key.ctrl => {
-            on_step::open_answer(world, ui, &id);
+            on_step::open_answer(situation, ui, &id);
             if let Some(dialog) = &mut ui.dialog
                 && let Some(editor) = dialog.kind.content_mut().editor()
             {
@@ -86,9 +86,9 @@ pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
 }
 
 /// Opens the selected secret for pasted text.
-pub fn open_selected(world: World<'_>, ui: &mut UiState) {
-    if let Some(id) = selected_secret(world, ui) {
-        on_step::open_answer(world, ui, &id);
+pub fn open_selected(situation: Situation<'_>, ui: &mut UiState) {
+    if let Some(id) = selected_secret(situation, ui) {
+        on_step::open_answer(situation, ui, &id);
     }
 }
 
@@ -101,11 +101,11 @@ pub fn pass(ui: &mut UiState, id: InputId) {
 }
 
 /// Runs a step again on these hosts. Asks for its secrets first, because one of them may be wrong.
-pub fn retry(world: World<'_>, ui: &mut UiState, step: &StepId, hosts: Vec<HostName>) {
-    let Some(model) = world.state.model(step) else {
+pub fn retry(situation: Situation<'_>, ui: &mut UiState, step: &StepId, hosts: Vec<HostName>) {
+    let Some(model) = situation.state.model(step) else {
         return;
     };
-    let inputs = world
+    let inputs = situation
         .state
         .used_secrets(model)
         .map(|input| input.id.clone())
@@ -117,15 +117,15 @@ pub fn retry(world: World<'_>, ui: &mut UiState, step: &StepId, hosts: Vec<HostN
             host,
         })
         .collect();
-    next(world, ui, Entering { inputs, then });
+    next(situation, ui, Entering { inputs, then });
 }
 
-fn next(world: World<'_>, ui: &mut UiState, entering: Entering) {
+fn next(situation: Situation<'_>, ui: &mut UiState, entering: Entering) {
     ui.dialog = None;
-    if world.takes_secrets
+    if situation.takes_secrets
         && let Some(id) = entering.inputs.first()
     {
-        on_step::open_answer(world, ui, id);
+        on_step::open_answer(situation, ui, id);
         ui.entering = Some(entering);
     } else {
         entering
@@ -136,8 +136,8 @@ fn next(world: World<'_>, ui: &mut UiState, entering: Entering) {
 }
 
 /// Stores a typed secret. An empty text keeps the old one.
-pub fn submit(world: World<'_>, ui: &mut UiState, input: InputId, typed: String) {
-    if typed.is_empty() && !world.state.answers.contains_key(&input) {
+pub fn submit(situation: Situation<'_>, ui: &mut UiState, input: InputId, typed: String) {
+    if typed.is_empty() && !situation.state.answers.contains_key(&input) {
         return ui.refuse("type it, or press Esc to enter it later");
     }
     ui.selected = None;
@@ -150,5 +150,5 @@ pub fn submit(world: World<'_>, ui: &mut UiState, input: InputId, typed: String)
             given: Given::Secret,
         });
     }
-    next(world, ui, entering);
+    next(situation, ui, entering);
 }

@@ -2,7 +2,7 @@
 //! selected.
 
 use super::{
-    act::World,
+    act::Situation,
     correct,
     keymap::Intent,
     model::{self, Item},
@@ -14,8 +14,8 @@ use super::{
 use session::{Context, Life, State, row_gates};
 
 /// Everything on the page that can be selected, in the order of the page.
-fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
-    let state = world.state;
+fn items(situation: Situation<'_>, ui: &UiState) -> Vec<Item> {
+    let state = situation.state;
     if state.life == Life::Opening {
         let runbook = state.runbook();
         let consequences = runbook
@@ -38,7 +38,7 @@ fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
         .checklist(model)
         .map(|item| Item::Check(item.id.clone()))
         .collect();
-    if let Some(pending) = pending_decision::pending_decision(world, ui) {
+    if let Some(pending) = pending_decision::pending_decision(situation, ui) {
         return [asks, answers(state, pending)].concat();
     }
     asks.extend(
@@ -47,7 +47,7 @@ fn items(world: World<'_>, ui: &UiState) -> Vec<Item> {
             .map(|input| Item::Ask(input.id.clone())),
     );
     let mut rows = Vec::new();
-    for host in model::listed(state, step, model, world.now) {
+    for host in model::listed(state, step, model, situation.now) {
         rows.push(Item::Row(host.clone()));
         let gates = step.row(&host).map_or(0, |row| row.gates.len());
         rows.extend((0..gates).map(|gate| Item::Gate(host.clone(), gate)));
@@ -76,26 +76,27 @@ pub fn answers(state: &State, pending: PendingDecision<'_>) -> Vec<Item> {
 }
 
 /// The selected item, or the first one that needs attention.
-pub fn selected(world: World<'_>, ui: &UiState) -> Option<Item> {
-    let items = items(world, ui);
+pub fn selected(situation: Situation<'_>, ui: &UiState) -> Option<Item> {
+    let items = items(situation, ui);
     if let Some(chosen) = ui.selected.as_ref().filter(|item| items.contains(item)) {
         return Some(chosen.clone());
     }
     // Typed letters go into a selected secret. So skip secrets that the engineer has left for later.
     let open = items.iter().find(|item| {
-        is_open(world, ui, item) && !matches!(item, Item::Ask(id) if ui.secrets_passed.contains(id))
+        is_open(situation, ui, item)
+            && !matches!(item, Item::Ask(id) if ui.secrets_passed.contains(id))
     });
-    if open.is_some() || pending_decision::is_undecided(world, ui) {
+    if open.is_some() || pending_decision::is_undecided(situation, ui) {
         return open.cloned();
     }
     items
         .into_iter()
-        .find(|item| !matches!(item, Item::Ask(id) if secret::is_secret(world.state, id)))
+        .find(|item| !matches!(item, Item::Ask(id) if secret::is_secret(situation.state, id)))
 }
 
 /// True if an item still needs attention.
-fn is_open(world: World<'_>, ui: &UiState, item: &Item) -> bool {
-    let state = world.state;
+fn is_open(situation: Situation<'_>, ui: &UiState, item: &Item) -> bool {
+    let state = situation.state;
     let Some((step, model)) = ui.shown_step(state) else {
         return false;
     };
@@ -115,7 +116,7 @@ fn is_open(world: World<'_>, ui: &UiState, item: &Item) -> bool {
         Item::Row(host) => step.row(host).is_some_and(model::is_stopped),
         Item::Gate(host, gate) => step.row(host).is_some_and(|row| {
             model::checks_since(row).is_some()
-                && row_gates(model, row, world.now)
+                && row_gates(model, row, situation.now)
                     .get(*gate)
                     .is_some_and(|view| view.overdue && !view.open)
         }),
@@ -123,9 +124,9 @@ fn is_open(world: World<'_>, ui: &UiState, item: &Item) -> bool {
 }
 
 /// Selects the next or the previous item.
-pub fn select(world: World<'_>, ui: &mut UiState, meant: Intent) {
-    let items = items(world, ui);
-    let now = selected(world, ui);
+pub fn select(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
+    let items = items(situation, ui);
+    let now = selected(situation, ui);
     match meant {
         Intent::NextRow | Intent::PreviousRow => turn_row(ui, items, now.as_ref(), meant),
         _ => step_by_line(ui, &items, now.as_ref(), meant == Intent::NextItem),
@@ -202,9 +203,9 @@ fn step_by_line(ui: &mut UiState, items: &[Item], now: Option<&Item>, down: bool
 }
 
 /// Scrolls the page. If the page shows part of a long list of answers, this moves through the list.
-pub fn scroll(world: World<'_>, ui: &mut UiState, meant: Intent) {
+pub fn scroll(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
     if ui.facts.page_lines <= ui.facts.page_height
-        && let Some(answer) = turn_list(world, ui, meant)
+        && let Some(answer) = turn_list(situation, ui, meant)
     {
         return ui.select(Some(answer));
     }
@@ -215,14 +216,14 @@ pub fn scroll(world: World<'_>, ui: &mut UiState, meant: Intent) {
 }
 
 /// The answer one screen further in a list that does not fit.
-fn turn_list(world: World<'_>, ui: &UiState, meant: Intent) -> Option<Item> {
-    let mut answers = items(world, ui);
+fn turn_list(situation: Situation<'_>, ui: &UiState, meant: Intent) -> Option<Item> {
+    let mut answers = items(situation, ui);
     answers.retain(|item| matches!(item, Item::Offer(..)));
     let places = ui.facts.places.iter();
     let shown = places
         .filter(|(_, _, item)| matches!(item, Item::Offer(..)))
         .count();
-    let now = selected(world, ui)?;
+    let now = selected(situation, ui)?;
     let at = answers
         .iter()
         .position(|item| *item == now)

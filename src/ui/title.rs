@@ -1,10 +1,10 @@
 //! The title of the terminal's window. It shows from outside whether the session needs attention.
 
-use super::{act::World, model, pending_decision, text, ui_state::UiState};
+use super::{act::Situation, model, pending_decision, text, ui_state::UiState};
 
 /// The cluster comes first, because a narrow tab shows only the beginning.
-pub fn title(world: World<'_>, ui: &UiState) -> String {
-    let state = world.state;
+pub fn title(situation: Situation<'_>, ui: &UiState) -> String {
+    let state = situation.state;
     let opened = &state.session.opened;
     let cluster = &state.inventory().cluster;
     let mode = text::mode(opened.mode, opened.inventory.practice);
@@ -12,7 +12,7 @@ pub fn title(world: World<'_>, ui: &UiState) -> String {
         _ if state.is_over() => state
             .service()
             .map_or("over".to_owned(), |service| service.words()),
-        Some((_, step)) if pending_decision::shows_progress(world, ui) => step.title.clone(),
+        Some((_, step)) if pending_decision::shows_progress(situation, ui) => step.title.clone(),
         Some((_, step)) => format!("? {}", step.title),
         None => String::new(),
     };

@@ -6,7 +6,7 @@ use ratatui::layout::Position;
 use std::time::Duration;
 
 use super::{
-    act::{self, Pressed, Request, World},
+    act::{self, Pressed, Request, Situation},
     model::Item,
     on_step,
     ui_state::UiState,
@@ -31,22 +31,22 @@ pub enum Touched {
 
 /// Handles an event of the mouse, and returns the requests that follow.
 pub fn mouse(
-    world: World<'_>,
+    situation: Situation<'_>,
     ui: &mut UiState,
     event: MouseEvent,
     read: Duration,
 ) -> Vec<Request> {
     let key = match event.kind {
         MouseEventKind::Down(MouseButton::Left) => {
-            click(world, ui, Position::new(event.column, event.row))
+            click(situation, ui, Position::new(event.column, event.row))
         }
-        MouseEventKind::ScrollDown => turn(world, ui, NOTCH, KeyCode::Down),
-        MouseEventKind::ScrollUp => turn(world, ui, -NOTCH, KeyCode::Up),
+        MouseEventKind::ScrollDown => turn(situation, ui, NOTCH, KeyCode::Down),
+        MouseEventKind::ScrollUp => turn(situation, ui, -NOTCH, KeyCode::Up),
         _ => None,
     };
     if let Some(event) = key {
         act::press(
-            world,
+            situation,
             ui,
             Pressed {
                 event,
@@ -59,31 +59,36 @@ pub fn mouse(
 }
 
 /// Handles a click, or returns the key that it stands for.
-fn click(world: World<'_>, ui: &mut UiState, at: Position) -> Option<KeyEvent> {
+fn click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Option<KeyEvent> {
     let (_, what) = ui.facts.spots.iter().rfind(|(area, _)| area.contains(at))?;
     match what.clone() {
         Touched::Key(event) => return Some(event),
         Touched::Item(Item::Entry(at)) => {
             let dialog = ui.dialog.as_mut()?;
-            *dialog.kind.content_mut().list(world)?.0 = at;
+            *dialog.kind.content_mut().list(situation)?.0 = at;
             dialog.revision += 1;
         }
         Touched::Item(item) => {
             ui.message = None;
             ui.select(Some(item));
             if let Some(Item::Check(_) | Item::Consequence(_)) = ui.selected {
-                on_step::acknowledge(world, ui);
+                on_step::acknowledge(situation, ui);
             }
         }
-        Touched::Step(step) => act::look_at_step(world.state, ui, &step),
+        Touched::Step(step) => act::look_at_step(situation.state, ui, &step),
         Touched::Place(at) => ui.table.as_mut()?.browse.move_to(at),
     }
     None
 }
 
 /// Scrolls the page. If something covers it, this returns the key for that instead.
-fn turn(world: World<'_>, ui: &mut UiState, lines: isize, key: KeyCode) -> Option<KeyEvent> {
-    if !ui.context(world.state).is_page() {
+fn turn(
+    situation: Situation<'_>,
+    ui: &mut UiState,
+    lines: isize,
+    key: KeyCode,
+) -> Option<KeyEvent> {
+    if !ui.context(situation.state).is_page() {
         return Some(key.into());
     }
     ui.follow_selected = false;

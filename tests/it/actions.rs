@@ -16,9 +16,9 @@ use tempfile::TempDir;
 
 use firstlight::{
     actions::{
-        Secrets, Sink, Stop, World, attempt,
+        Secrets, Sink, Stop, World, attempt, check,
         kinds::{Files, Http, Port, Process, Service},
-        look, predict,
+        predict,
     },
     inventory::Inventory,
     runbook::{
@@ -27,7 +27,8 @@ use firstlight::{
         text::{ShellText, Text},
     },
     session::{
-        AttemptId, Finding, Known, Look, Order, Outcome, OutputStore, Purpose, Report, Stream,
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, OutputStore,
+        Purpose, Report, Stream,
     },
 };
 
@@ -77,15 +78,15 @@ impl Bench {
         Text(self.path(name).display().to_string())
     }
 
-    fn order(&self, kind: Kind, guards: Vec<Kind>, timeout_ms: u64) -> Order {
+    fn order(&self, kind: Kind, guards: Vec<Kind>, timeout_ms: u64) -> ActionRequest {
         let host = HostName::from(LOCAL);
-        Order {
+        ActionRequest {
             attempt: AttemptId(1),
             step: StepId::from("s"),
             host,
             kind,
             guards,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms,
         }
     }
@@ -130,13 +131,13 @@ impl Bench {
             attempt: AttemptId(1),
         };
         let host = HostName::from(LOCAL);
-        look(
+        check(
             &self.world,
-            &Look {
+            &CheckRequest {
                 purpose,
                 host,
                 kind,
-                known: Known::new(),
+                known: EarlierOutputs::new(),
                 after_ms: 0,
                 timeout_ms,
             },
@@ -144,7 +145,7 @@ impl Bench {
         .await
     }
 
-    async fn look(&self, kind: Kind) -> Report {
+    async fn check(&self, kind: Kind) -> Report {
         self.look_for(kind, TIMEOUT_MS).await
     }
 
@@ -438,13 +439,13 @@ async fn services_and_their_processes() {
     let present = || Kind::from(Process::Present(daemon()));
     let absent = || Kind::from(Process::Absent(daemon()));
     let running = || Kind::from(Service::Running(daemon()));
-    assert_eq!(bench.look(present()).await.finding, Finding::Fails);
-    assert_eq!(bench.look(running()).await.finding, Finding::Fails);
+    assert_eq!(bench.check(present()).await.finding, Finding::Fails);
+    assert_eq!(bench.check(running()).await.finding, Finding::Fails);
     let foreseen = predict(
         &bench.world,
         &HostName::from(LOCAL),
         &Kind::from(Service::Start(daemon())),
-        &Known::new(),
+        &EarlierOutputs::new(),
         &[],
     )
     .await;
@@ -454,9 +455,9 @@ async fn services_and_their_processes() {
         fs::read_to_string(bench.path("pid")).is_ok_and(|text| text.ends_with('\n'))
     })
     .await;
-    assert_eq!(bench.look(present()).await.finding, Finding::Holds);
-    assert_eq!(bench.look(absent()).await.finding, Finding::Fails);
-    assert_eq!(bench.look(running()).await.finding, Finding::Holds);
+    assert_eq!(bench.check(present()).await.finding, Finding::Holds);
+    assert_eq!(bench.check(absent()).await.finding, Finding::Fails);
+    assert_eq!(bench.check(running()).await.finding, Finding::Holds);
     let pid = pid_in(&bench.path("pid"));
     bench.done(Kind::from(Service::Stop(daemon()))).await;
     until("it ended", || !alive(pid)).await;
@@ -464,7 +465,7 @@ async fn services_and_their_processes() {
         service: daemon(),
         group: "all".to_owned(),
     });
-    assert_eq!(bench.look(everywhere).await.finding, Finding::Holds);
+    assert_eq!(bench.check(everywhere).await.finding, Finding::Holds);
     // A file that names another program, started after the file was written, is not the service.
     fs::write(bench.path("pid"), format!("{}\n", std::process::id())).unwrap();
     let long_ago = std::time::SystemTime::UNIX_EPOCH;
@@ -475,7 +476,7 @@ async fn services_and_their_processes() {
         .set_modified(long_ago)
         .unwrap();
     // Our own process is never looked at.
-    assert_eq!(bench.look(absent()).await.finding, Finding::Holds);
+    assert_eq!(bench.check(absent()).await.finding, Finding::Holds);
     fs::write(bench.path("pid"), "1\n").unwrap();
     fs::File::options()
         .write(true)
@@ -483,26 +484,26 @@ async fn services_and_their_processes() {
         .unwrap()
         .set_modified(long_ago)
         .unwrap();
-    assert_eq!(bench.look(absent()).await.finding, Finding::Unknown);
+    assert_eq!(bench.check(absent()).await.finding, Finding::Unknown);
     fs::write(bench.path("pid"), "none of your business").unwrap();
-    assert_eq!(bench.look(absent()).await.finding, Finding::Unknown);
+    assert_eq!(bench.check(absent()).await.finding, Finding::Unknown);
     assert_eq!(
         bench
-            .look(Kind::from(Process::Absent(Text::from("matched"))))
+            .check(Kind::from(Process::Absent(Text::from("matched"))))
             .await
             .finding,
         Finding::Holds
     );
     assert_eq!(
         bench
-            .look(Kind::from(Service::Running(Text::from("matched"))))
+            .check(Kind::from(Service::Running(Text::from("matched"))))
             .await
             .finding,
         Finding::Unknown
     );
     assert_eq!(
         bench
-            .look(Kind::from(Process::Absent(Text::from("nobody"))))
+            .check(Kind::from(Process::Absent(Text::from("nobody"))))
             .await
             .finding,
         Finding::Unknown
@@ -516,16 +517,19 @@ async fn ports_are_open_closed_or_unknown() {
     let at = Text(listener.local_addr().unwrap().to_string());
     let port = Text(listener.local_addr().unwrap().port().to_string());
     assert_eq!(
-        bench.look(Kind::from(Port::Open(at.clone()))).await.finding,
+        bench
+            .check(Kind::from(Port::Open(at.clone())))
+            .await
+            .finding,
         Finding::Holds
     );
     assert_eq!(
-        bench.look(Kind::from(Port::Open(port))).await.finding,
+        bench.check(Kind::from(Port::Open(port))).await.finding,
         Finding::Holds
     );
     assert_eq!(
         bench
-            .look(Kind::from(Port::Closed(at.clone())))
+            .check(Kind::from(Port::Closed(at.clone())))
             .await
             .finding,
         Finding::Fails
@@ -560,7 +564,7 @@ async fn ports_are_open_closed_or_unknown() {
         ("file:///etc/mesos/zk".to_owned(), Finding::Unknown),
     ] {
         let report = bench
-            .look(Kind::from(Port::NoMasterAt(Text::from(address.as_str()))))
+            .check(Kind::from(Port::NoMasterAt(Text::from(address.as_str()))))
             .await;
         assert_eq!(report.finding, wanted, "{address}: {}", report.seen);
         assert!(!report.seen.contains("secret"));
@@ -568,18 +572,18 @@ async fn ports_are_open_closed_or_unknown() {
     drop(listener);
     assert_eq!(
         bench
-            .look(Kind::from(Port::Closed(at.clone())))
+            .check(Kind::from(Port::Closed(at.clone())))
             .await
             .finding,
         Finding::Holds
     );
     assert_eq!(
-        bench.look(Kind::from(Port::Open(at))).await.finding,
+        bench.check(Kind::from(Port::Open(at))).await.finding,
         Finding::Fails
     );
     assert_eq!(
         bench
-            .look(Kind::from(Port::Open(Text::from("nowhere"))))
+            .check(Kind::from(Port::Open(Text::from("nowhere"))))
             .await
             .finding,
         Finding::Unknown
@@ -654,13 +658,13 @@ async fn http_keeps_failed_in_doubt_and_unknown_apart() {
         contains: Some(Text::from("\"b\"")),
         ..http(&ok)
     });
-    assert_eq!(bench.look(contains).await.finding, Finding::Fails);
+    assert_eq!(bench.check(contains).await.finding, Finding::Fails);
     let capture = Kind::from(Http {
         capture: firstlight::runbook::kind::Capture::Json,
         ..http(&ok)
     });
-    assert_eq!(bench.look(capture).await.outputs, json!({ "a": 1 }));
-    let redirected = bench.look(Kind::from(http(&redirect))).await;
+    assert_eq!(bench.check(capture).await.outputs, json!({ "a": 1 }));
+    let redirected = bench.check(Kind::from(http(&redirect))).await;
     assert!(
         redirected.seen.contains("307 to http://127.0.0.1:1/"),
         "{}",
@@ -681,7 +685,7 @@ async fn a_look_ends_in_time_and_is_unknown() {
     let wait: Kind = Kind::from(firstlight::actions::kinds::Wait {
         r#for: Text::from("1ms"),
     });
-    assert_eq!(bench.look(wait).await.finding, Finding::Holds);
+    assert_eq!(bench.check(wait).await.finding, Finding::Holds);
 }
 
 #[tokio::test]
@@ -733,7 +737,7 @@ async fn a_directory_moves_aside_and_back() {
         &bench.world,
         &HostName::from(LOCAL),
         &Kind::from(aside.clone()),
-        &Known::new(),
+        &EarlierOutputs::new(),
         &[],
     )
     .await;
@@ -821,7 +825,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
         &bench.world,
         &HostName::from(LOCAL),
         &Kind::from(save.clone()),
-        &Known::new(),
+        &EarlierOutputs::new(),
         &[],
     )
     .await;
@@ -920,7 +924,7 @@ async fn a_log_begins_where_it_is_told_to() {
     let done = bench.done(kind("1201", &user)).await;
     assert_eq!(done.outputs, json!({ "begin": 1201 }));
     let asked = json!({ "replica": { "path": bench.path("log"), "status": "VOTING", "blank": true, "sound": true } });
-    let seen = bench.look(serde_json::from_value(asked).unwrap()).await;
+    let seen = bench.check(serde_json::from_value(asked).unwrap()).await;
     assert_eq!(
         (seen.finding, &seen.outputs["begin"]),
         (Finding::Holds, &json!(1201)),
@@ -976,9 +980,9 @@ async fn a_copy_has_its_name_only_when_it_is_whole() {
         path: bench.text("to"),
         sha256: Text::from(digest),
     });
-    assert_eq!(bench.look(same.clone()).await.finding, Finding::Holds);
+    assert_eq!(bench.check(same.clone()).await.finding, Finding::Holds);
     fs::write(bench.path("to"), "other").unwrap();
-    assert_eq!(bench.look(same).await.finding, Finding::Fails);
+    assert_eq!(bench.check(same).await.finding, Finding::Fails);
     assert!(
         bench
             .failed(copy(digest, "to"))
@@ -1044,7 +1048,7 @@ async fn flags_are_edited_where_they_stand_and_put_back_byte_for_byte() {
         &bench.world,
         &HostName::from(LOCAL),
         &edit,
-        &Known::new(),
+        &EarlierOutputs::new(),
         &[],
     )
     .await;
@@ -1072,7 +1076,7 @@ async fn flags_are_edited_where_they_stand_and_put_back_byte_for_byte() {
         0o640
     );
     let seen = bench
-        .look(kind(json!({ "flags": { "file": { "file": bench.text("defaults"), "has": set, "has_not": unset } } })))
+        .check(kind(json!({ "flags": { "file": { "file": bench.text("defaults"), "has": set, "has_not": unset } } })))
         .await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
     assert!(
@@ -1356,7 +1360,7 @@ async fn a_look_ahead_says_all_that_stands_in_the_way() {
     };
     let fine = json!({ "step": "Move", "known": aside("log") });
     let held = bench
-        .look(ahead(
+        .check(ahead(
             json!([fine, { "step": "Tell", "known": { "not_yet": "nobody leads yet" } }]),
         ))
         .await;
@@ -1374,7 +1378,7 @@ async fn a_look_ahead_says_all_that_stands_in_the_way() {
         "{held:?}"
     );
     let report = bench
-        .look(ahead(json!([
+        .check(ahead(json!([
             fine,
             { "step": "Follow", "known": aside("link") },
             { "step": "Flag", "known": { "whole": { "flags": { "edit": { "file": bench.text("none"), "set": { "a": "1" } } } } } },
@@ -1407,12 +1411,12 @@ async fn a_line_is_edited_and_put_back_unless_somebody_has_changed_the_file() {
     let mut edit = kind(json!({ "edit": { "set": { "file": file, "lines": lines } } }));
     edit.settle_names("a1");
     let has = kind(json!({ "edit": { "has": { "file": file, "lines": lines } } }));
-    assert_eq!(bench.look(has.clone()).await.finding, Finding::Fails);
+    assert_eq!(bench.check(has.clone()).await.finding, Finding::Fails);
     let predicted = predict(
         &bench.world,
         &HostName::from(LOCAL),
         &edit,
-        &Known::new(),
+        &EarlierOutputs::new(),
         &[],
     )
     .await;
@@ -1438,7 +1442,7 @@ async fn a_line_is_edited_and_put_back_unless_somebody_has_changed_the_file() {
         fs::metadata(&path).unwrap().permissions().mode() & 0o777,
         0o640
     );
-    assert_eq!(bench.look(has).await.finding, Finding::Holds);
+    assert_eq!(bench.check(has).await.finding, Finding::Holds);
     assert!(bench.done(edit.clone()).await.seen.contains("already"));
 
     let back = edit.inverse().unwrap();
@@ -1475,13 +1479,13 @@ async fn what_was_found_on_every_host_is_weighed() {
             json!({ "revision": revision, "data": true }),
         )
     });
-    let known = Known::from([("member".into(), BTreeMap::from(found))]);
+    let known = EarlierOutputs::from([("member".into(), BTreeMap::from(found))]);
     let weigh =
         json!({ "found": "member", "count": { "full": { "data": "yes" } }, "most": "revision" });
     let purpose = Purpose::Happened {
         attempt: AttemptId(1),
     };
-    let asked = Look {
+    let asked = CheckRequest {
         purpose,
         host: HostName::from(LOCAL),
         kind: kind(json!({ "tally": weigh })),
@@ -1489,7 +1493,7 @@ async fn what_was_found_on_every_host_is_weighed() {
         after_ms: 0,
         timeout_ms: TIMEOUT_MS,
     };
-    let report = look(&bench.world, &asked).await;
+    let report = check(&bench.world, &asked).await;
     let mut outputs = report.outputs;
     assert_eq!(outputs["rows"].as_array().unwrap().len(), 4);
     outputs.as_object_mut().unwrap().remove("rows");
@@ -1508,20 +1512,20 @@ async fn a_command_has_to_print_what_its_runbook_declares() {
         )
     };
     let report = bench
-        .look(command(r#"echo '{"up": 1, "seen": "it is up"}'"#))
+        .check(command(r#"echo '{"up": 1, "seen": "it is up"}'"#))
         .await;
     assert_eq!(
         (report.finding, report.seen.as_str()),
         (Finding::Holds, "it is up")
     );
-    let report = bench.look(command(r#"echo '{"upp": 1}'"#)).await;
+    let report = bench.check(command(r#"echo '{"upp": 1}'"#)).await;
     assert!(
         report.finding == Finding::Unknown && report.seen.contains("did not print `up`"),
         "{report:?}"
     );
     assert_eq!(
         bench
-            .look(command(r#"echo '{"up": 0, "seen": "it is down"}'; exit 1"#))
+            .check(command(r#"echo '{"up": 0, "seen": "it is down"}'; exit 1"#))
             .await
             .seen,
         "it is down"

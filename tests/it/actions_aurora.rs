@@ -10,7 +10,7 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, look, predict},
+    actions::{Secrets, Sink, Stop, World, attempt, check, predict},
     aurora::{
         api::Method,
         tjson,
@@ -22,7 +22,10 @@ use firstlight::{
         kind::Kind,
         model::{HostName, LOCAL, Register, StepId},
     },
-    session::{AttemptId, Finding, Known, LEFT_OUT, Look, Order, Outcome, Purpose, Report},
+    session::{
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, LEFT_OUT, Outcome,
+        Purpose, Report,
+    },
 };
 use serde_json::{Value, json};
 
@@ -207,11 +210,11 @@ fn kind(value: Value) -> Kind {
     serde_json::from_value(value).unwrap()
 }
 
-pub async fn see(world: &World, value: Value, known: &Known) -> Report {
+pub async fn see(world: &World, value: Value, known: &EarlierOutputs) -> Report {
     let purpose = Purpose::Happened {
         attempt: AttemptId(1),
     };
-    let order = Look {
+    let order = CheckRequest {
         purpose,
         host: HostName::from("s1"),
         kind: kind(value),
@@ -219,17 +222,17 @@ pub async fn see(world: &World, value: Value, known: &Known) -> Report {
         after_ms: 0,
         timeout_ms: 10_000,
     };
-    look(world, &order).await
+    check(world, &order).await
 }
 
 async fn run(world: &World, value: Value) -> Outcome {
-    let order = Order {
+    let order = ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: HostName::from(LOCAL),
         kind: kind(value),
         guards: Vec::new(),
-        known: Known::new(),
+        known: EarlierOutputs::new(),
         timeout_ms: 10_000,
     };
     attempt(world, &order, &Sink::none(), &Stop::never()).await
@@ -265,7 +268,9 @@ async fn a_backup_is_staged_cut_and_committed_once() {
     };
     let staged = |tasks: &str| json!({ "aurora": { "staged": at(json!({ "tasks": tasks })) } });
     assert_eq!(
-        see(&world, staged("none"), &Known::new()).await.finding,
+        see(&world, staged("none"), &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Holds
     );
     let stage = json!({ "aurora": { "stage": at(json!({ "backup": "scheduler-backup-2026-11-22-16-03" })) } });
@@ -279,14 +284,16 @@ async fn a_backup_is_staged_cut_and_committed_once() {
             .count(),
         1
     );
-    let seen = see(&world, staged("3"), &Known::new()).await;
+    let seen = see(&world, staged("3"), &EarlierOutputs::new()).await;
     assert_eq!(
         (seen.finding, &seen.outputs["tasks"]),
         (Finding::Holds, &json!(3)),
         "{seen:?}"
     );
     assert_eq!(
-        see(&world, staged("none"), &Known::new()).await.finding,
+        see(&world, staged("none"), &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Fails
     );
     let delete = |ids: &str| json!({ "aurora": { "delete_staged": at(json!({ "tasks": ids })) } });
@@ -356,12 +363,14 @@ async fn another_cluster_and_a_storage_that_is_not_ready_are_left_alone() {
     }
     let ready = json!({ "aurora": { "ready": { "url": url, "cluster": "west", "tasks": "3" } } });
     assert_eq!(
-        see(&world, ready.clone(), &Known::new()).await.finding,
+        see(&world, ready.clone(), &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Holds
     );
     held.lock().unwrap().ready = false;
     assert_eq!(
-        see(&world, ready, &Known::new()).await.finding,
+        see(&world, ready, &EarlierOutputs::new()).await.finding,
         Finding::Fails
     );
     let backup = json!({ "aurora": { "backup": { "url": url, "cluster": "west" } } });
@@ -385,25 +394,25 @@ async fn gauges_and_the_leader() {
         { "name": "s2", "reach": "local", "vars": { "api_url": urls[1] } },
     ]));
     let leader = json!({ "leader": { "among": "schedulers", "url_var": "api_url", "connect": "none", "prepared": true } });
-    let seen = see(&world, leader.clone(), &Known::new()).await;
+    let seen = see(&world, leader.clone(), &EarlierOutputs::new()).await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
     assert_eq!(seen.outputs["name"], "s1");
     assert!(seen.seen.contains("only /vars says so"), "{}", seen.seen);
     let mut wrong = leader.clone();
     wrong["leader"]["is"] = json!("s2");
     assert_eq!(
-        see(&world, wrong, &Known::new()).await.finding,
+        see(&world, wrong, &EarlierOutputs::new()).await.finding,
         Finding::Fails
     );
     one.lock().unwrap().ready = false;
     assert!(
-        see(&world, leader.clone(), &Known::new())
+        see(&world, leader.clone(), &EarlierOutputs::new())
             .await
             .seen
             .contains("not ready")
     );
     other.lock().unwrap().vars = "scheduler_lifecycle_ACTIVE 1\n".to_owned();
-    let both = see(&world, leader, &Known::new()).await;
+    let both = see(&world, leader, &EarlierOutputs::new()).await;
     assert!(
         both.finding == Finding::Fails
             && both
@@ -434,9 +443,13 @@ async fn gauges_and_the_leader() {
     ];
     for (has, any, wanted) in cases {
         assert_eq!(
-            see(&world, vars(has.clone(), any.clone()), &Known::new())
-                .await
-                .finding,
+            see(
+                &world,
+                vars(has.clone(), any.clone()),
+                &EarlierOutputs::new()
+            )
+            .await
+            .finding,
             wanted,
             "{has} {any}"
         );
@@ -451,7 +464,7 @@ async fn gauges_and_the_leader() {
     ] {
         let asked = json!({ "vars": { "url": urls[0], "at_least": { name: count } } });
         assert_eq!(
-            see(&world, asked, &Known::new()).await.finding,
+            see(&world, asked, &EarlierOutputs::new()).await.finding,
             wanted,
             "{name} {count}"
         );
@@ -479,21 +492,23 @@ async fn the_master_tells_what_runs_and_what_was_lost() {
         json!({ "master": members })
     };
     assert_eq!(
-        see(&world, master(json!({})), &Known::new()).await.finding,
+        see(&world, master(json!({})), &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Unknown
     );
     held.lock().unwrap().state = state(false, &["a", "b"]);
     let before = see(
         &world,
         master(json!({ "registered": false })),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(
         (before.finding, &before.outputs["by_job"]),
         (Finding::Holds, &json!({ "www/prod/web": 2 }))
     );
-    let known = Known::from([(
+    let known = EarlierOutputs::from([(
         Register::from("before"),
         BTreeMap::from([(HostName::from(LOCAL), before.outputs)]),
     )]);
@@ -594,7 +609,7 @@ async fn a_scheduler_that_may_be_registered_is_not_taken_for_none() {
         let seen = see(
             &world,
             json!({ "master": { "url": url, "registered": false } }),
-            &Known::new(),
+            &EarlierOutputs::new(),
         )
         .await;
         assert_eq!(seen.finding, wanted, "{frameworks}: {seen:?}");
@@ -606,7 +621,12 @@ async fn a_scheduler_that_may_be_registered_is_not_taken_for_none() {
 async fn backups_are_decoded_and_ordered() {
     let world = alone();
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/aurora/backups");
-    let seen = see(&world, json!({ "backups": { "dir": dir } }), &Known::new()).await;
+    let seen = see(
+        &world,
+        json!({ "backups": { "dir": dir } }),
+        &EarlierOutputs::new(),
+    )
+    .await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
     let backups = seen.outputs["backups"].as_array().unwrap();
     assert!(
@@ -621,14 +641,14 @@ async fn backups_are_decoded_and_ordered() {
     assert!(ranks.is_sorted(), "{ranks:?}");
     let fit = backups.iter().find(|entry| entry["fit"] == "yes").unwrap();
     let one = |sha256: &Value, age: &str| json!({ "backup": { "path": fit["path"], "sha256": sha256, "max_age": age } });
-    let found = see(&world, one(&fit["sha256"], "2h"), &Known::new()).await;
+    let found = see(&world, one(&fit["sha256"], "2h"), &EarlierOutputs::new()).await;
     assert_eq!(
         (found.finding, &found.outputs["tasks"]),
         (Finding::Holds, &fit["tasks"]),
         "{found:?}"
     );
     assert_eq!(
-        see(&world, one(&json!("00"), "2h"), &Known::new())
+        see(&world, one(&json!("00"), "2h"), &EarlierOutputs::new())
             .await
             .finding,
         Finding::Fails
@@ -638,7 +658,7 @@ async fn backups_are_decoded_and_ordered() {
         see(
             &world,
             json!({ "backup": { "path": bad["path"] } }),
-            &Known::new()
+            &EarlierOutputs::new()
         )
         .await
         .finding,
@@ -647,7 +667,7 @@ async fn backups_are_decoded_and_ordered() {
     let gone = see(
         &world,
         json!({ "backups": { "dir": "/no/such/dir" } }),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(gone.outputs["backups"], json!([]));
@@ -668,7 +688,7 @@ async fn a_backup_whose_name_is_no_text_is_left_out() {
     let seen = see(
         &alone(),
         json!({ "backups": { "dir": dir.path() } }),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(
@@ -722,7 +742,7 @@ async fn an_initialization_is_predicted_as_it_would_go() {
             &alone(),
             &HostName::from(LOCAL),
             &asked,
-            &Known::new(),
+            &EarlierOutputs::new(),
             before,
         )
         .await;
@@ -757,7 +777,7 @@ async fn replicas_are_read_and_weighed() {
     let seen = see(
         &world,
         replica(json!({ "status": "EMPTY", "blank": true, "unlocked": true })),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
@@ -765,23 +785,27 @@ async fn replicas_are_read_and_weighed() {
         see(
             &world,
             replica(json!({ "status": "VOTING" })),
-            &Known::new()
+            &EarlierOutputs::new()
         )
         .await
         .finding,
         Finding::Fails
     );
     assert_eq!(
-        see(&world, replica(json!({ "snapshot": "1" })), &Known::new())
-            .await
-            .finding,
+        see(
+            &world,
+            replica(json!({ "snapshot": "1" })),
+            &EarlierOutputs::new()
+        )
+        .await
+        .finding,
         Finding::Fails
     );
     assert_eq!(
         see(
             &world,
             replica(json!({ "owner": "nobody-like-this" })),
-            &Known::new()
+            &EarlierOutputs::new()
         )
         .await
         .finding,
@@ -791,14 +815,14 @@ async fn replicas_are_read_and_weighed() {
         .iter()
         .map(|host| (HostName::from(*host), seen.outputs.clone()))
         .collect();
-    let known = Known::from([(Register::from("replicas"), own.into_iter().collect())]);
+    let known = EarlierOutputs::from([(Register::from("replicas"), own.into_iter().collect())]);
     // What was judged must be what is acted on, and must have stood still.
     let state = seen.outputs["state"].clone();
     assert_eq!(
         see(
             &world,
             replica(json!({ "unchanged": state })),
-            &Known::new()
+            &EarlierOutputs::new()
         )
         .await
         .finding,
@@ -809,7 +833,7 @@ async fn replicas_are_read_and_weighed() {
         see(
             &world,
             replica(json!({ "unchanged": state })),
-            &Known::new()
+            &EarlierOutputs::new()
         )
         .await
         .finding,
@@ -819,7 +843,7 @@ async fn replicas_are_read_and_weighed() {
     let changed = see(
         &world,
         replica(json!({ "unchanged": state })),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert!(
@@ -831,7 +855,7 @@ async fn replicas_are_read_and_weighed() {
     for (holder, wanted) in [(Value::Null, Finding::Holds), (json!(4711), Finding::Fails)] {
         let mut outputs = seen.outputs.clone();
         outputs["lock_holder"] = holder;
-        let known = Known::from([(
+        let known = EarlierOutputs::from([(
             Register::from("replicas"),
             [(HostName::from("s1"), outputs)].into(),
         )]);
@@ -962,7 +986,7 @@ async fn a_new_log_begins_beyond_every_old_one_that_may_be_left() {
         ),
     ] {
         let out: &[&str] = if aside.contains(&"out") { &["s3"] } else { &[] };
-        let known = Known::from([
+        let known = EarlierOutputs::from([
             (
                 Register::from(LEFT_OUT),
                 found(out, &json!("its disk died")),
@@ -1025,7 +1049,7 @@ async fn the_newest_backup_is_compared_with_the_limit() {
     ] {
         let found = [("s1", first), ("s2", second)]
             .map(|(host, list)| (HostName::from(host), json!({ "backups": list })));
-        let known = Known::from([(Register::from("early"), BTreeMap::from(found))]);
+        let known = EarlierOutputs::from([(Register::from("early"), BTreeMap::from(found))]);
         let seen = see(
             &world,
             json!({ "newest_backup": { "backups": "early", "max_age": "2h" } }),
@@ -1069,7 +1093,7 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
     let seen = see(
         &world,
         json!({ "log_lines": { "file": log } }),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
@@ -1083,7 +1107,7 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
     let seen = see(
         &world,
         json!({ "log_lines": { "file": dir.path() } }),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(seen.outputs["counts"]["elected"], 4, "{seen:?}");
@@ -1119,7 +1143,7 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
     ];
     for (rest, wanted) in cases {
         assert_eq!(
-            see(&world, lines(rest.clone()), &Known::new())
+            see(&world, lines(rest.clone()), &EarlierOutputs::new())
                 .await
                 .finding,
             wanted,
@@ -1141,7 +1165,9 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
     for nowhere in ["/no/such/log", "relative", &pipe, &missing] {
         let nowhere = json!({ "log_lines": { "file": nowhere } });
         assert_eq!(
-            see(&world, nowhere.clone(), &Known::new()).await.finding,
+            see(&world, nowhere.clone(), &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Unknown,
             "{nowhere}"
         );
@@ -1175,7 +1201,7 @@ async fn a_log_of_another_compressor_is_unpacked_on_its_host() {
     let seen = see(
         &alone(),
         json!({ "log_lines": { "file": log } }),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert!(
@@ -1206,7 +1232,7 @@ async fn times_without_a_zone_are_of_the_hosts_own() {
         let seen = see(
             &world,
             json!({ "log_lines": { "file": log } }),
-            &Known::new(),
+            &EarlierOutputs::new(),
         )
         .await;
         started.push(seen.outputs["elections"][0]["started_ms"].as_i64().unwrap());
@@ -1220,7 +1246,7 @@ async fn times_without_a_zone_are_of_the_hosts_own() {
     let seen = see(
         &world,
         json!({ "log_lines": { "file": log } }),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert!(
@@ -1238,7 +1264,7 @@ async fn asks_the_journal() {
         let asked: Value = serde_json::from_str(asked.to_str().unwrap()).unwrap();
         println!(
             "{}",
-            serde_json::to_string(&see(&alone(), asked, &Known::new()).await).unwrap()
+            serde_json::to_string(&see(&alone(), asked, &EarlierOutputs::new()).await).unwrap()
         );
     }
 }
@@ -1340,12 +1366,12 @@ async fn no_ensemble_is_unknown() {
         let serverset =
             json!({ "serverset": { "connect": connect, "path": "/aurora", "is": "absent" } });
         assert_eq!(
-            see(&world, serverset, &Known::new()).await.finding,
+            see(&world, serverset, &EarlierOutputs::new()).await.finding,
             Finding::Unknown
         );
         let node = json!({ "zookeeper": { "connect": connect, "path": "/aurora" } });
         assert_eq!(
-            see(&world, node, &Known::new()).await.finding,
+            see(&world, node, &EarlierOutputs::new()).await.finding,
             Finding::Unknown
         );
     }
@@ -1365,7 +1391,7 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
     let world = alone();
     let client = ensemble.writer().await;
     let group = |most: &str| json!({ "log_group": { "connect": connect, "path": "/counted/replicated-log", "at_most": most } });
-    let known = Known::from([(
+    let known = EarlierOutputs::from([(
         Register::from("replicas"),
         [(HostName::from("s1"), json!({}))].into(),
     )]);
@@ -1373,7 +1399,9 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
     let lasting =
         zookeeper_client::CreateMode::Persistent.with_acls(zookeeper_client::Acls::anyone_all());
     assert_eq!(
-        see(&world, group("0"), &Known::new()).await.finding,
+        see(&world, group("0"), &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Holds,
         "there is no such path yet"
     );
@@ -1417,17 +1445,19 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
         seen.details.iter().any(|line| line.starts_with("DANGER")),
         "{seen:?}"
     );
-    let seen = see(&world, group("0"), &Known::new()).await;
+    let seen = see(&world, group("0"), &EarlierOutputs::new()).await;
     assert!(
         seen.finding == Finding::Fails && seen.seen.contains("10.0.0.1:8083"),
         "{seen:?}"
     );
     assert_eq!(
-        see(&world, group("4"), &Known::new()).await.finding,
+        see(&world, group("4"), &EarlierOutputs::new())
+            .await
+            .finding,
         Finding::Holds
     );
     let ours = json!({ "log_group": { "connect": connect, "path": "/counted/replicated-log", "among": "schedulers" } });
-    let seen = see(&world, ours, &Known::new()).await;
+    let seen = see(&world, ours, &EarlierOutputs::new()).await;
     assert!(
         seen.finding == Finding::Fails && seen.seen.contains("another scheduler is running"),
         "{seen:?}"
@@ -1446,7 +1476,7 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
     let nowhere =
         json!({ "log_group": { "connect": "127.0.0.1:1", "path": "/x", "at_most": "0" } });
     assert_eq!(
-        see(&world, nowhere, &Known::new()).await.finding,
+        see(&world, nowhere, &EarlierOutputs::new()).await.finding,
         Finding::Unknown
     );
 }

@@ -5,7 +5,7 @@ use crate::aurora_client::recording;
 use firstlight::aurora::api::Commit;
 use firstlight::aurora::secret::Secret;
 use firstlight::client::{Client, ClientError, ClientOptions, Credentials, Login, Sent, Trust};
-use firstlight::session::{Finding, Known};
+use firstlight::session::{EarlierOutputs, Finding};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -94,7 +94,7 @@ async fn a_request_of_a_runbook_shows_its_certificate() {
     let whole = see(
         &world,
         ask(json!({ "ca": ca, "cert": cert, "key": key })),
-        &Known::new(),
+        &EarlierOutputs::new(),
     )
     .await;
     assert_eq!(whole.finding, Finding::Holds, "{whole:?}");
@@ -105,7 +105,7 @@ async fn a_request_of_a_runbook_shows_its_certificate() {
         (json!({ "ca": key }), "no certificate"),
         (json!({ "ca": "/no/such" }), "/no/such"),
     ] {
-        let refused = see(&world, ask(more), &Known::new()).await;
+        let refused = see(&world, ask(more), &EarlierOutputs::new()).await;
         assert!(
             refused.finding == Finding::Unknown && refused.seen.contains(why),
             "{refused:?}"
@@ -283,7 +283,7 @@ async fn a_server_is_trusted_by_its_own_certificate() {
         std::fs::write(&ca, named.unwrap_or(&certificate)).unwrap();
         let http =
             json!({ "url": format!("https://localhost:{port}/health"), "body": "[]", "ca": ca });
-        let seen = see(&world, json!({ "http": http }), &Known::new()).await;
+        let seen = see(&world, json!({ "http": http }), &EarlierOutputs::new()).await;
         assert_eq!(
             seen.finding, expected,
             "{name} {year} {of_authority}: {seen:?}"

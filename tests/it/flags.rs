@@ -8,13 +8,15 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, Stop, World, attempt, look, predict},
+    actions::{Evidence, Secrets, Sink, Stop, World, attempt, check, predict},
     inventory::load_inventory,
     runbook::{
         kind::Kind,
         model::{HostName, StepId},
     },
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, Purpose, Report},
+    session::{
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose, Report,
+    },
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -82,13 +84,13 @@ impl Bench {
 
     async fn attempt(&self, kind: Kind) -> Outcome {
         let (host, step, guards) = (HostName::from("s1"), StepId::from("s"), Vec::new());
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(1),
             step,
             host,
             kind,
             guards,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };
         attempt(&self.world, &order, &Sink::none(), &Stop::never()).await
@@ -108,18 +110,18 @@ impl Bench {
         }
     }
 
-    async fn look(&self, kind: Kind) -> Report {
+    async fn check(&self, kind: Kind) -> Report {
         let purpose = Purpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from("s1");
-        look(
+        check(
             &self.world,
-            &Look {
+            &CheckRequest {
                 purpose,
                 host,
                 kind,
-                known: Known::new(),
+                known: EarlierOutputs::new(),
                 after_ms: 0,
                 timeout_ms: TIMEOUT_MS,
             },
@@ -185,7 +187,7 @@ async fn every_form_is_edited_and_put_back_to_the_byte() {
             kept.into_iter().any(|bytes| bytes == before),
             "{name}: kept in the session"
         );
-        let happened = bench.look(edit.did_it_happen().unwrap()).await;
+        let happened = bench.check(edit.did_it_happen().unwrap()).await;
         assert_eq!(happened.finding, Finding::Holds, "{name}: {happened:?}");
         assert!(
             bench
@@ -242,12 +244,12 @@ async fn files_that_are_programs_are_edited_and_put_back() {
         fs::write(bench.path("flags"), before).unwrap();
         let edit = bench.edit("flags", &json!({}));
         assert_ne!(
-            bench.look(edit.did_it_happen().unwrap()).await.finding,
+            bench.check(edit.did_it_happen().unwrap()).await.finding,
             Finding::Holds,
             "{text}"
         );
         bench.done(edit.clone()).await;
-        let happened = bench.look(edit.did_it_happen().unwrap()).await;
+        let happened = bench.check(edit.did_it_happen().unwrap()).await;
         assert_eq!(happened.finding, Finding::Holds, "{text}: {happened:?}");
         assert!(
             bench
@@ -267,7 +269,7 @@ async fn files_that_are_programs_are_edited_and_put_back() {
     let edit = bench.edit("flags", &json!({}));
     assert!(bench.failed(edit.clone()).await.contains("`look-it-up`"));
     assert_eq!(
-        bench.look(edit.did_it_happen().unwrap()).await.finding,
+        bench.check(edit.did_it_happen().unwrap()).await.finding,
         Finding::Unknown
     );
     assert_eq!(fs::read_to_string(bench.path("flags")).unwrap(), text);
@@ -362,7 +364,7 @@ async fn what_is_set_follows_the_release() {
         );
         assert!(!text.contains("gc_executor_path"));
         assert_eq!(
-            bench.look(edit.did_it_happen().unwrap()).await.finding,
+            bench.check(edit.did_it_happen().unwrap()).await.finding,
             Finding::Holds
         );
     }
@@ -404,7 +406,7 @@ async fn flags_behind_commands_are_read_and_written_through_them() {
         0o600
     );
     assert_eq!(
-        bench.look(edit.did_it_happen().unwrap()).await.finding,
+        bench.check(edit.did_it_happen().unwrap()).await.finding,
         Finding::Holds
     );
     let undo = edit.inverse().unwrap();
@@ -466,14 +468,14 @@ async fn a_file_is_anothers_only_where_it_says_so() {
         fs::write(bench.path("flags"), text).unwrap();
         let file = json!({ "file": bench.path("flags"), "service": "scheduler", "where_given": { "cluster_name": "west" } });
         let report = bench
-            .look(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
+            .check(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
             .await;
         assert_eq!(report.finding, finding, "{text}: {report:?}");
     }
     // Its manager has not read it, which matters to what it would start only.
     let file = json!({ "file": bench.path("flags"), "service": "scheduler", "has": { "http_port": "8081" } });
     let report = bench
-        .look(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
+        .check(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
         .await;
     assert!(
         report.finding == Finding::Fails && report.seen.contains("daemon-reload"),
@@ -490,7 +492,7 @@ async fn a_file_is_anothers_only_where_it_says_so() {
         )
         .unwrap();
         let report = bench
-            .look(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
+            .check(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
             .await;
         assert_eq!(report.finding, finding, "{report:?}");
     }
@@ -539,7 +541,7 @@ async fn a_file_that_the_scheduler_does_not_read_is_found_out_before_the_edit() 
             &bench.world,
             &HostName::from("s1"),
             &edit,
-            &Known::new(),
+            &EarlierOutputs::new(),
             &[],
         )
         .await;
@@ -601,7 +603,7 @@ async fn the_start_script_has_the_last_word() {
             &bench.world,
             &HostName::from("s1"),
             &edit,
-            &Known::new(),
+            &EarlierOutputs::new(),
             &[],
         )
         .await;
@@ -634,7 +636,7 @@ async fn a_variable_that_keeps_the_real_master_is_no_edit() {
         &bench.world,
         &HostName::from("s1"),
         &edit,
-        &Known::new(),
+        &EarlierOutputs::new(),
         &[],
     )
     .await;

@@ -266,7 +266,7 @@ async fn the_newest_prediction_goes_with_the_journal() {
         names(setting.copy("a").parent().unwrap()),
         ["journal.jsonl", "which-local-prediction.json", "who"]
     );
-    let (found, _) = setting.places.look().await;
+    let (found, _) = setting.places.find_locks().await;
     let elsewhere = setting.dir.path().join("elsewhere");
     fs::create_dir(&elsewhere).unwrap();
     bring_predictions(&setting.places, &found[0], &elsewhere)

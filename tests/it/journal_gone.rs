@@ -19,7 +19,7 @@ use firstlight::{
         model::{HostName, LOCAL, StepId},
         text::Text,
     },
-    session::{AttemptId, Event, Known, Order, Outcome},
+    session::{ActionRequest, AttemptId, EarlierOutputs, Event, Outcome},
 };
 
 const ID: &str = "20260301-040506-west-7k2m";
@@ -126,7 +126,7 @@ async fn no_action_begins_without_it() {
     let world =
         World::with_stub(inventory, Secrets::default(), Some(stub)).on_record(journal.place());
     let log = temp.path().join("log");
-    let order = |to: &str| Order {
+    let order = |to: &str| ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: HostName::from(LOCAL),
@@ -135,7 +135,7 @@ async fn no_action_begins_without_it() {
             to: Some(Text(temp.path().join(to).display().to_string())),
         }),
         guards: Vec::new(),
-        known: Known::new(),
+        known: EarlierOutputs::new(),
         timeout_ms: 20_000,
     };
     fs::create_dir(&log).unwrap();

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use firstlight::{
     runbook::model::{HostName, Register},
-    session::{Finding, Known},
+    session::{EarlierOutputs, Finding},
 };
 use serde_json::json;
 
@@ -18,7 +18,7 @@ use crate::{
 const UNREAD: &str = "?";
 
 /// Whether the first of a group may start over its log.
-async fn fits(dir: &Path, logs: [&str; 3], known: &Known) -> (Finding, String) {
+async fn fits(dir: &Path, logs: [&str; 3], known: &EarlierOutputs) -> (Finding, String) {
     let entry = |at: usize| json!({ "name": format!("s{}", at + 1), "reach": "local", "vars": if logs[at] == UNREAD { json!({}) } else { json!({ "log_dir": dir.join(logs[at]) }) } });
     let world = world(&json!([entry(0), entry(1), entry(2)]));
     let asked = json!({ "log_fits": { "service": "scheduler", "among": "schedulers", "path_var": "log_dir", "quorum": "2", "judged": "last" } });
@@ -38,7 +38,7 @@ async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
         laid_out(&format!("returning/{name}"), &dir.path().join(at));
     }
     fs::create_dir(dir.path().join("empty")).unwrap();
-    let none = Known::new();
+    let none = EarlierOutputs::new();
     for (logs, wanted, says) in [
         (
             ["one", "two", "empty"],
@@ -90,7 +90,7 @@ async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
         .await;
         judged.insert(HostName::from(host), read.outputs);
     }
-    let known = Known::from([(Register::from("last"), judged)]);
+    let known = EarlierOutputs::from([(Register::from("last"), judged)]);
     let says = async |logs: [&str; 3]| fits(dir.path(), logs, &known).await;
     let (finding, seen) = says(["blank", "one", "two"]).await;
     assert!(
@@ -115,7 +115,7 @@ async fn no_scheduler_starts_over_a_log_that_could_undo_the_others() {
     rustix::fs::fcntl_lock(&lock, rustix::fs::FlockOperation::LockExclusive).unwrap();
     let judged = known.values().next().unwrap().clone();
     let one = BTreeMap::from([(HostName::from("s1"), judged[&HostName::from("s2")].clone())]);
-    let known = Known::from([(Register::from("last"), one)]);
+    let known = EarlierOutputs::from([(Register::from("last"), one)]);
     let (finding, seen) = fits(dir.path(), ["one", "old", UNREAD], &known).await;
     assert!(
         finding == Finding::Fails && seen.contains("with another state, and the log on s3"),

@@ -10,7 +10,9 @@ use firstlight::{
     engine::{Engine, Handle, Health, Mirror, Perform, system_clock},
     journal::{Head, Journal, MemoryDisk},
     runbook::model::{HostName, StepId},
-    session::{Command, Look, Order, Outcome, OutputStore, Report, RowStatus, State},
+    session::{
+        ActionRequest, CheckRequest, Command, Outcome, OutputStore, Report, RowStatus, State,
+    },
 };
 use tokio::sync::{mpsc, watch};
 
@@ -94,16 +96,16 @@ pub struct World(pub mpsc::UnboundedSender<StepId>);
 
 #[async_trait]
 impl Perform for World {
-    async fn attempt(&self, order: Order, _: OutputStore) -> Outcome {
+    async fn attempt(&self, order: ActionRequest, _: OutputStore) -> Outcome {
         self.0.send(order.step).unwrap();
         Outcome::Done(Report::holds("done"))
     }
 
-    async fn reattach(&self, _: Order, _: OutputStore) -> Outcome {
+    async fn reattach(&self, _: ActionRequest, _: OutputStore) -> Outcome {
         unreachable!("nothing was begun before")
     }
 
-    async fn look(&self, _: Look) -> Report {
+    async fn check(&self, _: CheckRequest) -> Report {
         Report::holds("seen")
     }
 

@@ -17,7 +17,7 @@ use firstlight::{
         kind::Kind,
         model::{HostName, Register, StepId},
     },
-    session::{AttemptId, Known, OWN_STOPS, Order, Outcome},
+    session::{ActionRequest, AttemptId, EarlierOutputs, OWN_STOPS, Outcome},
 };
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
@@ -47,8 +47,8 @@ const STOPS: [(i64, i64); 4] = [
 ];
 const QUARTER_PAST_MS: i64 = 1_797_776_100_000;
 
-async fn seen(world: &World, host: &str, kind: Value, known: &Known) -> Value {
-    let order = Order {
+async fn seen(world: &World, host: &str, kind: Value, known: &EarlierOutputs) -> Value {
+    let order = ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: HostName::from(host),
@@ -123,13 +123,13 @@ async fn told(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
             &world,
             name,
             json!({ "log_lines": { "file": log } }),
-            &Known::new(),
+            &EarlierOutputs::new(),
         )
         .await;
         logs.insert(HostName::from(name), outputs);
     }
-    let mut known = Known::from([(Register::from("logs"), logs)]);
-    let told = async |known: &Known| {
+    let mut known = EarlierOutputs::from([(Register::from("logs"), logs)]);
+    let told = async |known: &EarlierOutputs| {
         let outputs = seen(
             &world,
             "aurora1",

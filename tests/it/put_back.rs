@@ -21,7 +21,7 @@ use firstlight::{
         model::{HostName, LOCAL, Register, StepId},
         text::Text,
     },
-    session::{AttemptId, Finding, KEEPER, Known, Order, Outcome, Report},
+    session::{ActionRequest, AttemptId, EarlierOutputs, Finding, KEEPER, Outcome, Report},
 };
 
 fn world() -> World {
@@ -42,7 +42,7 @@ async fn done(world: &World, kind: Kind) -> Report {
 }
 
 /// What the session tells of the action that makes logs in this place.
-fn keeper(host: &str, log: &Path) -> Known {
+fn keeper(host: &str, log: &Path) -> EarlierOutputs {
     let keeper = json!({ "initialize_log": { "path": log, "with": "none", "user": "aurora" } });
     [(
         Register::from(KEEPER),
@@ -54,9 +54,9 @@ fn keeper(host: &str, log: &Path) -> Known {
 async fn done_on(world: &World, host: &str, kind: Kind) -> Report {
     let known = match typed(&kind) {
         Typed::Files(Files::MoveBack { to, .. }) => keeper(host, Path::new(to.as_str())),
-        _ => Known::new(),
+        _ => EarlierOutputs::new(),
     };
-    let order = Order {
+    let order = ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: HostName::from(host),
@@ -315,13 +315,13 @@ impl Place {
     }
 
     async fn run(&self, kind: serde_json::Value) -> Report {
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(1),
             step: StepId::from("s"),
             host: HostName::from(LOCAL),
             kind: serde_json::from_value(kind).unwrap(),
             guards: Vec::new(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 20_000,
         };
         match attempt(&self.world, &order, &Sink::none(), &Stop::never()).await {

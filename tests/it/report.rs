@@ -22,8 +22,8 @@ use firstlight::{
     report::{Story, brief, html, json, markdown, tell},
     runbook::{Mode, model::HostName},
     session::{
-        AttemptId, Command, Event, Given, Look, Order, Outcome, Purpose, Report, RowStatus, State,
-        StepStatus, UndoStatus,
+        ActionRequest, AttemptId, CheckRequest, Command, Event, Given, Outcome, Purpose, Report,
+        RowStatus, State, StepStatus, UndoStatus,
     },
     units::Stamp,
 };
@@ -95,7 +95,7 @@ phases:
 struct Troubled;
 
 impl World for Troubled {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         match (typed(&order.kind), order.host.as_str()) {
             (Typed::Service(_), "s2") => Outcome::InDoubt {
                 why: "no answer for 30s".to_owned(),
@@ -111,12 +111,12 @@ impl World for Troubled {
         }
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match (&look.purpose, look.host.as_str()) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match (&check.purpose, check.host.as_str()) {
             (Purpose::Happened { .. }, _) => Report::unknown("no answer"),
             (Purpose::Gate { .. }, "s3") => Report::fails("something listens"),
             (Purpose::StillSo { .. }, "s1") => Report::unknown("no answer\u{1b}[2J for 5s"),
-            _ => report(&look.kind, look.host.as_str()),
+            _ => report(&check.kind, check.host.as_str()),
         }
     }
 }

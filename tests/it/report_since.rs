@@ -5,7 +5,7 @@ use firstlight::{
     actions::kinds::{Files, Typed, typed},
     report::{brief, markdown, tell},
     runbook::{Mode, model::HostName},
-    session::{Command, Look, Order, Outcome, Report, kept_aside},
+    session::{ActionRequest, CheckRequest, Command, Outcome, Report, kept_aside},
 };
 
 const RUNBOOK: &str = r#"
@@ -75,7 +75,7 @@ struct Late {
 }
 
 impl World for Late {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         match (typed(&order.kind), order.host.as_str()) {
             (Typed::Files(Files::Remove { .. }), "s2") => Outcome::Failed {
                 why: "permission denied".to_owned(),
@@ -84,10 +84,10 @@ impl World for Late {
         }
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match (typed(&look.kind), look.host.as_str()) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match (typed(&check.kind), check.host.as_str()) {
             (Typed::Port(_), "s3") if !self.is_closed => Report::unknown("no answer"),
-            (_, host) => report(&look.kind, host),
+            (_, host) => report(&check.kind, host),
         }
     }
 }
@@ -146,7 +146,7 @@ struct Interrupted {
 }
 
 impl World for Interrupted {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Files(Files::MoveAside { .. }))
             && !self.tried.contains(&order.host)
         {
@@ -158,10 +158,10 @@ impl World for Interrupted {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match typed(&look.kind) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match typed(&check.kind) {
             Typed::Files(Files::MovedAside { .. }) => Report::fails("it does not exist"),
-            _ => report(&look.kind, look.host.as_str()),
+            _ => report(&check.kind, check.host.as_str()),
         }
     }
 }

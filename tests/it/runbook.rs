@@ -9,7 +9,7 @@ use firstlight::{
         lint::lint_source,
         load_runbook,
         model::{HostName, InputId, Order, StepId, Undo},
-        plan::{self, Known, plan},
+        plan::{self, KnownValues, plan},
     },
 };
 use proptest::prelude::*;
@@ -343,13 +343,13 @@ fn a_plan_names_every_command_on_every_host_and_its_digest_can_be_taken_again() 
         .replace("ROOT", "/srv/web")
         .replace("PORT", "808");
     let inventory = load_inventory("i.yaml", text.as_bytes()).unwrap();
-    let bare = plan(&runbook, None, &Known::default());
+    let bare = plan(&runbook, None, &KnownValues::default());
     assert!(
         bare.text().contains("http://127.0.0.1:<host.port>/health"),
         "{}",
         bare.text()
     );
-    let known = Known {
+    let known = KnownValues {
         mode: Some(Mode::Training),
         inputs: [("release", "v2; rm -rf /"), ("canary", "web2")]
             .map(|(id, value)| (InputId::from(id), Value::from(value)))
@@ -403,7 +403,7 @@ proptest! {
         let end = (at + length).min(bytes.len());
         bytes.splice(at..end, put.bytes());
         match load_runbook("x.yaml", &bytes) {
-            Ok(runbook) => drop(plan(&runbook, None, &Known::default()).markdown()),
+            Ok(runbook) => drop(plan(&runbook, None, &KnownValues::default()).markdown()),
             Err(problems) => prop_assert!(problems.has_errors()),
         }
     }
@@ -414,7 +414,7 @@ proptest! {
 fn a_plan_names_the_last_step_that_found_a_value() {
     let shipped = firstlight::shipped::RUNBOOKS.first().unwrap();
     let runbook = load_runbook(shipped.file, &shipped.whole()).unwrap();
-    let explained = plan(&runbook, None, &Known::default()).explained();
+    let explained = plan(&runbook, None, &KnownValues::default()).explained();
     let words = explained.split_whitespace().collect::<Vec<_>>().join(" ");
     let first = "found by the step \u{201c}Diagnose the stopped log";
     assert!(

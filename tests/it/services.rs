@@ -11,13 +11,15 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Secrets, Sink, Stop, World, attempt, look},
+    actions::{Secrets, Sink, Stop, World, attempt, check},
     inventory::load_inventory,
     runbook::{
         kind::Kind,
         model::{HostName, StepId},
     },
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, Purpose, Report},
+    session::{
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose, Report,
+    },
 };
 use serde_json::json;
 use tempfile::TempDir;
@@ -55,13 +57,13 @@ impl Bench {
 
     async fn attempt_with(&self, kind: Kind, guards: Vec<Kind>) -> Outcome {
         let (host, step) = (HostName::from("s1"), StepId::from("s"));
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(1),
             step,
             host,
             kind,
             guards,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: TIMEOUT_MS,
         };
         attempt(&self.world, &order, &Sink::none(), &Stop::never()).await
@@ -81,18 +83,18 @@ impl Bench {
         }
     }
 
-    async fn look(&self, kind: Kind) -> Report {
+    async fn check(&self, kind: Kind) -> Report {
         let purpose = Purpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from("s1");
-        look(
+        check(
             &self.world,
-            &Look {
+            &CheckRequest {
                 purpose,
                 host,
                 kind,
-                known: Known::new(),
+                known: EarlierOutputs::new(),
                 after_ms: 0,
                 timeout_ms: TIMEOUT_MS,
             },
@@ -101,7 +103,7 @@ impl Bench {
     }
 
     async fn holds(&self, verb: &str, service: &str) -> bool {
-        let report = self.look(told(verb, service)).await;
+        let report = self.check(told(verb, service)).await;
         assert_ne!(report.finding, Finding::Unknown, "{report:?}");
         report.finding == Finding::Holds
     }
@@ -312,7 +314,7 @@ async fn a_service_under_runit() {
         "stopped twice"
     );
 
-    assert!(bench.look(bench.free("scheduler")).await.finding == Finding::Holds);
+    assert!(bench.check(bench.free("scheduler")).await.finding == Finding::Holds);
     assert!(
         bench
             .done(bench.hold("scheduler", OURS))
@@ -333,10 +335,10 @@ async fn a_service_under_runit() {
     }
     assert!(down.exists());
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Holds
     );
-    let free = bench.look(bench.free("scheduler")).await;
+    let free = bench.check(bench.free("scheduler")).await;
     assert!(
         free.finding == Finding::Fails && free.seen.contains("20261130-030405-west-abcd"),
         "{free:?}"
@@ -365,7 +367,7 @@ async fn a_service_under_runit() {
     supervise_is_free(bench.dir.path());
     let mut manager = runit(bench.dir.path());
     let started = Instant::now();
-    while bench.look(told("stopped", "scheduler")).await.finding != Finding::Holds {
+    while bench.check(told("stopped", "scheduler")).await.finding != Finding::Holds {
         assert!(
             started.elapsed() < Duration::from_secs(10),
             "runsvdir does not come back"
@@ -420,7 +422,7 @@ async fn a_service_under_supervisord() {
         "  scheduler: {{ manager: supervisor, unit: scheduler, {with} }}\n  crasher: {{ manager: supervisor, unit: crasher, {with} }}\n  nobody: {{ manager: supervisor, unit: nobody, {with} }}"
     );
     let bench = Bench::new(dir, &services);
-    let unreachable = bench.look(told("stopped", "scheduler")).await;
+    let unreachable = bench.check(told("stopped", "scheduler")).await;
     assert_eq!(
         unreachable.finding,
         Finding::Unknown,
@@ -431,7 +433,7 @@ async fn a_service_under_supervisord() {
         rustix::process::Signal::TERM,
     );
     let started = Instant::now();
-    while bench.look(told("running", "scheduler")).await.finding != Finding::Holds {
+    while bench.check(told("running", "scheduler")).await.finding != Finding::Holds {
         assert!(
             started.elapsed() < Duration::from_secs(20),
             "supervisord does not come up"
@@ -476,7 +478,7 @@ async fn a_service_under_supervisord() {
             .contains("cannot block a start")
     );
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Holds
     );
     let guarded = bench
@@ -531,7 +533,7 @@ fn orders(bench: &Bench) -> Vec<String> {
         .filter(|line| {
             !["show", "status", "version"]
                 .iter()
-                .any(|look| line.starts_with(look))
+                .any(|check| line.starts_with(check))
         })
         .map(str::to_owned)
         .collect()
@@ -550,13 +552,13 @@ async fn what_systemd_is_told() {
     fs::write(bench.path("broken"), "").unwrap();
     bench.not_done(bench.hold("scheduler", OURS)).await;
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Fails
     );
     fs::remove_file(bench.path("broken")).unwrap();
     bench.done(bench.hold("scheduler", OURS)).await;
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Holds
     );
     let drop_in = bench.path("units/aurora-scheduler.service.d/zz-firstlight-hold.conf");
@@ -578,7 +580,7 @@ async fn what_systemd_is_told() {
     );
     bench.done(bench.release("scheduler", OURS)).await;
     assert_eq!(
-        bench.look(bench.free("scheduler")).await.finding,
+        bench.check(bench.free("scheduler")).await.finding,
         Finding::Holds
     );
     assert!(!drop_in.parent().unwrap().exists());
@@ -602,7 +604,7 @@ async fn an_old_systemd_is_held_by_what_it_knows() {
     bench.done(told("stop", "scheduler")).await;
     bench.done(bench.hold("scheduler", OURS)).await;
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Holds
     );
     // It passes over the start without a word.
@@ -620,7 +622,7 @@ async fn an_old_systemd_is_held_by_what_it_knows() {
     )
     .unwrap();
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Fails
     );
     bench.done(bench.hold("scheduler", OURS)).await;
@@ -641,7 +643,7 @@ async fn what_was_masked_before_stays_masked() {
             .await
             .contains("still is")
     );
-    let free = bench.look(bench.free("scheduler")).await;
+    let free = bench.check(bench.free("scheduler")).await;
     assert!(
         free.finding == Finding::Fails && free.seen.contains("not because of Firstlight"),
         "{free:?}"
@@ -687,7 +689,7 @@ async fn what_upstart_is_told() {
         "env GLOG_v=1\nmanual # held by firstlight\n"
     );
     assert_eq!(
-        bench.look(bench.held("scheduler")).await.finding,
+        bench.check(bench.held("scheduler")).await.finding,
         Finding::Holds
     );
     bench.done(bench.release("scheduler", OURS)).await;
@@ -796,7 +798,7 @@ async fn a_service_with_an_init_script() {
     );
     // A service that is not there is no stopped one.
     assert_eq!(
-        bench.look(told("stopped", "nobody")).await.finding,
+        bench.check(told("stopped", "nobody")).await.finding,
         Finding::Unknown
     );
     assert!(

@@ -258,7 +258,7 @@ fn one_place_reopens_steps() {
         .into_iter()
         .filter(|source| source.code().contains("emit(Event::StepReopened"));
     let paths: Vec<String> = reopens.map(|source| source.path).collect();
-    assert_eq!(paths, ["session/decide/look_back.rs"]);
+    assert_eq!(paths, ["session/decide/recheck.rs"]);
 }
 
 #[test]

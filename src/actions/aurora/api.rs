@@ -281,7 +281,7 @@ const SILENCE_MAX: Duration = Duration::from_mins(2);
 
 #[async_trait]
 impl Action for Aurora {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Aurora::Staged {
                 url,
@@ -294,7 +294,7 @@ impl Action for Aurora {
                 cluster,
                 tasks,
             } => ready(context, url, cluster, tasks.as_ref()).await,
-            Aurora::Committed { .. } => committed::look(context, self).await,
+            Aurora::Committed { .. } => committed::check(context, self).await,
             _ => not_a_check(),
         }
     }
@@ -604,7 +604,7 @@ async fn staged(
     cluster: &Text,
     wanted: Option<&Text>,
     digest: Option<&Text>,
-) -> LookResult {
+) -> CheckResult {
     let client = client(context, url)?;
     let none_wanted = wanted.is_some_and(|text| text.as_str() == "none");
     let answer = match client.query_recovery(&TaskQuery::default()).await {
@@ -705,7 +705,7 @@ pub(super) async fn staged_tasks(
 }
 
 /// Compares a number of tasks with the expected number.
-fn judged(count: usize, wanted: Option<&Text>, verb: &str, noun: &str) -> LookResult {
+fn judged(count: usize, wanted: Option<&Text>, verb: &str, noun: &str) -> CheckResult {
     let Some(wanted) = wanted else {
         return Ok(Report::holds(format!("{count} {noun}")));
     };
@@ -739,7 +739,7 @@ async fn ready(
     url: &Text,
     cluster: &Text,
     wanted: Option<&Text>,
-) -> LookResult {
+) -> CheckResult {
     let client = client(context, url)?;
     let roles = match client.get_role_summary().await {
         Ok(answer) => answer,

@@ -3,7 +3,7 @@
 use super::backups::{decode, entry, line, problems};
 use crate::{
     prelude::*,
-    remote_look::{self, FileProbe},
+    remote_check::{self, FileProbe},
 };
 
 fields! {
@@ -32,13 +32,13 @@ impl Spec for Backup {
 
 #[async_trait]
 impl Probe for Backup {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
-        Ok(remote_look::look(context, FileProbe::Backup(self.clone())).await)
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        Ok(remote_check::check(context, FileProbe::Backup(self.clone())).await)
     }
 }
 
 /// Reads the file on the host of the context.
-pub(crate) async fn look_here(context: &Context<'_>, backup: &Backup) -> LookResult {
+pub(crate) async fn check_here(context: &Context<'_>, backup: &Backup) -> CheckResult {
     let path = backup.path.as_str();
     let max_age = match &backup.max_age {
         Some(text) => Some(text::units::duration::read(text.as_str())?),

@@ -15,7 +15,7 @@ use tokio::{io::AsyncReadExt as _, sync::mpsc};
 use super::impact;
 use crate::{
     prelude::*,
-    remote_look::{self, FileProbe},
+    remote_check::{self, FileProbe},
 };
 use aurora::{
     backups::{BackupReport, Before, Seen, diff, words},
@@ -82,14 +82,14 @@ const PIECES_WAITING: usize = 4;
 
 #[async_trait]
 impl Probe for Backups {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
-        let report = remote_look::look(context, FileProbe::Backups(self.clone())).await;
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        let report = remote_check::check(context, FileProbe::Backups(self.clone())).await;
         Ok(impact::beside(context, self, report).await)
     }
 }
 
 /// Reads the directory on the host of the context.
-pub(crate) async fn look_here(context: &Context<'_>, backups: &Backups) -> LookResult {
+pub(crate) async fn check_here(context: &Context<'_>, backups: &Backups) -> CheckResult {
     let directory = backups.dir.as_str().trim_end_matches('/');
     if context.host.stat(directory).await?.is_none() {
         return Ok(
@@ -247,7 +247,7 @@ pub fn read_and_digest(from: impl Read) -> (BackupSummary, Option<String>) {
 
 /// Reads a backup on a host.
 pub async fn report_of(host: &dyn Host, path: &str) -> Result<BackupReport, HostError> {
-    if let Some(report) = remote_look::backup_report(host, path).await {
+    if let Some(report) = remote_check::backup_report(host, path).await {
         return Ok(report);
     }
     let (summary, sha256) = through(host, path, read_and_digest).await?;

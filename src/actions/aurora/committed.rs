@@ -25,7 +25,7 @@ enum Log {
     Unread,
 }
 
-pub(super) async fn look(context: &Context<'_>, asked: &Aurora) -> LookResult {
+pub(super) async fn check(context: &Context<'_>, asked: &Aurora) -> CheckResult {
     let Aurora::Committed {
         url,
         cluster,

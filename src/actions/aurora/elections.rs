@@ -57,7 +57,7 @@ const STORY: usize = 40;
 
 #[async_trait]
 impl Probe for Elections {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some(known) = context.register(&self.logs) else {
             return Err(format!("{} has no result yet", self.logs));
         };

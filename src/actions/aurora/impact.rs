@@ -127,7 +127,7 @@ impl Spec for Impact {
         format!("compare {tasks} with GET {}/state{most}", self.master)
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.master, &path.key("master"));
         if let Some(staged) = &self.staged {
             checker.url(staged, &path.key("staged"));
@@ -162,7 +162,7 @@ const BESIDE_BYTES_MAX: u64 = 256 << 20;
 
 #[async_trait]
 impl Probe for Impact {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.backup.as_str();
         let mut side = backup(context, path, self.sha256.as_ref().map(Text::as_str)).await?;
         if let Some(url) = &self.staged {

@@ -87,7 +87,7 @@ impl Spec for InitializeLog {
         })
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let written_out = self
             .begin
             .as_ref()
@@ -305,7 +305,7 @@ async fn initialized(
         owner: Some(asked.user.clone()),
         ..Replica::at(asked.path.as_str())
     };
-    let found = Probe::look(&wanted, context)
+    let found = Probe::check(&wanted, context)
         .await
         .ok()
         .filter(|found| found.finding == Finding::Holds)?;

@@ -94,7 +94,7 @@ const LOG_TAIL_BYTES: u64 = 8 * 1024 * 1024;
 
 #[async_trait]
 impl Probe for Leader {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let hosts = context.hosts_of(&self.among);
         if hosts.is_empty() {
             return Err(format!("the inventory has no hosts in {}", self.among));
@@ -169,7 +169,7 @@ async fn agreed(
     name: &str,
     sights: &[(Source, Sight)],
     said: &str,
-) -> LookResult {
+) -> CheckResult {
     let url = Text(required_var(context.world, &name.into(), &leader.url_var)?);
     let telling: Vec<&Source> = sights
         .iter()

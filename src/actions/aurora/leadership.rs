@@ -89,7 +89,7 @@ type Sightings = UnboundedReceiver<(Sighting, Stamp)>;
 
 #[async_trait]
 impl Probe for Leadership {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let access = access(context, self.connect.as_str())?;
         let window =
             text::units::duration::read(self.r#for.as_str())? / context.world.inventory.pace();

@@ -67,7 +67,7 @@ const URL_VAR: &str = "api_url";
 
 #[async_trait]
 impl Probe for LogBegin {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let hosts = hosts_beside(context, &self.replicas);
         let mut old: Vec<String> = hosts
             .iter()

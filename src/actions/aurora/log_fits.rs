@@ -17,7 +17,7 @@ use crate::{
     declare::{among, registers},
     kinds::{Replica, process::returned},
     prelude::*,
-    remote_look::{self, FileProbe},
+    remote_check::{self, FileProbe},
 };
 use hosts::Host;
 use logs::replog::verdict::{self, Answer, Answers, Evidence, Values};
@@ -85,7 +85,7 @@ const READING: f64 = 0.8;
 
 #[async_trait]
 impl Probe for LogFits {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
         if let Some(back) = returned(context, &self.service, &self.among).await {
             return Ok(Report::fails(back));
@@ -236,7 +236,7 @@ pub(super) async fn read(
         context.time_left().mul_f64(READING),
     );
     there.stop = context.stop.clone();
-    let found = remote_look::read(&there, FileProbe::Replica(Replica::at(&path))).await;
+    let found = remote_check::read(&there, FileProbe::Replica(Replica::at(&path))).await;
     let outputs = &found.report.outputs;
     let summary = outputs
         .get("summary")

@@ -70,7 +70,7 @@ const NAMED: usize = 9;
 
 #[async_trait]
 impl Probe for LogGroup {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
         let most = self
             .at_most

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::log_source::{self, LogSources};
 use crate::{
     prelude::*,
-    remote_look::{self, FileProbe},
+    remote_check::{self, FileProbe},
 };
 use aurora::backups::words;
 use hosts::Host;
@@ -68,7 +68,7 @@ impl Spec for LogLines {
         format!("count {what} of {}{since}{bounds}", self.file)
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         if let (Some(least), Some(most)) = (self.at_least, self.at_most)
             && least > most
         {
@@ -98,13 +98,13 @@ const ELECTIONS: usize = 50;
 const MATCHES: usize = 20;
 #[async_trait]
 impl Probe for LogLines {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
-        Ok(remote_look::look(context, FileProbe::LogLines(self.clone())).await)
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        Ok(remote_check::check(context, FileProbe::LogLines(self.clone())).await)
     }
 }
 
 /// Reads the log on the host of the context.
-pub(crate) async fn look_here(context: &Context<'_>, lines: &LogLines) -> LookResult {
+pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> CheckResult {
     let since_ms = match &lines.since {
         Some(text) => {
             let at: jiff::Timestamp = text
@@ -284,7 +284,7 @@ fn contained(lines: &LogLines, found: Finder, notes: &[String]) -> Report {
 }
 
 /// Compares the date of the last applied snapshot with the expected time.
-fn snapshot(wanted: &str, applied: Option<&str>) -> LookResult {
+fn snapshot(wanted: &str, applied: Option<&str>) -> CheckResult {
     let at_ms = parse_number(wanted, "a number of milliseconds")?;
     let at = jiff::Timestamp::from_millisecond(at_ms).map_err(error_text)?;
     let Some(date) = applied else {

@@ -82,7 +82,7 @@ impl Spec for Master {
         self.since.iter().map(String::as_str).collect()
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.url, &path.key("url"));
     }
 
@@ -98,7 +98,7 @@ const SAMPLE: usize = 200;
 
 #[async_trait]
 impl Probe for Master {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let state = state(context, self.url.as_str()).await?;
         let found = meant(self, &state)?;
         let registered: Vec<&Framework> = found

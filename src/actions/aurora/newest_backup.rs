@@ -35,7 +35,7 @@ outputs! {
 }
 
 /// Reports that there is no backup to compare.
-fn without_backup(answer: &'static str, seen: &str, warning: &str) -> LookResult {
+fn without_backup(answer: &'static str, seen: &str, warning: &str) -> CheckResult {
     let outputs = Outputs {
         usable: answer,
         stale: answer,
@@ -61,7 +61,7 @@ impl Spec for NewestBackup {
 
 #[async_trait]
 impl Probe for NewestBackup {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let limit = text::units::duration::read(self.max_age.as_str())?;
         let known = context.register(&self.backups);
         let Some(known) = known else {

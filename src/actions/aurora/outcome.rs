@@ -73,7 +73,7 @@ impl Spec for Outcome {
         vec![&self.prediction]
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.master, &path.key("master"));
     }
 
@@ -89,7 +89,7 @@ const JOBS_MAX: usize = 200;
 
 #[async_trait]
 impl Probe for Outcome {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let mut results = context.results(&self.prediction);
         let Some((_, predicted)) = results.find(|(_, outputs)| outputs.get("prediction").is_some())
         else {

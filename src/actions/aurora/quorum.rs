@@ -78,7 +78,7 @@ impl Spec for Quorum {
 
 #[async_trait]
 impl Probe for Quorum {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum: usize = super::verdict::parse_quorum(&self.quorum)?;
         let (replicas, _) = replicas(context, &self.replicas).await?;
         let found = replicas

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     declare::registers,
     prelude::*,
-    remote_look::{self, FileProbe, FileReport},
+    remote_check::{self, FileProbe, FileReport},
 };
 use aurora::impact::{BackupSide, Master, assess};
 use logs::replog::{
@@ -75,7 +75,7 @@ impl Spec for RebuiltLog {
         registers(&self.replicas, &[&self.logs])
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.master, &path.key("master"));
     }
 }
@@ -87,7 +87,7 @@ const IN_PLACE: &str = "none";
 
 #[async_trait]
 impl Probe for RebuiltLog {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let begin = begin(self.begin.as_str())?;
         let hosts = context.results(&self.replicas).map(|(host, _)| host);
         let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_left_out(host)).collect();
@@ -191,7 +191,7 @@ async fn readable(
         .zip(path_of(context, replicas, name.as_str()))
         .ok_or("its log is unknown")?;
     let there = context.on(name, host);
-    let found = remote_look::read(
+    let found = remote_check::read(
         &there,
         FileProbe::Readable {
             path: path.to_owned(),

@@ -13,7 +13,7 @@ use super::progress::read_replica;
 use crate::{
     context::worse,
     prelude::*,
-    remote_look::{self, FileProbe, FileReport},
+    remote_check::{self, FileProbe, FileReport},
 };
 use hosts::{FileKind, Host, is_beside};
 use logs::replog::{
@@ -146,14 +146,14 @@ const NAMES_MAX: usize = 100_000;
 
 #[async_trait]
 impl Probe for Replica {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
-        Ok(remote_look::look(context, FileProbe::Replica(self.clone())).await)
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
+        Ok(remote_check::check(context, FileProbe::Replica(self.clone())).await)
     }
 }
 
 /// Reads the directory on the host of the context. Without digests, because a check that waits for a result
 /// repeats this often.
-pub(crate) async fn look_here(
+pub(crate) async fn check_here(
     context: &Context<'_>,
     replica: &Replica,
 ) -> Result<FileReport, String> {

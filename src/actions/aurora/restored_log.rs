@@ -13,7 +13,7 @@ use crate::{
     kinds::{Replica, files::ENTRIES_MAX},
     left_behind::Standing,
     prelude::*,
-    remote_look::{self, FileProbe},
+    remote_check::{self, FileProbe},
 };
 use hosts::{FileKind, Host, above};
 use logs::replog::{NOT_A_LOG, Summary, content::Replay};
@@ -155,7 +155,7 @@ async fn log_in(context: &Context<'_>, path: &str) -> Result<Summary, String> {
         blank: true,
         ..Replica::at(path)
     };
-    let report = remote_look::look(context, FileProbe::Replica(replica)).await;
+    let report = remote_check::check(context, FileProbe::Replica(replica)).await;
     let summary = report.outputs.get("summary").map(Summary::deserialize);
     let summary = summary
         .and_then(Result::ok)

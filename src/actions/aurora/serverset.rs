@@ -70,7 +70,7 @@ fn describe_member(member: &Member) -> String {
 
 #[async_trait]
 impl Probe for Serverset {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
         let nodes = candidates(context, self.connect.as_str(), path).await?;
         let missing = nodes.is_none();

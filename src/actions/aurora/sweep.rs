@@ -53,7 +53,7 @@ impl Spec for Sweep {
         )
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.url, &path.key("url"));
         checker.url(&self.master, &path.key("master"));
     }
@@ -74,7 +74,7 @@ const SPEED: &str = "speed";
 
 #[async_trait]
 impl Probe for Sweep {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let client = client(context, &self.url)?;
         let vars = client.vars().await?;
         let Some(flags) = vars.flags() else {

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     prelude::*,
-    remote_look::{self, FileProbe, FileReport},
+    remote_check::{self, FileProbe, FileReport},
 };
 use aurora::impact::{BackupSide, FrameworkFate, Impact, Verdict, assess};
 use logs::replog::{HeldTasks, Status, inspect};
@@ -60,14 +60,14 @@ impl Spec for UnknownTasks {
         vec![&self.replicas]
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.master, &path.key("master"));
     }
 }
 
 #[async_trait]
 impl Probe for UnknownTasks {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (framework, held) = match held(context, &self.replicas).await {
             Ok(held) => held,
             Err(why) => return Ok(unknown(&why)),
@@ -100,7 +100,7 @@ async fn held(
         let Some(host) = context.world.hosts.get(name) else {
             continue;
         };
-        let found = remote_look::read(
+        let found = remote_check::read(
             &context.on(name, host),
             FileProbe::HeldTasks {
                 path: path.to_owned(),

@@ -45,7 +45,7 @@ impl Spec for Vars {
         format!("GET {}/vars: {}", page_of(&self.url), parts.join(", "))
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.url(&self.url, &path.key("url"));
         if self.has.is_empty() && self.any.is_empty() && self.at_least.is_empty() {
             checker.report(
@@ -66,7 +66,7 @@ fn listed(pairs: &BTreeMap<String, Text>, between: &str) -> String {
 
 #[async_trait]
 impl Probe for Vars {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let client = client(context, &self.url)?;
         let found = client.vars().await?;
         let value = |name: &str| found.values.get(name).map(ToString::to_string);

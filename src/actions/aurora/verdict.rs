@@ -130,7 +130,7 @@ const BY_HAND_ALONE: &str =
 
 #[async_trait]
 impl Probe for Verdict {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
         let (replicas, mut notes) = replicas(context, &self.replicas).await?;
         let said = self

@@ -18,7 +18,7 @@ const NOT_RUN: [i32; 2] = [126, 127];
 
 #[async_trait]
 impl Action for Command {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let run = prepare(context, self)?;
         let ran = context.exec(&run, &context.sink).await?;
         let shown = context.world.secrets.redact_ran(&ran);

@@ -100,7 +100,7 @@ impl Spec for Edit {
         }
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let (_, lines) = self.parts();
         if lines.is_empty() {
             checker.report(path, "there is no line: add one to `lines`", None);
@@ -122,7 +122,7 @@ type Lines = BTreeMap<String, Text>;
 
 #[async_trait]
 impl Action for Edit {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Self::Has { file, lines } = self else {
             return not_a_check();
         };

@@ -105,7 +105,7 @@ impl Spec for Http {
         &["headers", "body"]
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.web_url(&self.url, &path.key("url"));
         if self.cert.is_some() != self.key.is_some() {
             checker.report(
@@ -140,7 +140,7 @@ const DETAIL_LINES: usize = 20;
 
 #[async_trait]
 impl Action for Http {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         match send(context, self).await {
             Ok(response) => Ok(judge(context, self, &response)),
             Err(error) => Err(format!("{}: {}", self.request_line(), error.why())),

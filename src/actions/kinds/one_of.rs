@@ -14,44 +14,47 @@ fields! {
 
 impl Spec for OneOf {
     fn change(&self) -> Option<Change> {
-        self.looks.iter().find_map(|look| look.change())
+        self.looks.iter().find_map(|check| check.change())
     }
 
     fn formats(&self) -> Vec<(&Text, Format<'_>)> {
-        self.looks.iter().flat_map(|look| look.formats()).collect()
+        self.looks
+            .iter()
+            .flat_map(|check| check.formats())
+            .collect()
     }
 
     fn describe(&self) -> String {
         self.looks
             .iter()
-            .map(|look| look.describe())
+            .map(|check| check.describe())
             .joined(", OR ")
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let path = path.key("looks");
         if self.looks.len() < 2 {
             checker.report(&path, "it needs at least two checks", None);
         }
-        for (at, look) in self.looks.iter().enumerate() {
+        for (at, check) in self.looks.iter().enumerate() {
             let path = path.index(at);
-            if !look.looks() {
+            if !check.looks() {
                 checker.report(
                     &path,
                     format!(
                         "it can only contain checks, but this `{}` may change something",
-                        look.name()
+                        check.name()
                     ),
                     None,
                 );
             }
-            look.check(checker, &path.key(look.name()));
+            check.validate(checker, &path.key(check.name()));
         }
     }
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        self.looks.iter().for_each(|look| {
-            look.references(&mut |_, reference| give(&["looks"], reference));
+        self.looks.iter().for_each(|check| {
+            check.references(&mut |_, reference| give(&["looks"], reference));
         });
     }
 
@@ -65,11 +68,11 @@ impl Spec for OneOf {
 
 #[async_trait]
 impl Probe for OneOf {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (mut seen, mut finding) = (Vec::new(), Finding::Fails);
-        for (at, look) in self.looks.iter().enumerate() {
-            let report = action_of(look)
-                .look(context)
+        for (at, check) in self.looks.iter().enumerate() {
+            let report = action_of(check)
+                .check(context)
                 .await
                 .unwrap_or_else(Report::unknown);
             if report.finding == Finding::Holds {

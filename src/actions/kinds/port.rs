@@ -95,7 +95,7 @@ impl Spec for Port {
         }
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         for at in self.addresses() {
             if !at.as_str().contains(':') && !at.as_str().contains("{{") {
                 checker.report(path, format!("`{at}` is not `address:port`"), None);
@@ -109,7 +109,7 @@ const CONNECT_MAX: Duration = Duration::from_secs(5);
 
 #[async_trait]
 impl Probe for Port {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Port::Open(at) => from_here(context, at, true).await,
             Port::Closed(at) => from_here(context, at, false).await,
@@ -133,7 +133,7 @@ fn within(context: &Context<'_>) -> Duration {
     context.at_most(CONNECT_MAX).mul_f32(0.9)
 }
 
-async fn from_here(context: &Context<'_>, text: &Text, wanted_open: bool) -> LookResult {
+async fn from_here(context: &Context<'_>, text: &Text, wanted_open: bool) -> CheckResult {
     let at = parsed(text)?;
     Ok(match context.host.connect(&at, within(context)).await {
         Answer::Open => passes_if(wanted_open, format!("{at} accepts connections")),
@@ -204,7 +204,7 @@ fn report(finding: Finding, lines: Vec<String>) -> Report {
     Report::new(finding, lines.join("; ")).with_details(lines)
 }
 
-async fn open_from(context: &Context<'_>, at: &Text, from: &Text) -> LookResult {
+async fn open_from(context: &Context<'_>, at: &Text, from: &Text) -> CheckResult {
     let at = parsed(at)?;
     let (answers, lines) = from_each(context, &machines(context, from)?, &at).await;
     Ok(report(
@@ -218,7 +218,7 @@ async fn shut_from(
     at: &Text,
     from: &Text,
     open: Option<&Text>,
-) -> LookResult {
+) -> CheckResult {
     let (at, outside) = (parsed(at)?, machines(context, from)?);
     let (inside, open) = match open {
         Some(open) => (
@@ -251,7 +251,7 @@ async fn shut_from(
 /// Checks that no master can be found at an address. An address that answers may be a real master, or a
 /// ZooKeeper that knows it. If it neither accepts nor refuses, or cannot be resolved, the result is unknown,
 /// because the scheduler would abort.
-async fn no_master_at(context: &Context<'_>, address: &MasterAddress) -> LookResult {
+async fn no_master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResult {
     let (answers, lines) = behind(context, address).await?;
     Ok(report(
         all_are(&answers, Answer::Refused, Answer::Open),
@@ -289,7 +289,7 @@ async fn behind(
 
 /// Checks that a master can be found at an address. Without a master, a scheduler gives up after some time, but
 /// its process keeps running. ZooKeeper must also have the node of a running master.
-async fn master_at(context: &Context<'_>, address: &MasterAddress) -> LookResult {
+async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResult {
     let (answers, lines) = behind(context, address).await?;
     if !answers.contains(&Answer::Open) {
         let all_refuse = answers.iter().all(|answer| *answer == Answer::Refused);

@@ -26,7 +26,7 @@ const PROGRAMS_MAX: Duration = Duration::from_secs(5);
 
 #[async_trait]
 impl Probe for Possible {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let asked = self
             .actions
             .iter()
@@ -168,7 +168,7 @@ async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Findi
         _ => return None,
     };
     let report = action_of(&check.kind)
-        .look(context)
+        .check(context)
         .await
         .unwrap_or_else(Report::unknown);
     let counts =

@@ -74,7 +74,7 @@ const SHOWN_CHARS: usize = 160;
 
 #[async_trait]
 impl Probe for Process {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Process::Present(name) | Process::Absent(name) => {
                 let found = processes_of(context, context.name, name).await?;
@@ -99,7 +99,7 @@ impl Probe for Process {
     }
 }
 
-async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> LookResult {
+async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> CheckResult {
     let hosts = context.hosts_of(group);
     if hosts.is_empty() {
         return Err(format!("the inventory has no hosts in {group}"));

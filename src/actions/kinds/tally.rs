@@ -49,7 +49,7 @@ impl Spec for Tally {
         format!("compare `{}` on all hosts: {what}", self.found)
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         for (name, wanted) in &self.count {
             let path = path.key("count").key(name);
             checker.id(name, &path);
@@ -77,7 +77,7 @@ impl Spec for Tally {
 
 #[async_trait]
 impl Probe for Tally {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let Some(known) = context.register(&self.found) else {
             return Err(format!("{} has no result yet", self.found));
         };

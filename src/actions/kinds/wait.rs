@@ -16,14 +16,14 @@ impl Spec for Wait {
         format!("wait {}", self.r#for)
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.literal_time(&self.r#for, &path.key("for"));
     }
 }
 
 #[async_trait]
 impl Probe for Wait {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let time = duration::read(self.r#for.as_str())?;
         tokio::select! {
             () = tokio::time::sleep(time) => Ok(Report::holds(format!("waited {}", time_text(time)))),

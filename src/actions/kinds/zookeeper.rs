@@ -50,7 +50,7 @@ pub(crate) const ENDPOINT: &str = "http";
 
 #[async_trait]
 impl Probe for Zookeeper {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
         let reader = open(context, &access(context, self.connect.as_str())?).await?;
         match reader.node(path).await? {

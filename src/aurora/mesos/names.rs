@@ -3,7 +3,7 @@
 //! This holds a million task ids or host names in a single text with a hash table, which needs about 30 bytes
 //! per text besides the text itself. Numbers are assigned in order, from 0. Entries are never removed.
 
-use std::{collections::BTreeMap, hash::BuildHasher};
+use std::{collections::BTreeMap, hash::BuildHasher, ops::Range};
 
 use foldhash::quality::FixedState;
 use hashbrown::HashTable;
@@ -44,17 +44,17 @@ impl PartialEq for Names {
 
 impl Names {
     /// Returns the text with this number; empty for an unknown number.
+    #[inline]
     pub fn get(&self, sym: Sym) -> &str {
+        self.text.get(self.range(sym)).unwrap_or_default()
+    }
+
+    #[inline]
+    fn range(&self, sym: Sym) -> Range<usize> {
         let at = sym.index();
-        let start = at
-            .checked_sub(1)
-            .and_then(|before| self.ends.get(before))
-            .copied()
-            .unwrap_or(0);
-        let end = self.ends.get(at).copied().unwrap_or(start);
-        self.text
-            .get(start as usize..end as usize)
-            .unwrap_or_default()
+        let before = at.checked_sub(1).and_then(|before| self.ends.get(before));
+        let start = before.copied().unwrap_or(0);
+        start as usize..self.ends.get(at).copied().unwrap_or(start) as usize
     }
 
     /// Returns the number of this text, if it exists.
@@ -63,9 +63,10 @@ impl Names {
     }
 
     fn find_hashed(&self, text: &str, hash: u64) -> Option<Sym> {
-        let found = self
-            .index
-            .find(hash, |known| known.0 == hash && self.get(known.1) == text)?;
+        let found = self.index.find(hash, |known| {
+            known.0 == hash
+                && self.text.as_bytes().get(self.range(known.1)) == Some(text.as_bytes())
+        })?;
         Some(found.1)
     }
 

@@ -4,12 +4,12 @@
 use runbook::{inventory::Reach, model::HostName};
 use text::units::host;
 
-use super::{machine::FoundScheduler, places::Place};
+use super::{machine::FoundScheduler, places::PossibleHost};
 use crate::discovery::Facts;
 
 /// A scheduler that has no name yet.
 pub(super) struct Candidate {
-    pub place: Place,
+    pub place: PossibleHost,
     pub found: FoundScheduler,
     /// Its machine, if that is known. Two names of one machine lead to the same text.
     pub machine: Option<String>,
@@ -33,7 +33,7 @@ impl Identity {
         }
     }
 
-    fn of_place(place: &Place) -> Self {
+    fn of_place(place: &PossibleHost) -> Self {
         Self {
             host: place.advertised(),
             port: place.port,
@@ -129,7 +129,7 @@ pub(super) fn add(all: &mut Vec<Candidate>, one: Candidate) {
 }
 
 /// How well a scheduler fits a place: 0 if nothing is known against it. None if it is another scheduler.
-fn fit(place: &Place, found: &FoundScheduler) -> Option<u8> {
+fn fit(place: &PossibleHost, found: &FoundScheduler) -> Option<u8> {
     match Identity::of_place(place).matches(Identity::of_found(found)) {
         Some(is_same) => is_same.then_some(2),
         None if place.only || are_different(found.name().as_ref(), place.name.as_ref()) => None,
@@ -147,9 +147,9 @@ fn fit(place: &Place, found: &FoundScheduler) -> Option<u8> {
 /// Pairs each scheduler of a machine with its place. A scheduler whose place is unknown gets none of the values that are
 /// known about the others. Keeps places without a scheduler if they were named, because one may still answer there.
 pub(super) fn placed(
-    places: &[Place],
+    places: &[PossibleHost],
     mut found: Vec<FoundScheduler>,
-) -> Vec<(Place, FoundScheduler)> {
+) -> Vec<(PossibleHost, FoundScheduler)> {
     let (mut left, mut all) = (places.to_vec(), Vec::new());
     let is_only_one = places.len() == 1 && found.len() == 1;
     for wanted in [2, 1, 0] {
@@ -168,13 +168,15 @@ pub(super) fn placed(
             // The files of a stopped scheduler belong to the named place.
             Some(_) if found.pid.is_none() => Some(left.remove(0)),
             // It got another port and another directory: what was known about it is no longer true.
-            Some(place) if is_only_one && !place.only && found.practice.is_none() => Some(Place {
-                facts: Facts::default(),
-                port: None,
-                ..left.remove(0)
-            }),
+            Some(place) if is_only_one && !place.only && found.practice.is_none() => {
+                Some(PossibleHost {
+                    facts: Facts::default(),
+                    port: None,
+                    ..left.remove(0)
+                })
+            }
             _ => places.first().map(|place| {
-                Place::new(
+                PossibleHost::new(
                     &place.host,
                     place.reach.clone(),
                     "found on the same machine",
@@ -198,8 +200,8 @@ mod tests {
     use crate::discovery::{HttpAt, Rank};
     use runbook::inventory::SshReach;
 
-    fn place(host: &str, port: Option<u16>) -> Place {
-        Place {
+    fn place(host: &str, port: Option<u16>) -> PossibleHost {
+        PossibleHost {
             host: host.to_owned(),
             port,
             only: false,
@@ -211,7 +213,7 @@ mod tests {
     }
 
     /// A place in an earlier inventory.
-    fn earlier(name: &str, port: u16) -> Place {
+    fn earlier(name: &str, port: u16) -> PossibleHost {
         let mut facts = Facts::default();
         let values = [
             ("log_dir", format!("/{name}/db")),
@@ -225,7 +227,7 @@ mod tests {
                 Rank::Earlier,
             );
         }
-        Place {
+        PossibleHost {
             name: Some(name.to_owned()),
             facts,
             ..place(name, Some(port))
@@ -246,7 +248,7 @@ mod tests {
         }
     }
 
-    fn one(place: Place, found: FoundScheduler) -> Candidate {
+    fn one(place: PossibleHost, found: FoundScheduler) -> Candidate {
         Candidate {
             place,
             found,
@@ -255,7 +257,10 @@ mod tests {
     }
 
     /// The places with the ports of their schedulers.
-    fn pairs(places: &[Place], found: Vec<FoundScheduler>) -> Vec<(Option<String>, Option<u16>)> {
+    fn pairs(
+        places: &[PossibleHost],
+        found: Vec<FoundScheduler>,
+    ) -> Vec<(Option<String>, Option<u16>)> {
         let mut pairs: Vec<(Option<String>, Option<u16>)> = placed(places, found)
             .into_iter()
             .map(|(place, found)| (place.name, found.at.port))
@@ -316,7 +321,7 @@ mod tests {
             sudo: None,
             same_machine: true,
         });
-        let place = Place {
+        let place = PossibleHost {
             reach,
             ..place(host, Some(port))
         };

@@ -232,7 +232,7 @@ fn add_vars(vars: &Vars, facts: &mut Facts, flags: &mut Option<Flags>) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{machine::FoundScheduler, places::Place};
+    use super::super::{machine::FoundScheduler, places::PossibleHost};
     use super::*;
     use runbook::inventory::SshReach;
 
@@ -243,7 +243,7 @@ mod tests {
             sudo: None,
             same_machine: true,
         });
-        let place = Place {
+        let place = PossibleHost {
             host: host.to_owned(),
             port: Some(port),
             only: false,

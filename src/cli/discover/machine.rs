@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use jiff::Timestamp;
 
 use super::{
-    places::Place,
+    places::PossibleHost,
     practice,
     trust::{Claimed, check_writers, find_schedulers, this_machine},
 };
@@ -106,7 +106,7 @@ pub(super) struct SchedulerFilter {
     /// The schedulers' user in an earlier inventory.
     pub user: Option<String>,
     /// The places on this machine.
-    pub places: Vec<Place>,
+    pub places: Vec<PossibleHost>,
 }
 
 impl SchedulerFilter {

@@ -32,7 +32,7 @@ const PLACES_MAX: usize = 32;
 
 /// A host on which a scheduler may be.
 #[derive(Clone)]
-pub(super) struct Place {
+pub(super) struct PossibleHost {
     /// The host's name, as used by its scheduler or by the user.
     pub host: String,
     /// Its scheduler's HTTP port, if it is known.
@@ -48,7 +48,7 @@ pub(super) struct Place {
     pub facts: Facts,
 }
 
-impl Place {
+impl PossibleHost {
     pub fn new(host: &str, reach: Reach, from: &str) -> Self {
         Self {
             host: host.to_owned(),
@@ -139,10 +139,10 @@ pub(super) fn inventory_of(
     }
 }
 
-fn new(args: &DiscoverArgs, host: &str, port: Option<u16>, from: &str) -> Place {
-    Place {
+fn new(args: &DiscoverArgs, host: &str, port: Option<u16>, from: &str) -> PossibleHost {
+    PossibleHost {
         port,
-        ..Place::new(host, reach(args, host), from)
+        ..PossibleHost::new(host, reach(args, host), from)
     }
 }
 
@@ -159,9 +159,9 @@ pub(super) fn split(text: &str) -> (&str, Option<u16>) {
 #[derive(Clone, Default)]
 pub(super) struct KnownPlaces {
     /// From an earlier inventory and the command line.
-    pub named: Vec<Place>,
+    pub named: Vec<PossibleHost>,
     /// From `clusters.json`. It may be one of the others under another name.
-    pub listed: Option<Place>,
+    pub listed: Option<PossibleHost>,
 }
 
 pub(super) fn known(args: &DiscoverArgs, before: &Before) -> Result<KnownPlaces, String> {
@@ -177,7 +177,7 @@ pub(super) fn known(args: &DiscoverArgs, before: &Before) -> Result<KnownPlaces,
             .iter()
             .any(|known| known.is_called(host) && (port.is_none() || known.port == port));
         if !is_known {
-            named.push(Place {
+            named.push(PossibleHost {
                 only: port.is_some(),
                 ..new(args, host, port, "named on the command line")
             });
@@ -202,7 +202,7 @@ pub(super) fn known(args: &DiscoverArgs, before: &Before) -> Result<KnownPlaces,
 }
 
 /// Returns the schedulers of an earlier inventory, with their values.
-fn earlier(inventory: &Inventory) -> Vec<Place> {
+fn earlier(inventory: &Inventory) -> Vec<PossibleHost> {
     let Some(group) = inventory.groups.get(&GROUP.into()) else {
         return Vec::new();
     };
@@ -221,12 +221,12 @@ fn earlier(inventory: &Inventory) -> Vec<Place> {
                 ssh.same_machine,
             ),
         };
-        Place {
+        PossibleHost {
             port,
             only: port.is_some() && is_shared,
             name: Some(host.name.0.clone()),
             facts,
-            ..Place::new(called, host.reach.clone(), EARLIER)
+            ..PossibleHost::new(called, host.reach.clone(), EARLIER)
         }
     });
     hosts.collect()
@@ -255,13 +255,13 @@ pub(super) async fn candidates(
     args: &DiscoverArgs,
     inventory: &Inventory,
     election: &Election,
-) -> anyhow::Result<(Vec<Place>, Vec<String>)> {
+) -> anyhow::Result<(Vec<PossibleHost>, Vec<String>)> {
     let access = ensemble_access(inventory, &election.connect)?;
     let nodes = serverset(&access, &election.path, ENSEMBLE_MAX).await?;
     Ok(of_nodes(args, &nodes))
 }
 
-fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<Place>, Vec<String>) {
+fn of_nodes(args: &DiscoverArgs, nodes: &[Znode]) -> (Vec<PossibleHost>, Vec<String>) {
     let (mut places, mut notes) = (BTreeMap::new(), Vec::new());
     for node in ballots(nodes) {
         match ballot_host(node) {

@@ -15,7 +15,7 @@ use super::{
     candidate::{self, Candidate, machine_name},
     gather::HTTP_PORT,
     machine::{self, EndedScheduler, FoundOnMachine, SchedulerFilter, printed},
-    places::{self, Election, KnownPlaces, Place},
+    places::{self, Election, KnownPlaces, PossibleHost},
 };
 use crate::{
     cli::connect,
@@ -39,7 +39,7 @@ struct Machine {
     name: HostName,
     /// The connections that include it.
     hosts: Hosts,
-    places: Vec<Place>,
+    places: Vec<PossibleHost>,
 }
 
 /// A search for the schedulers of a cluster.
@@ -134,7 +134,7 @@ impl Search {
     }
 
     /// Returns whether a scheduler with the name of this place was found already.
-    fn is_known(&self, place: &Place) -> bool {
+    fn is_known(&self, place: &PossibleHost) -> bool {
         self.all.iter().any(|one| {
             let advertised = one.found.at.host.as_ref();
             one.place.is_called(&place.host)
@@ -143,8 +143,8 @@ impl Search {
     }
 
     /// Connects to the machines of these places, and returns them by name.
-    fn connect(&mut self, places: Vec<Place>) -> anyhow::Result<Vec<Machine>> {
-        let mut by_machine: BTreeMap<HostName, Vec<Place>> = BTreeMap::new();
+    fn connect(&mut self, places: Vec<PossibleHost>) -> anyhow::Result<Vec<Machine>> {
+        let mut by_machine: BTreeMap<HostName, Vec<PossibleHost>> = BTreeMap::new();
         for place in places {
             by_machine
                 .entry(machine_name(&place.reach))

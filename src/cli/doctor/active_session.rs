@@ -12,7 +12,7 @@ use actions::MarkPlaces;
 pub(super) async fn rows(doctor: &Doctor) -> (Vec<Row>, bool) {
     let places = MarkPlaces::of(doctor.inventory(), &doctor.world.hosts).await;
     // Another row reports a host that does not answer.
-    let (found, _) = places.look().await;
+    let (found, _) = places.find_locks().await;
     let mut rows: Vec<Row> = Vec::new();
     let mut has_begun = false;
     for found in found {

@@ -80,7 +80,7 @@ async fn registered(doctor: &Doctor, count: usize, connect: String, path: String
         at_most: Some(Text(count.to_string())),
         among: None,
     };
-    let report = doctor.look_here(group.into()).await;
+    let report = doctor.check_here(group.into()).await;
     let state = match report.outputs.get("count") {
         None => State::Unknown,
         Some(found) if report.finding == Finding::Holds && *found != count => State::NotWell,
@@ -169,7 +169,7 @@ async fn is_advertised(doctor: &Doctor, leader: &str, connect: String, path: Str
         member: None,
         is: Presence::Only,
     };
-    let report = doctor.look_here(only_one.into()).await;
+    let report = doctor.check_here(only_one.into()).await;
     let does = match report.finding {
         Finding::Holds => "leads",
         Finding::Fails => "is elected, but not serving",

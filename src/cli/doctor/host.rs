@@ -81,7 +81,7 @@ impl CheckedHost {
 
     /// Runs a check as a session does, and returns its row.
     pub async fn check(&self, check: Checked, kind: Kind) -> Row {
-        let report = self.doctor.look(self.name.clone(), kind, LOOK_MAX).await;
+        let report = self.doctor.check(self.name.clone(), kind, LOOK_MAX).await;
         check.row(report.finding.into(), report.seen)
     }
 

@@ -31,7 +31,7 @@ use super::{
 };
 use crate::discovery::{CheckUp, Checked, GROUP, Row, State};
 use crate::exit::Exit;
-use actions::{Mark, Secrets, World, client::ClientOptions, client_options, look};
+use actions::{Mark, Secrets, World, check, client::ClientOptions, client_options};
 use aurora::vars::Vars;
 use host::CheckedHost;
 use hosts::Hosts;
@@ -41,7 +41,7 @@ use runbook::{
     kind::Kind,
     model::{HostName, LOCAL, Runbook},
 };
-use session::{AttemptId, Known, Look, Purpose, Report};
+use session::{AttemptId, CheckRequest, EarlierOutputs, Purpose, Report};
 
 /// Longest time for one check.
 const LOOK_MAX: Duration = Duration::from_secs(20);
@@ -92,23 +92,23 @@ impl Doctor {
     }
 
     /// Runs one check, as a session does.
-    async fn look(&self, host: HostName, kind: Kind, within: Duration) -> Report {
-        let check = Look {
+    async fn check(&self, host: HostName, kind: Kind, within: Duration) -> Report {
+        let request = CheckRequest {
             purpose: Purpose::Happened {
                 attempt: AttemptId(0),
             },
             host,
             kind,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             after_ms: 0,
             timeout_ms: within.as_millis() as u64,
         };
-        look(&self.world, &check).await
+        check(&self.world, &request).await
     }
 
     /// Runs one check on this machine.
-    async fn look_here(&self, kind: Kind) -> Report {
-        self.look(LOCAL.into(), kind, LOOK_MAX).await
+    async fn check_here(&self, kind: Kind) -> Report {
+        self.check(LOCAL.into(), kind, LOOK_MAX).await
     }
 }
 

@@ -40,7 +40,7 @@ async fn loss(doctor: &Doctor, backup: Option<&UsableBackup>) -> Result<Loss, St
         kills_at_most: Some("0".into()),
     };
     let host = backup.host.as_str().into();
-    let report = doctor.look(host, comparison.into(), LOOK_MAX * 3).await;
+    let report = doctor.check(host, comparison.into(), LOOK_MAX * 3).await;
     let [Some(kills), Some(unknown)] =
         ["kills", "unknown"].map(|name| report.outputs.get(name)?.as_u64())
     else {

@@ -191,10 +191,7 @@ impl Fault {
     /// True if there is a recovery that loses nothing.
     pub fn loses_nothing(&self) -> bool {
         match self {
-            Self::Aurora(scenario) => matches!(
-                scenario,
-                Scenario::LostQuorum | Scenario::DeadHost | Scenario::Healthy
-            ),
+            Self::Aurora(scenario) => scenario.lesson().loses_nothing,
             Self::Etcd(damage) => damage.name != "all-lost",
             Self::Own(_) => false,
         }
@@ -203,37 +200,7 @@ impl Fault {
     /// Returns the damage in words, and the best known recovery. The latter is empty if nobody described one.
     pub fn lesson(&self) -> (&str, &str) {
         match self {
-            Self::Aurora(Scenario::CorruptLog) => (
-                "The replicated log was damaged on every scheduler, and could not be recovered.",
-                "Restore the newest backup. It loses the tasks that were started after it.",
-            ),
-            Self::Aurora(Scenario::LostQuorum) => (
-                "Two of three schedulers had lost their replicated log. One still had everything, but nobody could become \
-                 leader.",
-                "Recover the log from the last good copy. It loses nothing, and needs no backup.",
-            ),
-            Self::Aurora(Scenario::Flapping) => (
-                "All replicas voted, but one damaged entry of the log crashed every new leader.",
-                "Restore the newest backup. It loses the tasks that were started after it.",
-            ),
-            Self::Aurora(Scenario::WipedLog) => (
-                "The log directories of all schedulers were gone.",
-                "Restore the newest backup. It loses the tasks that were started after it.",
-            ),
-            Self::Aurora(Scenario::StaleBackup) => (
-                "The replicated log was damaged on every scheduler, and the newest backup was nine hours old.",
-                "Restore the newest backup, and tell the owners of the killed tasks first. No recovery loses less. A \
-                 warning about old backups would have.",
-            ),
-            Self::Aurora(Scenario::DeadHost) => (
-                "One host was dead, and the other schedulers had lost their log. Only the dead host still had it.",
-                "Switch the dead host on again if that is possible in time. Its log loses nothing. Without the host, \
-                 restore the newest backup.",
-            ),
-            Self::Aurora(Scenario::Healthy) => (
-                "Nothing was broken: this was a false alarm.",
-                "Stop after the diagnosis, and change nothing.",
-            ),
+            Self::Aurora(scenario) => (scenario.lesson().fault, scenario.lesson().best),
             Self::Etcd(damage) | Self::Own(damage) => (&damage.fault, &damage.best),
         }
     }

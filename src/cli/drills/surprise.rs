@@ -13,10 +13,10 @@ use super::{
 use practice::Scenario;
 use runbook::{
     Problems,
-    check::{Document, merge, read},
     checker::Checker,
     duration_ms,
     inventory::scalar_text,
+    load::{Document, merge, read},
     model::Danger,
     problem::{DocPath, nearest, one_of},
 };

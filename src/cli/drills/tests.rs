@@ -13,7 +13,8 @@ use super::{
 use engine::journal::{LineHash, Record};
 use runbook::{Mode, inventory::load_inventory, model::HostName};
 use session::{
-    Command, Context, Effect, Event, Given, Look, Opened, Order, Outcome, Report, State, decide,
+    ActionRequest, CheckRequest, Command, Context, Effect, Event, Given, Opened, Outcome, Report,
+    State, decide,
 };
 use text::units::Stamp;
 
@@ -35,8 +36,8 @@ struct Drill {
     state: State,
     now: Stamp,
     records: Vec<Record>,
-    orders: Vec<Order>,
-    looks: Vec<Look>,
+    orders: Vec<ActionRequest>,
+    looks: Vec<CheckRequest>,
     record: DrillRecord,
     /// Members with a leader. None has its data.
     led: u32,
@@ -104,7 +105,7 @@ impl Drill {
         for effect in decision.effects {
             match effect {
                 Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
-                Effect::Look(look) => self.looks.push(look),
+                Effect::Check(check) => self.looks.push(check),
             }
         }
     }
@@ -129,16 +130,16 @@ impl Drill {
                 };
                 self.finish(&order, Outcome::Done(report));
             }
-            for look in std::mem::take(&mut self.looks) {
+            for check in std::mem::take(&mut self.looks) {
                 self.ask(&Command::Looked {
-                    purpose: look.purpose.clone(),
+                    purpose: check.purpose.clone(),
                     report: Report::holds("it is so"),
                 });
             }
         }
     }
 
-    fn finish(&mut self, order: &Order, outcome: Outcome) {
+    fn finish(&mut self, order: &ActionRequest, outcome: Outcome) {
         self.ask(&Command::Finished {
             attempt: order.attempt,
             outcome,

@@ -254,7 +254,7 @@ impl Steps {
 
 impl Watcher {
     fn look(&mut self) {
-        // The next look reads what this one could not.
+        // The next call reads what this one could not.
         drop(self.read_on());
         let now = system_clock().utc_ms;
         for (number, one) in self.record.surprises.clone().into_iter().enumerate() {

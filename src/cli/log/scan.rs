@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use super::{
     scan_text,
-    source::{Hosts, NotRead, Place, follow, read, sources, written_ms},
+    source::{Hosts, Location, NotRead, follow, read, sources, written_ms},
     text::wrapped,
 };
 use crate::{
@@ -311,7 +311,7 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
         let (Some((host, places)), None) = (all.next(), all.next()) else {
             return Err(one_file());
         };
-        let [Place::File(path)] = places.as_slice() else {
+        let [Location::File(path)] = places.as_slice() else {
             return Err(one_file());
         };
         BTreeMap::from([(host, followed(args, path, scanner.start())?)])
@@ -438,17 +438,17 @@ pub(super) fn summaries(
     Ok(scans.values().map(HostLogSummary::of).collect())
 }
 
-fn name(place: &Place) -> String {
+fn name(place: &Location) -> String {
     match place {
-        Place::File(path) => path.display().to_string(),
-        Place::Stdin => "-".to_owned(),
-        Place::Journal(unit) => format!("journal of {unit}"),
+        Location::File(path) => path.display().to_string(),
+        Location::Stdin => "-".to_owned(),
+        Location::Journal(unit) => format!("journal of {unit}"),
     }
 }
 
 /// Reads the logs in these places. If their lines name several hosts, returns one log for each.
 fn whole(
-    places: &[Place],
+    places: &[Location],
     mut scanner: Scanner,
     not_read: &mut Vec<NotRead>,
 ) -> Result<Vec<(Option<String>, HostLog)>, String> {
@@ -459,11 +459,11 @@ fn whole(
         match (read(place, &mut scanner), place) {
             (Ok(note), _) => notes.extend(note.map(|note| format!("{name}: {note}"))),
             // The other files are still useful.
-            (Err(why), Place::File(_)) => {
+            (Err(why), Location::File(_)) => {
                 not_read.push(NotRead { place: name, why });
                 continue;
             }
-            (Err(why), Place::Stdin | Place::Journal(_)) => return Err(why),
+            (Err(why), Location::Stdin | Location::Journal(_)) => return Err(why),
         }
         names.push(name);
     }

@@ -54,14 +54,14 @@ type Begins = BTreeMap<PathBuf, Begin>;
 
 /// A source of log lines.
 #[derive(PartialEq)]
-pub(super) enum Place {
+pub(super) enum Location {
     File(PathBuf),
     Stdin,
     /// The systemd journal of a unit.
     Journal(String),
 }
 
-impl Place {
+impl Location {
     pub fn file(&self) -> Option<&Path> {
         match self {
             Self::File(path) => Some(path),
@@ -71,7 +71,7 @@ impl Place {
 }
 
 /// The sources of each host, oldest first.
-pub(super) type Hosts = BTreeMap<String, Vec<Place>>;
+pub(super) type Hosts = BTreeMap<String, Vec<Location>>;
 
 /// A file that could not be read.
 #[derive(Serialize, JsonSchema)]
@@ -113,7 +113,7 @@ struct Source {
     base: String,
     /// Its age in the set.
     age: Age,
-    place: Place,
+    place: Location,
 }
 
 impl Source {
@@ -124,12 +124,12 @@ impl Source {
             dir: file.parent().map(Path::to_path_buf).unwrap_or_default(),
             base,
             age,
-            place: Place::File(file),
+            place: Location::File(file),
         }
     }
 
     /// A source that is not a file.
-    fn stream(place: Place, name: &str, host: Option<String>) -> Self {
+    fn stream(place: Location, name: &str, host: Option<String>) -> Self {
         Self {
             host: host.or_else(|| Some(name.to_owned())),
             dir: PathBuf::new(),
@@ -165,7 +165,7 @@ pub(super) fn sources(
             _ => (host.map(str::to_owned), arg.as_str()),
         };
         if path == "-" {
-            found.push(Source::stream(Place::Stdin, path, named));
+            found.push(Source::stream(Location::Stdin, path, named));
             continue;
         }
         let files = files(&without_end_slashes(path), &mut not_read)?;
@@ -178,11 +178,13 @@ pub(super) fn sources(
     let begins = without_copies(&mut found)?;
     remove_dates(&mut found, &begins);
     part_hosts(&mut found, &begins);
-    found.extend(
-        journal.iter().map(|unit| {
-            Source::stream(Place::Journal(unit.clone()), unit, host.map(str::to_owned))
-        }),
-    );
+    found.extend(journal.iter().map(|unit| {
+        Source::stream(
+            Location::Journal(unit.clone()),
+            unit,
+            host.map(str::to_owned),
+        )
+    }));
     let names = HostNames::of(&found);
     let mut hosts: BTreeMap<String, Vec<Source>> = BTreeMap::new();
     for source in found {
@@ -233,7 +235,7 @@ impl HostNames {
 }
 
 /// Returns the sources of one host, oldest first.
-fn in_order(mut sources: Vec<Source>, begins: &Begins) -> Vec<Place> {
+fn in_order(mut sources: Vec<Source>, begins: &Begins) -> Vec<Location> {
     sources.sort_by(|a, b| (&a.dir, a.set(), &a.age).cmp(&(&b.dir, b.set(), &b.age)));
     sources.dedup_by(|a, b| a.place == b.place);
     // The names of one rotated set are in order. Other names and directories are not.
@@ -528,9 +530,9 @@ pub(super) fn written_ms(path: &Path) -> Option<i64> {
 }
 
 /// Reads a source into the scanner. Returns a text if something could not be read.
-pub(super) fn read(place: &Place, to: &mut Scanner) -> Result<Option<String>, String> {
+pub(super) fn read(place: &Location, to: &mut Scanner) -> Result<Option<String>, String> {
     match place {
-        Place::Stdin => {
+        Location::Stdin => {
             let mut unpack = Unpack::default();
             let read = pump(&mut io::stdin().lock(), &mut |bytes| {
                 unpack.feed(bytes, &mut |log| to.feed(log))
@@ -538,12 +540,12 @@ pub(super) fn read(place: &Place, to: &mut Scanner) -> Result<Option<String>, St
             read.map_err(|error| error.to_string())?;
             Ok(unpack.finish(&mut |log| to.feed(log)))
         }
-        Place::Journal(unit) => match journal(unit, to) {
+        Location::Journal(unit) => match journal(unit, to) {
             Ok(ended) if ended.success() => Ok(None),
             Ok(ended) => Err(format!("journalctl ended with {ended}")),
             Err(error) => Err(format!("journalctl: {error}")),
         },
-        Place::File(path) => file(path, to).map_err(|error| why(path, &error)),
+        Location::File(path) => file(path, to).map_err(|error| why(path, &error)),
     }
 }
 

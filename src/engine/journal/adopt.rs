@@ -10,7 +10,7 @@ use super::{
     Head, Holder, Journal, JournalError, SessionDir, Sessions,
     disk::FileDisk,
     lock::{self, Taken},
-    place::Place,
+    place::JournalFile,
     read,
     store::{doing, private, sync_dir},
 };
@@ -142,7 +142,7 @@ impl Sessions {
             hash: last.hash,
             bytes: whole.len() as u64,
         };
-        let own = Place::of(&place, &place.journal(), holder)
+        let own = JournalFile::of(&place, &place.journal(), holder)
             .map_err(doing("opening", &place.journal()))?;
         let mut journal = Journal::in_dir(Box::new(FileDisk(file)), head, own, lock);
         journal.append(

@@ -63,7 +63,7 @@ pub use format::{FORMAT, LINE_BYTES_MAX, LineHash, Record, decode, encode, utc_t
 pub use id::{check_id, session_id};
 pub use lock::Holder;
 pub use memory::{Fault, MemoryDisk};
-pub use place::Place;
+pub use place::JournalFile;
 pub use read::{FILE_BYTES_MAX, Torn, Verified, read, verify};
 pub use store::{Heading, Listing, SessionDir, Sessions, Standing, sessions_root};
 pub use unfinished::Unfinished;

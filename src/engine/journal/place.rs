@@ -25,7 +25,7 @@ const TRIES: u32 = 10;
 
 /// The place of a journal, and its open file.
 #[derive(Debug)]
-pub struct Place {
+pub struct JournalFile {
     dir: SessionDir,
     file: File,
     holder: Holder,
@@ -46,7 +46,7 @@ fn id_of(found: &fs::Metadata) -> FileId {
     (found.dev(), found.ino())
 }
 
-impl Place {
+impl JournalFile {
     /// The place of an existing journal.
     pub(super) fn of(dir: &SessionDir, journal: &Path, holder: &Holder) -> io::Result<Self> {
         let claim = fs::read_to_string(dir.claim_file()).ok();

@@ -11,7 +11,7 @@ use std::{
 use super::{
     FileDisk, Head, Holder, Journal, JournalError, Record, Torn, check_id,
     lock::{self, Taken},
-    place::Place,
+    place::JournalFile,
     read::{self, scan},
 };
 use runbook::Mode;
@@ -184,7 +184,7 @@ impl Sessions {
             .create_new(true)
             .open(fresh.journal())
             .map_err(doing("making", &fresh.journal()))?;
-        let place = Place::of(&dir, &fresh.journal(), &holder)
+        let place = JournalFile::of(&dir, &fresh.journal(), &holder)
             .map_err(doing("opening", &fresh.journal()))?;
         let mut journal = Journal::in_dir(Box::new(FileDisk(file)), Head::EMPTY, place, lock);
         journal.append(at, &[Event::Opened(Box::new(opened.clone()))])?;
@@ -276,7 +276,7 @@ impl Sessions {
         {
             make_dir(below)?;
         }
-        let place = Place::of(&dir, &path, holder).map_err(doing("opening", &path))?;
+        let place = JournalFile::of(&dir, &path, holder).map_err(doing("opening", &path))?;
         Ok((
             Journal::in_dir(Box::new(FileDisk(file)), head, place, lock),
             records,

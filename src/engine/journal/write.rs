@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    Disk, FILE_BYTES_MAX, JournalError, LineHash, SessionDir, encode, lock::Lock, place::Place,
+    Disk, FILE_BYTES_MAX, JournalError, LineHash, SessionDir, encode, lock::Lock,
+    place::JournalFile,
 };
 use session::Event;
 use text::units::Stamp;
@@ -34,7 +35,7 @@ pub struct Journal {
     disk: Box<dyn Disk>,
     head: Head,
     closed: Option<String>,
-    place: Option<Arc<Place>>,
+    place: Option<Arc<JournalFile>>,
     _lock: Option<Lock>,
 }
 
@@ -50,7 +51,7 @@ impl Journal {
         }
     }
 
-    pub(super) fn in_dir(disk: Box<dyn Disk>, head: Head, place: Place, lock: Lock) -> Self {
+    pub(super) fn in_dir(disk: Box<dyn Disk>, head: Head, place: JournalFile, lock: Lock) -> Self {
         Self {
             disk,
             head,
@@ -89,7 +90,7 @@ impl Journal {
     }
 
     /// The place of the journal, for checks whether it is still there; `None` after [`Journal::on`].
-    pub fn place(&self) -> Option<Arc<Place>> {
+    pub fn place(&self) -> Option<Arc<JournalFile>> {
         self.place.clone()
     }
 

@@ -1,9 +1,15 @@
 //! Extracts the messages from lines, and compares them with the patterns.
 
-use std::{borrow::Cow, sync::Arc};
+use std::{
+    borrow::Cow,
+    sync::{Arc, LazyLock},
+};
 
 use jiff::{Timestamp, tz::TimeZone};
-use memchr::{memchr, memchr_iter, memchr2, memmem};
+use memchr::{
+    memchr, memchr_iter, memchr2,
+    memmem::{self, Finder},
+};
 
 use ::text::clean;
 
@@ -72,11 +78,11 @@ pub(super) struct OpenLine {
 }
 
 /// The receiver of lines that match a pattern.
-pub(super) type Known<'k> = dyn FnMut(KnownLine<'_>) + 'k;
+pub(super) type OnMatch<'k> = dyn FnMut(KnownLine<'_>) + 'k;
 
 impl Scanner {
     /// Reads complete lines. With `single`, the bytes are one line without its end.
-    pub(super) fn read_block(&mut self, block: &[u8], single: bool, known: &mut Known<'_>) {
+    pub(super) fn read_block(&mut self, block: &[u8], single: bool, known: &mut OnMatch<'_>) {
         let table = Arc::clone(&self.table);
         let any_odd = is_decorated(block);
         let mut hits = table.anywhere(block).map(Iterator::peekable);
@@ -227,7 +233,12 @@ impl Scanner {
 
     /// Reads a line that may have a prefix, or be an object. Returns whether it has a level, and whether a pattern
     /// matches.
-    fn read_prefixed(&mut self, table: &Table, line: &[u8], known: &mut Known<'_>) -> (bool, bool) {
+    fn read_prefixed(
+        &mut self,
+        table: &Table,
+        line: &[u8],
+        known: &mut OnMatch<'_>,
+    ) -> (bool, bool) {
         let text = text_of(line);
         if text.starts_with('{') {
             let entries = in_line(&text, &self.clock);
@@ -258,7 +269,7 @@ impl Scanner {
     }
 
     /// Reads lines that lost their line ends when they were copied.
-    fn read_joined_lines(&mut self, table: &Table, line: &[u8], known: &mut Known<'_>) -> bool {
+    fn read_joined_lines(&mut self, table: &Table, line: &[u8], known: &mut OnMatch<'_>) -> bool {
         let bounds: Vec<usize> = line_starts(line).chain([line.len()]).collect();
         if bounds.len() <= 2 {
             return false;
@@ -283,7 +294,7 @@ impl Scanner {
     }
 
     /// Reads one entry of a log store. Returns whether a pattern matches.
-    fn read_entry(&mut self, table: &Table, entry: &Entry, known: &mut Known<'_>) -> bool {
+    fn read_entry(&mut self, table: &Table, entry: &Entry, known: &mut OnMatch<'_>) -> bool {
         let Some(text) = &entry.text else {
             self.note_time(entry.time_ms);
             self.count_unread(b"a line that is too long");
@@ -330,7 +341,7 @@ impl Scanner {
         line: &[u8],
         parsed: &Line<'_>,
         host: Option<&str>,
-        known: &mut Known<'_>,
+        known: &mut OnMatch<'_>,
     ) -> bool {
         if let Some(other) = self.scanner_of_host(host) {
             return other.read_parsed(table, line, parsed, host, known);
@@ -405,7 +416,7 @@ impl Scanner {
         &mut self,
         table: &Table,
         parsed_line: &ParsedLine<'_>,
-        known: &mut Known<'_>,
+        known: &mut OnMatch<'_>,
     ) -> bool {
         let ParsedLine {
             line,
@@ -486,7 +497,7 @@ impl Scanner {
         table.patterns().get(at)
     }
 
-    fn report_known(&self, pattern: Option<&Pattern>, line: &[u8], known: &mut Known<'_>) {
+    fn report_known(&self, pattern: Option<&Pattern>, line: &[u8], known: &mut OnMatch<'_>) {
         if let Some(pattern) = pattern {
             known(KnownLine {
                 pattern,
@@ -498,7 +509,7 @@ impl Scanner {
     }
 
     /// Reads a line without a level that no pattern matches. Its message may come after the text of another program.
-    fn read_embedded(&mut self, table: &Table, line: &[u8], known: &mut Known<'_>) -> bool {
+    fn read_embedded(&mut self, table: &Table, line: &[u8], known: &mut OnMatch<'_>) -> bool {
         match table.within(line) {
             EmbeddedMessage::Nothing => false,
             EmbeddedMessage::Perhaps => {
@@ -545,7 +556,7 @@ impl Scanner {
         table: &Table,
         before: Option<&[u8]>,
         line: &[u8],
-        known: &mut Known<'_>,
+        known: &mut OnMatch<'_>,
     ) {
         let begun = before.map(|before| OpenLine {
             joined: [before.to_vec(), before.to_vec()],
@@ -637,9 +648,9 @@ fn known_exception<'a>(table: &Table, line: &'a [u8], floating: bool) -> &'a [u8
 
 /// Returns the message of an exception, without its class.
 fn exception_message(line: &[u8]) -> Option<&[u8]> {
-    const MARK: &[u8] = b"Exception: ";
+    static MARK: LazyLock<Finder> = LazyLock::new(|| Finder::new("Exception: "));
     if line.first().is_none_or(u8::is_ascii_whitespace) {
         return None;
     }
-    memmem::find(line, MARK).and_then(|at| line.get(at + MARK.len()..))
+    line.get(MARK.find(line)? + MARK.needle().len()..)
 }

@@ -12,7 +12,7 @@ use super::{
     file_format::FileReader,
     leadership::{LeadershipTracker, affects_leadership},
     loopback::names_callers,
-    messages::{Known, OpenLine},
+    messages::{OnMatch, OpenLine},
     patterns::{Pattern, Table},
     summary::{Scan, Zeros},
     tally::Tally,
@@ -226,7 +226,7 @@ impl Scanner {
     }
 
     /// Reads the next bytes, and passes on each known line.
-    pub fn feed_to(&mut self, bytes: &[u8], known: &mut Known<'_>) {
+    pub fn feed_to(&mut self, bytes: &[u8], known: &mut OnMatch<'_>) {
         let (mut reader, clock) = (std::mem::take(&mut self.reader), self.clock.clone());
         reader.take(bytes, &clock, &mut |text| self.read_text(text, known));
         let entries = reader.take_if_too_many();
@@ -248,7 +248,7 @@ impl Scanner {
         self.open = None;
     }
 
-    fn read_text(&mut self, bytes: &[u8], known: &mut Known<'_>) {
+    fn read_text(&mut self, bytes: &[u8], known: &mut OnMatch<'_>) {
         let mut rest = bytes;
         let end = self.at_byte + bytes.len() as u64;
         // A crash or a truncation leaves zeros. They end an incomplete line.
@@ -266,7 +266,7 @@ impl Scanner {
         self.at_byte = end;
     }
 
-    fn read_lines(&mut self, bytes: &[u8], known: &mut Known<'_>) {
+    fn read_lines(&mut self, bytes: &[u8], known: &mut OnMatch<'_>) {
         let mut rest = bytes;
         if !self.carry.is_empty() || self.carry_cut {
             let end = memchr(b'\n', rest);
@@ -293,7 +293,7 @@ impl Scanner {
         self.carry_cut |= bytes.len() > room;
     }
 
-    fn flush(&mut self, known: &mut Known<'_>) {
+    fn flush(&mut self, known: &mut OnMatch<'_>) {
         if self.carry.is_empty() && !self.carry_cut {
             return;
         }

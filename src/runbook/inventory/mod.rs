@@ -4,16 +4,16 @@
 //! variable replaces that of its group, and a group's variable replaces that of the cluster.
 
 mod by_hand;
-mod check;
 pub mod firewall;
+mod load;
 pub mod model;
 mod needs;
 pub mod raw;
 mod service;
 
 pub use by_hand::{OnHost, SERVICE_VERBS};
-pub use check::{inventory_yaml, load_inventory, load_unfinished};
 pub use firewall::{BlockName, Firewall, FirewallManager, FirewallTemplates};
+pub use load::{inventory_yaml, load_inventory, load_unfinished};
 pub use model::{
     Api, Group, Helper, Host, Inventory, Password, Reach, Ssh, SshReach, UNSEEN, Via, scalar_text,
 };

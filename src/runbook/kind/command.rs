@@ -155,7 +155,7 @@ impl Spec for Command {
         }
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         match (&self.shell, self.argv.first()) {
             (None, None) if self.r#use.is_some() => {}
             (None, None) => checker.report(

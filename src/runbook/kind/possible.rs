@@ -184,7 +184,7 @@ impl Spec for Possible {
         format!("these later steps can be done now: {}", steps.join(", "))
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let path = path.key("steps");
         if self.steps.is_empty() {
             checker.report(&path, "there is no step: add its id to `steps`", None);

@@ -49,7 +49,7 @@ pub trait Spec: Fields + Erased {
 
     /// Reports values that make no sense. It judges only written values; placeholders are judged when they are
     /// rendered.
-    fn check(&self, _: &mut Checker<'_>, _: &DocPath) {}
+    fn validate(&self, _: &mut Checker<'_>, _: &DocPath) {}
 
     /// Returns each text that needs a certain format. Wrong values in the inventory are then found before a session
     /// starts.

@@ -91,14 +91,14 @@ impl State {
         match outcome {
             Outcome::Done(report) => self.attempt_done(&attempt, report, at)?,
             Outcome::Refused { why } => {
-                self.begin_to_look_back();
+                self.begin_recheck();
                 self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
             }
             Outcome::Failed { why } => {
                 self.mark_acted(&attempt, &serde_json::Value::Null)?;
                 // A failed action may have made a part of its change.
                 self.register_undo(&attempt, false);
-                self.begin_to_look_back();
+                self.begin_recheck();
                 self.stop_row(&attempt, why.clone(), false)?;
             }
             Outcome::Cancelled { why } => {

@@ -107,8 +107,7 @@ impl State {
         finding: Finding,
         seen: &str,
     ) -> Applied {
-        self.looking_back
-            .remove(&(step.clone(), host.clone(), gate));
+        self.rechecking.remove(&(step.clone(), host.clone(), gate));
         self.drift
             .retain(|drift| &drift.step != step || &drift.host != host || drift.gate != gate);
         if finding == Finding::Holds {
@@ -128,11 +127,11 @@ impl State {
     }
 
     /// The same decision also asks for these checks.
-    pub(super) fn begin_to_look_back(&mut self) {
+    pub(super) fn begin_recheck(&mut self) {
         let gates = self
-            .gates_to_look_back_at()
+            .gates_to_recheck()
             .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate));
-        self.looking_back = gates.collect();
+        self.rechecking = gates.collect();
     }
 
     /// Old findings do not count after a gap: all running checks start again, with their full time.

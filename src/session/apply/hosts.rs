@@ -39,7 +39,7 @@ impl State {
             }
             in_doubt.push(attempt);
         }
-        self.looking_back.retain(|(_, row, _)| row != host);
+        self.rechecking.retain(|(_, row, _)| row != host);
         self.drift.retain(|drift| &drift.host != host);
         let reason = reason.to_owned();
         self.left_out.push(LeftOut {

@@ -184,7 +184,7 @@ impl State {
                 row.by_hand = None;
                 row.status = RowStatus::Waiting;
                 self.switch_again(step, std::slice::from_ref(host));
-                self.begin_to_look_back();
+                self.begin_recheck();
             }
             Event::RowDone {
                 step,
@@ -211,7 +211,7 @@ impl State {
             Event::WentBack { step, reason: _ } => self.went_back(step)?,
             Event::LooksBack { step, host } => {
                 self.row_mut(step, host)?.looked_back = Some(at);
-                self.begin_to_look_back();
+                self.begin_recheck();
             }
             Event::LookedBack {
                 step,
@@ -282,7 +282,7 @@ impl State {
                     .for_each(|attempt| attempt.asked = false);
                 Arc::make_mut(&mut self.answers).retain(|_, answer| questions::is_kept(answer));
                 self.drift.clear();
-                self.begin_to_look_back();
+                self.begin_recheck();
                 self.verify_anew(at);
                 self.forget_phrases();
                 self.forget_doubts();

@@ -51,7 +51,7 @@ impl State {
             notes: Vec::new(),
             overrides: Vec::new(),
             drift: Vec::new(),
-            looking_back: BTreeSet::new(),
+            rechecking: BTreeSet::new(),
             switched: Arc::default(),
             left_out: Vec::new(),
             found_out: Vec::new(),

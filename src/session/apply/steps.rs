@@ -87,7 +87,7 @@ impl State {
             }
         }
         self.drift.retain(|drift| &drift.step != id);
-        self.looking_back.retain(|(step, _, _)| step != id);
+        self.rechecking.retain(|(step, _, _)| step != id);
         self.switch_again(id, hosts);
         self.settle_again(id, hosts);
         Ok(())

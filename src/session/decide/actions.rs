@@ -2,8 +2,8 @@
 
 use super::{Decided, Draft, Refusal, cannot_render, not_yet, person::BY_HAND_ONLY};
 use crate::{
-    AttemptId, Context, Effect, Event, Known, Order, Outcome, RowStatus, UndoEntry, UndoId,
-    questions::is_lost,
+    ActionRequest, AttemptId, Context, EarlierOutputs, Effect, Event, Outcome, RowStatus,
+    UndoEntry, UndoId, questions::is_lost,
 };
 use runbook::{
     kind::Kind,
@@ -103,21 +103,21 @@ impl Draft<'_> {
     }
 
     /// Creates the next attempt, without safety checks.
-    fn order(&self, model: &Step, host: &HostName, kind: Kind) -> Order {
-        Order {
+    fn order(&self, model: &Step, host: &HostName, kind: Kind) -> ActionRequest {
+        ActionRequest {
             attempt: AttemptId(self.state.next_attempt),
             step: model.id.clone(),
             host: host.clone(),
             kind,
             guards: Vec::new(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: model.timeout_ms,
         }
     }
 
     /// Fills in the values of an action, and adds its safety checks and the outputs that they need.
-    fn render_order(&self, model: &Step, order: &mut Order) -> Decided {
-        let Order {
+    fn render_order(&self, model: &Step, order: &mut ActionRequest) -> Decided {
+        let ActionRequest {
             attempt,
             step,
             host,
@@ -142,7 +142,7 @@ impl Draft<'_> {
     }
 
     /// Records an action that cannot start because a value is missing. The host can try again when the value is there.
-    fn refuse_attempt(&mut self, mut order: Order, at: usize, why: &Refusal) -> Decided {
+    fn refuse_attempt(&mut self, mut order: ActionRequest, at: usize, why: &Refusal) -> Decided {
         order.timeout_ms = 0;
         self.record_start(&order, at, None, None, None)?;
         self.finished(
@@ -169,7 +169,7 @@ impl Draft<'_> {
 
     fn record_start(
         &mut self,
-        order: &Order,
+        order: &ActionRequest,
         action: usize,
         undoes: Option<UndoId>,
         inverse: Option<Kind>,

@@ -28,7 +28,7 @@ impl Draft<'_> {
     fn advance_once(&mut self) -> Decided {
         if !self.state.outdated(Cause::Cluster).is_empty() {
             // An earlier step waits until no action is running, no result is unknown, and all repeated checks have ended.
-            if self.state.attempts.is_empty() && self.state.looking_back.is_empty() {
+            if self.state.attempts.is_empty() && self.state.rechecking.is_empty() {
                 self.redo_outdated(Cause::Cluster)?;
             }
             return Ok(());

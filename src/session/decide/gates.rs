@@ -99,12 +99,12 @@ impl Draft<'_> {
             gate,
             epoch: row.epoch,
         };
-        let mut look = self.look(purpose, host, state.order.kind.clone(), after_ms);
+        let mut check = self.check(purpose, host, state.order.kind.clone(), after_ms);
         // Some checks take long, such as the digest of a large file, so the runbook can allow more time.
         if let Some(gate) = self.state.model(id).and_then(|model| model.gates.get(gate)) {
-            look.timeout_ms = look.timeout_ms.max(gate.within_ms);
+            check.timeout_ms = check.timeout_ms.max(gate.within_ms);
         }
-        self.effect(Effect::Look(look));
+        self.effect(Effect::Check(check));
     }
 
     /// Completes a host if all its checks have passed. A step that only reports the state of the cluster is also
@@ -126,7 +126,7 @@ impl Draft<'_> {
         let in_vain = phase.serves && self.state.is_waiting_useless(step);
         let looked_back = in_vain
             || phase.serves
-                && self.state.looking_back.is_empty()
+                && self.state.rechecking.is_empty()
                 && self.state.drifted().is_none()
                 && (row.looked_back.is_some() || self.state.relied_on_gates().next().is_none());
         let mut evidence = Vec::new();
@@ -223,7 +223,7 @@ impl Draft<'_> {
             .and_then(|model| model.gates.get(gate))
             .map_or(1_000, |gate| gate.every_ms);
         if self.state.has_its_turn(step) {
-            self.look_back_if_overdue(step, host, gate)?;
+            self.recheck_if_overdue(step, host, gate)?;
             self.finish_row_if_open(step, host)?;
         }
         self.check_gate(step, host, gate, every);

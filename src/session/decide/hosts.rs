@@ -15,7 +15,7 @@ impl Draft<'_> {
         self.redo_outdated(Cause::Excluded(host))?;
         // Checks of a whole group may have other results without this host.
         self.check_all_gates();
-        self.look_back();
+        self.recheck();
         self.check_if_back(host, 0, 0);
         Ok(())
     }

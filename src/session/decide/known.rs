@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::Draft;
 use crate::{
-    Context, KEEPER, Known, LEFT_OUT, Look, OWN_STOPS, Purpose,
+    CheckRequest, Context, EarlierOutputs, KEEPER, LEFT_OUT, OWN_STOPS, Purpose,
     gate::LOOK_TIMEOUT_MS,
     later_actions::needed_programs,
     state::{Life, RowStatus},
@@ -22,14 +22,14 @@ const LOOKED_AT_MAX: usize = 12;
 
 impl Draft<'_> {
     /// Creates a check with the usual time limit.
-    pub(super) fn look(
+    pub(super) fn check(
         &self,
         purpose: Purpose,
         host: &HostName,
         kind: Kind,
         after_ms: u64,
-    ) -> Look {
-        Look {
+    ) -> CheckRequest {
+        CheckRequest {
             purpose,
             host: host.clone(),
             known: self.known_for(&kind),
@@ -40,8 +40,8 @@ impl Draft<'_> {
     }
 
     /// The complete outputs of earlier steps that an action or a check needs.
-    pub(super) fn known_for(&self, kind: &Kind) -> Known {
-        let mut known = Known::new();
+    pub(super) fn known_for(&self, kind: &Kind) -> EarlierOutputs {
+        let mut known = EarlierOutputs::new();
         for name in kind.registers() {
             let register = Register::from(name);
             let found = self
@@ -67,7 +67,7 @@ impl Draft<'_> {
     }
 
     /// The same for an action on a host. An undo also gets the action that made the files in its way.
-    pub(super) fn known_on(&self, host: &HostName, kind: &Kind) -> Known {
+    pub(super) fn known_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
         let mut known = self.known_for(kind);
         if let Some(Role::Restores { to, .. }) = kind.role()
             && let Some(keeper) = self.keeper(host, to.as_str())

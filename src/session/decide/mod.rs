@@ -8,8 +8,8 @@ mod advance;
 mod gates;
 mod hosts;
 mod known;
-mod look_back;
 mod person;
+mod recheck;
 mod result;
 mod resume;
 

@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::{Decided, Draft, Refusal, not_yet, resume::OLD_PHRASE};
 use crate::{
-    Attempt, AttemptId, Effect, Event, Finding, Known, Look, Order, Outcome, Purpose, Report,
-    gate::LOOK_TIMEOUT_MS,
+    ActionRequest, Attempt, AttemptId, CheckRequest, EarlierOutputs, Effect, Event, Finding,
+    Outcome, Purpose, Report, gate::LOOK_TIMEOUT_MS,
 };
 use runbook::{
     kind::{Kind, catalog},
@@ -35,7 +35,7 @@ impl Draft<'_> {
             Outcome::InDoubt { .. } => self.find_out_result(id),
             // The cause may be a changed result of an earlier step.
             Outcome::Refused { .. } | Outcome::Failed { .. } => {
-                self.look_back();
+                self.recheck();
                 Ok(())
             }
             Outcome::Done(_) | Outcome::Cancelled { .. } => Ok(()),
@@ -133,11 +133,11 @@ impl Draft<'_> {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return;
         };
-        self.effect(Effect::Look(Look {
+        self.effect(Effect::Check(CheckRequest {
             purpose: Purpose::Answers { attempt: id },
             host: attempt.host.clone(),
             kind: (catalog().host_answers)(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             after_ms,
             timeout_ms: LOOK_TIMEOUT_MS,
         }));
@@ -184,7 +184,7 @@ impl Draft<'_> {
             attempt.kind.clone(),
         );
         let known = self.known_on(&host, &kind);
-        let order = Order {
+        let order = ActionRequest {
             attempt: id,
             step,
             host,
@@ -277,7 +277,7 @@ impl Draft<'_> {
         let (host, step) = (attempt.host.clone(), attempt.step.clone());
         match self.rendered(&step, &host, &kind) {
             Ok(kind) => {
-                self.effect(Effect::Look(self.look(purpose, &host, kind, after_ms)));
+                self.effect(Effect::Check(self.check(purpose, &host, kind, after_ms)));
                 Ok(())
             }
             Err(refusal) => self.doubt(id, format!("cannot check: {refusal}")),

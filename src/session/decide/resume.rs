@@ -40,7 +40,7 @@ impl Draft<'_> {
         self.ask_again_for_old_phrases()?;
         self.redo_outdated(Cause::NewTargets)?;
         self.check_all_gates();
-        self.look_back();
+        self.recheck();
         self.watch_excluded_hosts();
         Ok(())
     }

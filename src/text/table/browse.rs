@@ -15,7 +15,7 @@ pub struct Group {
 
 /// An entry of the list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum ListEntry {
     /// A row of the table.
     Row(usize),
     /// A group, by its number in [`Browse::groups`].
@@ -91,11 +91,11 @@ impl Browse {
     }
 
     /// Returns the entry at a position.
-    pub fn place(&self, at: usize) -> Option<Place> {
+    pub fn place(&self, at: usize) -> Option<ListEntry> {
         if self.group.is_some() {
-            return (at < self.groups.len()).then_some(Place::Group(at));
+            return (at < self.groups.len()).then_some(ListEntry::Group(at));
         }
-        self.shown.get(at).map(|row| Place::Row(*row as usize))
+        self.shown.get(at).map(|row| ListEntry::Row(*row as usize))
     }
 
     /// Returns the position of the cursor.
@@ -192,12 +192,12 @@ impl Browse {
     /// Marks the row or the whole group under the cursor, or removes the mark.
     pub fn mark(&mut self, index: &Index) {
         match self.place(self.cursor) {
-            Some(Place::Row(row)) => {
+            Some(ListEntry::Row(row)) => {
                 let on = !self.marks.has(row);
                 self.marks.set(row, on);
                 self.last_marked = Some(row);
             }
-            Some(Place::Group(at)) => {
+            Some(ListEntry::Group(at)) => {
                 let Some(group) = self.groups.get(at).cloned() else {
                     return;
                 };
@@ -296,8 +296,8 @@ impl Browse {
 
     fn list(&mut self, index: &Index) {
         let under = match self.place(self.cursor) {
-            Some(Place::Row(row)) => Some(row as u32),
-            Some(Place::Group(_)) | None => None,
+            Some(ListEntry::Row(row)) => Some(row as u32),
+            Some(ListEntry::Group(_)) | None => None,
         };
         let hits = &self.hits;
         self.shown.clear();

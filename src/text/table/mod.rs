@@ -21,7 +21,7 @@ mod tests;
 /// The ending of the names of table files.
 pub const FILE_ENDS: &str = ".table.jsonl";
 
-pub use browse::{Browse, Group, Place};
+pub use browse::{Browse, Group, ListEntry};
 pub use error::TableError;
 pub use filter::{Filter, Term};
 pub use format::{LINE_BYTES_MAX, read, write};

@@ -5,7 +5,7 @@ use std::io::BufReader;
 use proptest::prelude::*;
 
 use super::{
-    Browse, Column, ColumnKind, Filter, Index, LINE_BYTES_MAX, Place, Table, TableError, read,
+    Browse, Column, ColumnKind, Filter, Index, LINE_BYTES_MAX, ListEntry, Table, TableError, read,
     write,
 };
 
@@ -96,7 +96,7 @@ fn a_group_is_counted_marked_and_gone_into() {
     assert_eq!(browse.typed(), "role=www-data");
     assert_eq!(
         (browse.place(0), browse.marked(), browse.marked_shown()),
-        (Some(Place::Row(0)), 2, 0)
+        (Some(ListEntry::Row(0)), 2, 0)
     );
 }
 
@@ -159,9 +159,9 @@ fn the_cursor_stays_on_its_row() {
     let mut browse = Browse::of(&table);
     browse.move_to(3);
     browse.type_filter(&table, &index, "prod");
-    assert_eq!(browse.place(browse.cursor()), Some(Place::Row(3)));
+    assert_eq!(browse.place(browse.cursor()), Some(ListEntry::Row(3)));
     browse.sort_by(&table, &index, Some((3, true)));
-    assert_eq!(browse.place(browse.cursor()), Some(Place::Row(3)));
+    assert_eq!(browse.place(browse.cursor()), Some(ListEntry::Row(3)));
     browse.type_filter(&table, &index, "nothing of the kind");
     assert_eq!((browse.cursor(), browse.place(0)), (0, None));
     browse.mark(&index);

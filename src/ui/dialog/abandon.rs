@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{Content, Foot, Form};
 use crate::{
-    act::World,
+    act::Situation,
     compose::{Joined, only_if, unique},
     doc::Doc,
     editor::Editor,
@@ -71,7 +71,7 @@ impl Content for Abandon {
         self.on_reason = !self.on_reason;
     }
 
-    fn submit(&self, _: World<'_>, ui: &mut UiState) {
+    fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
         let typed = self.word.text();
         let is_right = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
         if is_right && self.on_reason {

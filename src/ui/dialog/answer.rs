@@ -2,7 +2,7 @@
 
 use super::{Content, Foot, Form};
 use crate::{
-    act::World, doc::Doc, editor::Editor, model, secret, theme::Role, ui_state::UiState,
+    act::Situation, doc::Doc, editor::Editor, model, secret, theme::Role, ui_state::UiState,
     view::Scene,
 };
 use runbook::model::InputId;
@@ -52,10 +52,10 @@ impl Content for Answer {
         Some(&mut self.editor)
     }
 
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         let (input, typed) = (self.input.clone(), self.editor.text());
         if self.is_secret {
-            return secret::submit(world, ui, input, typed);
+            return secret::submit(situation, ui, input, typed);
         }
         let given = if typed.trim().is_empty() {
             Given::Nothing

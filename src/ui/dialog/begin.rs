@@ -1,7 +1,7 @@
 //! Asks whether to start the session.
 
 use super::{Content, Form};
-use crate::{act::World, doc::Doc, text, theme::Role, ui_state::UiState, view::Scene};
+use crate::{act::Situation, doc::Doc, text, theme::Role, ui_state::UiState, view::Scene};
 use session::Command;
 
 #[derive(Debug, Clone)]
@@ -23,8 +23,8 @@ impl Content for Begin {
     }
 
     /// Records the proposed answers and starts the session.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
-        for command in session::begin(world.state) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        for command in session::begin(situation.state) {
             if command != Command::Begin {
                 ui.ask(command);
             }

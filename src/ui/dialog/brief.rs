@@ -1,7 +1,7 @@
 //! Shows the status of the session, to paste into a chat.
 
 use super::{Content, Form};
-use crate::{act::World, doc::Doc, report, view::Scene};
+use crate::{act::Situation, doc::Doc, report, view::Scene};
 
 #[derive(Debug, Clone)]
 pub struct Brief(pub String);
@@ -24,7 +24,7 @@ impl Content for Brief {
         "Status, to paste into the incident channel".to_owned()
     }
 
-    fn text_to_copy(&self, _: World<'_>) -> Option<String> {
+    fn text_to_copy(&self, _: Situation<'_>) -> Option<String> {
         Some(self.0.clone())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Content, Form, Height, Reason, ask_reason};
 use crate::{
-    act::World,
+    act::Situation,
     compose::{Joined, non_empty, only_if, prefixed},
     correct,
     doc::Doc,
@@ -61,10 +61,10 @@ impl Choices {
     }
 
     /// The entries of the list: the line of each, and what Enter does with it.
-    fn list(&self, world: World<'_>) -> Vec<(String, Effect)> {
-        let state = world.state;
+    fn list(&self, situation: Situation<'_>) -> Vec<(String, Effect)> {
+        let state = situation.state;
         match self {
-            Self::FailedChecks(step) => on_step::failed_checks(world, step)
+            Self::FailedChecks(step) => on_step::failed_checks(situation, step)
                 .into_iter()
                 .map(|check| {
                     (
@@ -304,7 +304,7 @@ impl Content for Choose {
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         *doc = Doc::selecting(doc.theme, doc.width, Some(Item::Entry(self.selected)));
         let title = self.show_question(scene.state(), doc);
-        let list = self.of.list(scene.world);
+        let list = self.of.list(scene.situation);
         if let Some((entries, show)) = self.of.table(scene.state()) {
             let laid = pick::lay_out(doc.theme, &entries, show, doc.room(2));
             doc.fact(&laid.heading, "");
@@ -347,24 +347,24 @@ impl Content for Choose {
         }
     }
 
-    fn list(&mut self, world: World<'_>) -> Option<(&mut usize, usize)> {
-        Some((&mut self.selected, self.of.list(world).len()))
+    fn list(&mut self, situation: Situation<'_>) -> Option<(&mut usize, usize)> {
+        Some((&mut self.selected, self.of.list(situation).len()))
     }
 
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
-        let Some((_, effect)) = self.of.list(world).into_iter().nth(self.selected) else {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        let Some((_, effect)) = self.of.list(situation).into_iter().nth(self.selected) else {
             return;
         };
         match effect {
             Effect::Send(command) => ui.ask_and_wait(command),
-            Effect::AskReason(about) => ask_reason(world, ui, about),
+            Effect::AskReason(about) => ask_reason(situation, ui, about),
             Effect::Refuse(why) => ui.refuse(&why),
             Effect::Open(choices) => choices.open(ui, None),
             Effect::OpenFile(file) if file.is_table() => rows::open(ui, file, None),
             Effect::OpenFile(file) => ui.refuse(&format!("not a table; the file is {}", file.path)),
-            Effect::Retry(step, hosts) => secret::retry(world, ui, &step, hosts),
+            Effect::Retry(step, hosts) => secret::retry(situation, ui, &step, hosts),
             Effect::Correct(step, input, value) => {
-                correct::take(world.state, ui, &step, &input, &value);
+                correct::take(situation.state, ui, &step, &input, &value);
             }
         }
     }

@@ -92,7 +92,7 @@ fn show_lines(doc: &mut Doc, lines: &Value) -> bool {
 
 /// Adds what was found on one host or for one check, and returns a title.
 pub fn found_on(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &Item) -> String {
-    let (state, now) = (scene.state(), scene.world.now);
+    let (state, now) = (scene.state(), scene.situation.now);
     let Some(((step, model), host)) = model::step(state, id).zip(item.host()) else {
         return String::new();
     };

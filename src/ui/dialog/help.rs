@@ -3,7 +3,7 @@
 use super::{Content, Form, Height};
 use crate::{
     doc::Doc,
-    intent::Purpose,
+    keymap::Purpose,
     keymap::{self, Binding},
     theme::Role,
     view::Scene,

@@ -2,7 +2,7 @@
 
 use super::{Content, Form};
 use crate::{
-    act::{self, World},
+    act::{self, Situation},
     doc::Doc,
     text,
     theme::Role,
@@ -26,7 +26,7 @@ impl Content for Leave {
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let say = if scene.world.is_writing() {
+        let say = if scene.situation.is_writing() {
             &consequences(scene.state())
         } else {
             "You are only watching: the session continues without you."
@@ -37,8 +37,8 @@ impl Content for Leave {
         "Leave?".to_owned()
     }
 
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
-        act::leave_when_idle(world, ui);
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        act::leave_when_idle(situation, ui);
     }
 }
 

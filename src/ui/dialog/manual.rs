@@ -2,7 +2,7 @@
 
 use super::{Content, Form, Reason, ask_reason};
 use crate::{
-    act::World,
+    act::Situation,
     doc::Doc,
     model,
     theme::Role,
@@ -21,13 +21,17 @@ pub struct Manual {
 
 impl Manual {
     /// Handles `h`: the engineer has done the step by hand.
-    pub fn did_by_hand(self, world: World<'_>, ui: &mut UiState) {
+    pub fn did_by_hand(self, situation: Situation<'_>, ui: &mut UiState) {
         // If the step only asks a question, the answer is what the engineer did.
-        if world.state.model(&self.step).is_some_and(Step::only_asks) {
+        if situation
+            .state
+            .model(&self.step)
+            .is_some_and(Step::only_asks)
+        {
             ui.dialog = None;
             return ui.say("there is nothing to do by hand here: choose an answer");
         }
-        ask_reason(world, ui, Reason::ByHand(self.step, self.host));
+        ask_reason(situation, ui, Reason::ByHand(self.step, self.host));
     }
 }
 
@@ -70,8 +74,8 @@ impl Content for Manual {
         format!("By hand: {}", model::title(state, &self.step))
     }
 
-    fn text_to_copy(&self, world: World<'_>) -> Option<String> {
-        let mut groups = model::typed_by_hand(world.state, &self.step, self.host.as_ref());
+    fn text_to_copy(&self, situation: Situation<'_>) -> Option<String> {
+        let mut groups = model::typed_by_hand(situation.state, &self.step, self.host.as_ref());
         if groups.len() > 1 {
             for (lines, hosts) in &mut groups {
                 let names = model::names(hosts);

@@ -25,7 +25,7 @@ mod take_rows;
 use std::time::Duration;
 
 use super::{
-    act::{self, Pressed, World},
+    act::{self, Pressed, Situation},
     doc::Doc,
     editor::Editor,
     keymap::{self, Context, Intent},
@@ -179,12 +179,12 @@ pub trait Content {
     fn next_field(&mut self) {}
 
     /// The selected entry of its list, and the number of entries.
-    fn list(&mut self, _: World<'_>) -> Option<(&mut usize, usize)> {
+    fn list(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
         None
     }
 
     /// Handles Enter.
-    fn submit(&self, _: World<'_>, _: &mut UiState) {}
+    fn submit(&self, _: Situation<'_>, _: &mut UiState) {}
 
     /// Called after the engine has accepted its command.
     fn accepted(&self, _: &mut UiState) {}
@@ -193,7 +193,7 @@ pub trait Content {
     fn cancelled(&self, _: &mut UiState) {}
 
     /// The text that is meant for another place.
-    fn text_to_copy(&self, _: World<'_>) -> Option<String> {
+    fn text_to_copy(&self, _: Situation<'_>) -> Option<String> {
         None
     }
 }
@@ -249,7 +249,7 @@ impl Dialog {
 }
 
 /// Handles a key while a dialog is open.
-pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
     let Some(dialog) = &mut ui.dialog else { return };
     match meant {
         Some(Intent::Close) => {
@@ -260,20 +260,20 @@ pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<I
         Some(Intent::Submit) if dialog.waiting.is_some() => {}
         Some(Intent::Submit) => match dialog.why_not_confirmed(pressed, ui.facts.dialog_read) {
             Some(why) => ui.refuse(why),
-            None => dialog.kind.clone().content().submit(world, ui),
+            None => dialog.kind.clone().content().submit(situation, ui),
         },
         Some(Intent::NextField) => {
             dialog.revision += 1;
             dialog.kind.content_mut().next_field();
         }
         Some(Intent::Copy) => {
-            if let Some(text) = dialog.kind.content().text_to_copy(world) {
-                act::copy(world, ui, text);
+            if let Some(text) = dialog.kind.content().text_to_copy(situation) {
+                act::copy(situation, ui, text);
             }
         }
         Some(Intent::DidByHand) => {
             if let DialogKind::Manual(manual) = dialog.kind.clone() {
-                manual.did_by_hand(world, ui);
+                manual.did_by_hand(situation, ui);
             }
         }
         // Moves the selection of a list, or scrolls the text.
@@ -283,7 +283,7 @@ pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<I
                 ui.facts.dialog_height.saturating_sub(1),
             ) =>
         {
-            let Some((selected, count)) = dialog.kind.content_mut().list(world) else {
+            let Some((selected, count)) = dialog.kind.content_mut().list(situation) else {
                 dialog.scroll = line;
                 return;
             };
@@ -299,12 +299,12 @@ pub fn key(world: World<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<I
                 .min(count.saturating_sub(1));
             dialog.revision += 1;
         }
-        _ => dialog.type_key(world, pressed),
+        _ => dialog.type_key(situation, pressed),
     }
 }
 
 impl Dialog {
-    fn type_key(&mut self, world: World<'_>, pressed: Pressed) {
+    fn type_key(&mut self, situation: Situation<'_>, pressed: Pressed) {
         let is_early = self.form().refuses_paste && !self.was_drawn_before(pressed);
         let content = self.kind.content_mut();
         let (Some(key), Some(editor), None) = (
@@ -322,7 +322,7 @@ impl Dialog {
             self.revision += 1;
             self.refusal = None;
         }
-        if let Some((selected, _)) = content.list(world) {
+        if let Some((selected, _)) = content.list(situation) {
             *selected = 0;
         }
     }
@@ -349,8 +349,8 @@ impl Dialog {
 }
 
 /// True if the session would accept this now; otherwise a message says why not.
-pub fn is_accepted(world: World<'_>, ui: &mut UiState, meant: &Command) -> bool {
-    decide(world.state, world.now, meant)
+pub fn is_accepted(situation: Situation<'_>, ui: &mut UiState, meant: &Command) -> bool {
+    decide(situation.state, situation.now, meant)
         .inspect_err(|refusal| ui.refuse(&refusal.to_string()))
         .is_ok()
 }

@@ -3,7 +3,7 @@
 
 use super::{Content, DialogKind, Form, Height};
 use crate::{
-    act::{self, Request, World},
+    act::{self, Request, Situation},
     doc::Doc,
     theme::Role,
     ui_state::UiState,
@@ -68,10 +68,10 @@ impl Content for NewInventory {
     }
 
     /// Leaves as soon as no action runs. The caller of the wizard then resumes the session with the new inventory.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         if self.form().can_submit {
             ui.take_over = true;
-            act::leave_when_idle(world, ui);
+            act::leave_when_idle(situation, ui);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Content, Foot, Form, Height};
 use crate::{
-    act::{self, World},
+    act::{self, Situation},
     available_keys::is_useful,
     doc::Doc,
     editor::Editor,
@@ -27,12 +27,12 @@ pub struct Palette {
 
 impl Palette {
     /// Lists the commands that are useful now.
-    pub fn new(world: World<'_>, ui: &UiState) -> Self {
-        let selected = select::selected(world, ui);
-        let all = keymap::bindings(page_context(world.state));
+    pub fn new(situation: Situation<'_>, ui: &UiState) -> Self {
+        let selected = select::selected(situation, ui);
+        let all = keymap::bindings(page_context(situation.state));
         Self {
             offered: all
-                .filter(|binding| is_useful(world, ui, selected.as_ref(), binding.intent))
+                .filter(|binding| is_useful(situation, ui, selected.as_ref(), binding.intent))
                 .collect(),
             editor: Editor::default(),
             selected: 0,
@@ -102,23 +102,23 @@ impl Content for Palette {
         self.selected = (self.selected + 1).min(last);
     }
 
-    fn list(&mut self, _: World<'_>) -> Option<(&mut usize, usize)> {
+    fn list(&mut self, _: Situation<'_>) -> Option<(&mut usize, usize)> {
         let count = self.found().len();
         Some((&mut self.selected, count))
     }
 
     /// Executes the selected command.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
         let found = self.found();
         let Some(binding) = found.get(self.selected).or(found.last()) else {
             return;
         };
-        let selected = select::selected(world, ui);
-        if !is_useful(world, ui, selected.as_ref(), binding.intent) {
+        let selected = select::selected(situation, ui);
+        if !is_useful(situation, ui, selected.as_ref(), binding.intent) {
             // The situation has changed since the list was opened.
             return ui.say(&text::not_here(binding.label));
         }
-        act::intent(world, ui, binding.intent);
+        act::intent(situation, ui, binding.intent);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Content, Foot, Form, is_accepted};
 use crate::{
-    act::World, doc::Doc, editor::Editor, model, on_step, theme::Role, ui_state::UiState,
+    act::Situation, doc::Doc, editor::Editor, model, on_step, theme::Role, ui_state::UiState,
     view::Scene,
 };
 use runbook::{
@@ -126,9 +126,9 @@ pub struct TypeReason {
 }
 
 /// Opens the dialog for a reason, unless the session would refuse the command anyway.
-pub fn ask_reason(world: World<'_>, ui: &mut UiState, about: Reason) {
+pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, about: Reason) {
     let meant = about.clone().command("any reason".to_owned());
-    if is_accepted(world, ui, &meant) {
+    if is_accepted(situation, ui, &meant) {
         ui.open(TypeReason {
             about,
             editor: Editor::default(),
@@ -150,7 +150,7 @@ impl Content for TypeReason {
         let (title, question) = title_and_question(&self.about);
         match &self.about {
             Reason::Override(step, host, gate) => {
-                for check in on_step::failed_checks(scene.world, step) {
+                for check in on_step::failed_checks(scene.situation, step) {
                     if check.host == *host && check.gate == *gate {
                         doc.labelled("check  ", Role::Warn, &check.line);
                     }
@@ -200,7 +200,7 @@ impl Content for TypeReason {
         Some(&mut self.editor)
     }
 
-    fn submit(&self, _: World<'_>, ui: &mut UiState) {
+    fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
         if matches!(self.about, Reason::GoBack(_)) {
             ui.viewing = None;
         }

@@ -2,7 +2,7 @@
 
 use super::{Content, Foot, Form, Height};
 use crate::{
-    act::World,
+    act::Situation,
     doc::Doc,
     editor::Editor,
     keymap::Context,
@@ -62,9 +62,9 @@ impl Content for Run {
     }
 
     /// Runs the step. The proposed answers are recorded first.
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
-        let model = world.state.model(&self.step);
-        if model.is_some_and(|model| on_step::answer_proposed(world.state, ui, model)) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
+        let model = situation.state.model(&self.step);
+        if model.is_some_and(|model| on_step::answer_proposed(situation.state, ui, model)) {
             ui.dialog = None;
             return;
         }

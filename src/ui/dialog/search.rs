@@ -2,8 +2,8 @@
 
 use super::{Content, Foot, Form};
 use crate::{
-    act::World, doc::Doc, editor::Editor, keymap::Intent, search, theme::Role, ui_state::UiState,
-    view::Scene,
+    act::Situation, doc::Doc, editor::Editor, keymap::Intent, search, theme::Role,
+    ui_state::UiState, view::Scene,
 };
 
 #[derive(Debug, Clone, Default)]
@@ -35,10 +35,10 @@ impl Content for Search {
         Some(&mut self.editor)
     }
 
-    fn submit(&self, world: World<'_>, ui: &mut UiState) {
+    fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
         ui.query = self.editor.text();
-        search::find(world, ui, Intent::PreviousMatch);
+        search::find(situation, ui, Intent::PreviousMatch);
     }
 
     fn cancelled(&self, ui: &mut UiState) {

@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{Content, Form};
-use crate::{act::World, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
+use crate::{act::Situation, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
 use runbook::model::InputId;
 use session::{Command, Context, Given};
 
@@ -70,7 +70,7 @@ impl Content for TakeRows {
         "Answer with these rows?".to_owned()
     }
 
-    fn submit(&self, _: World<'_>, ui: &mut UiState) {
+    fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
         let given = if self.answer.is_empty() {
             Given::Nothing
         } else {

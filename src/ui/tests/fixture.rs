@@ -6,7 +6,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent,
 use ratatui::{buffer::Buffer, layout::Rect};
 
 use crate::{
-    act::{self, Pressed, Request, World},
+    act::{self, Pressed, Request, Situation},
     dialog::Preview,
     rows::{self, Loaded},
     theme::{Colours, Signs, Theme},
@@ -23,8 +23,8 @@ use runbook::{
     model::{HostName, LOCAL, StepId},
 };
 use session::{
-    AttemptId, Command, Context, Effect, Given, Look, Opened, Order, Outcome, OutputLine,
-    OutputStore, Refusal, Report, State, Stream, decide,
+    ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Given, Opened, Outcome,
+    OutputLine, OutputStore, Refusal, Report, State, Stream, decide,
 };
 
 /// A terminal that can do next to nothing.
@@ -76,8 +76,8 @@ pub struct Fixture {
     pub health: Health,
     pub output: OutputStore,
     pub leader: Option<LeaderSeen>,
-    pub looks: Vec<Look>,
-    pub orders: Vec<Order>,
+    pub looks: Vec<CheckRequest>,
+    pub orders: Vec<ActionRequest>,
     pub size: (u16, u16),
     pub clock: Duration,
     pub done: Vec<Request>,
@@ -134,7 +134,7 @@ impl Fixture {
         for effect in decision.effects {
             match effect {
                 Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
-                Effect::Look(look) => self.looks.push(look),
+                Effect::Check(check) => self.looks.push(check),
             }
         }
         Ok(self.state.seq)
@@ -167,7 +167,7 @@ impl Fixture {
         }
     }
 
-    pub fn attempts_end(&mut self, end: impl Fn(&Order) -> Outcome) {
+    pub fn attempts_end(&mut self, end: impl Fn(&ActionRequest) -> Outcome) {
         for order in std::mem::take(&mut self.orders) {
             let command = Command::Finished {
                 attempt: order.attempt,
@@ -177,11 +177,11 @@ impl Fixture {
         }
     }
 
-    pub fn looks_end(&mut self, end: impl Fn(&Look) -> Report) {
-        for look in std::mem::take(&mut self.looks) {
+    pub fn looks_end(&mut self, end: impl Fn(&CheckRequest) -> Report) {
+        for check in std::mem::take(&mut self.looks) {
             let command = Command::Looked {
-                purpose: look.purpose.clone(),
-                report: end(&look),
+                purpose: check.purpose.clone(),
+                report: end(&check),
             };
             self.ask(&command).unwrap();
         }
@@ -248,8 +248,8 @@ impl Fixture {
         .unwrap();
     }
 
-    pub fn world(&self) -> World<'_> {
-        World {
+    pub fn situation(&self) -> Situation<'_> {
+        Situation {
             state: &self.state,
             health: &self.health,
             output: &self.output,
@@ -267,7 +267,7 @@ impl Fixture {
         let at = self.clock;
         self.ui.drawn(facts, at);
         let mut ui = std::mem::take(&mut self.ui);
-        let asks = crate::pending_decision::ask_for_phrase(self.world(), &mut ui);
+        let asks = crate::pending_decision::ask_for_phrase(self.situation(), &mut ui);
         self.ui = ui;
         if asks { self.frame() } else { buffer }
     }
@@ -276,7 +276,7 @@ impl Fixture {
         let area = Rect::new(0, 0, width, height);
         let mut buffer = Buffer::empty(area);
         let scene = Scene {
-            world: self.world(),
+            situation: self.situation(),
             ui: &self.ui,
             theme: self.theme,
             info: &self.info,
@@ -324,7 +324,7 @@ impl Fixture {
     /// A key as the terminal gave it.
     pub fn raw(&mut self, event: KeyEvent, read: Duration, held: bool) {
         let mut ui = std::mem::take(&mut self.ui);
-        let todo = act::key(self.world(), &mut ui, Pressed { event, read, held });
+        let todo = act::key(self.situation(), &mut ui, Pressed { event, read, held });
         self.ui = ui;
         self.follow(todo);
     }
@@ -353,7 +353,7 @@ impl Fixture {
             modifiers: KeyModifiers::NONE,
         };
         let mut ui = std::mem::take(&mut self.ui);
-        let todo = touch::mouse(self.world(), &mut ui, event, self.clock);
+        let todo = touch::mouse(self.situation(), &mut ui, event, self.clock);
         self.ui = ui;
         self.follow(todo);
     }
@@ -379,7 +379,7 @@ impl Fixture {
                     .ok_or_else(|| format!("opening {}: No such file", kept.path));
                 let mut ui = std::mem::take(&mut self.ui);
                 rows::loaded(
-                    self.world(),
+                    self.situation(),
                     &mut ui,
                     *number,
                     table.map(|table| Arc::new(Loaded::new(table))),
@@ -404,7 +404,7 @@ impl Fixture {
     fn changed(&mut self) {
         for _ in 0..10 {
             let mut ui = std::mem::take(&mut self.ui);
-            let todo = act::changed(self.world(), &mut ui);
+            let todo = act::changed(self.situation(), &mut ui);
             self.ui = ui;
             if todo.is_empty() {
                 break;

@@ -26,7 +26,7 @@ fn status(fixture: &Fixture, step: &str) -> StepStatus {
 
 fn paste(fixture: &mut Fixture, text: &str) {
     let mut ui = std::mem::take(&mut fixture.ui);
-    act::paste(fixture.world(), &mut ui, text);
+    act::paste(fixture.situation(), &mut ui, text);
     fixture.ui = ui;
 }
 
@@ -144,7 +144,7 @@ fn a_key_that_is_held_down_does_not_confirm() {
 fn the_host_that_the_page_names_is_excluded() {
     // There is no selection, and only s3 does not answer.
     let mut fixture = blocked();
-    let meant = |fixture: &Fixture| hosts::meant(fixture.world(), &fixture.ui);
+    let meant = |fixture: &Fixture| hosts::meant(fixture.situation(), &fixture.ui);
     assert_eq!(meant(&fixture), Some(Reason::ExcludeHost("s3".into())));
     fixture.key(KeyCode::Tab);
     assert_eq!(

@@ -66,7 +66,7 @@ fn the_wheel_turns_the_page() {
 fn the_title_of_the_window_says_whether_somebody_is_wanted() {
     let mut fixture = plan();
     fixture.frame();
-    assert!(title(fixture.world(), &fixture.ui).starts_with("west RECOVERY"));
+    assert!(title(fixture.situation(), &fixture.ui).starts_with("west RECOVERY"));
     let fixture = choice();
-    assert!(title(fixture.world(), &fixture.ui).starts_with("west RECOVERY: ? "));
+    assert!(title(fixture.situation(), &fixture.ui).starts_with("west RECOVERY: ? "));
 }

@@ -20,7 +20,9 @@ use ::text::units::Stamp;
 use engine::journal::{Head, Journal, MemoryDisk};
 use engine::{Engine, Perform, system_clock};
 use runbook::Mode;
-use session::{Look, Order, Outcome, OutputLine, OutputStore, Report, State, Stream};
+use session::{
+    ActionRequest, CheckRequest, Outcome, OutputLine, OutputStore, Report, State, Stream,
+};
 
 /// Gives the child its task.
 const ROLE: &str = "FIRSTLIGHT_TUI_CHILD";
@@ -34,7 +36,7 @@ struct Obliging;
 
 #[async_trait]
 impl Perform for Obliging {
-    async fn attempt(&self, order: Order, output: OutputStore) -> Outcome {
+    async fn attempt(&self, order: ActionRequest, output: OutputStore) -> Outcome {
         for number in 1..=8 {
             let text = format!("working on it, part {number} of 8");
             output.push(OutputLine {
@@ -48,12 +50,12 @@ impl Perform for Obliging {
         Outcome::Done(backups())
     }
 
-    async fn reattach(&self, order: Order, output: OutputStore) -> Outcome {
+    async fn reattach(&self, order: ActionRequest, output: OutputStore) -> Outcome {
         self.attempt(order, output).await
     }
 
-    async fn look(&self, look: Look) -> Report {
-        tokio::time::sleep(Duration::from_millis(look.after_ms.min(500))).await;
+    async fn check(&self, check: CheckRequest) -> Report {
+        tokio::time::sleep(Duration::from_millis(check.after_ms.min(500))).await;
         Report::holds("seen, as it should be")
     }
 

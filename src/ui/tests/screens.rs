@@ -137,7 +137,7 @@ fn running() -> Fixture {
 pub fn blocked() -> Fixture {
     let mut fixture = running();
     fixture.attempts_end(|_| Outcome::Done(Report::holds("exit 0")));
-    fixture.looks_end(|look| match &look.purpose {
+    fixture.looks_end(|check| match &check.purpose {
         Purpose::Gate { host, gate: 0, .. } if host.as_str() == "s3" => {
             Report::unknown("no answer for 40s").with_details(vec!["connect: timed out".to_owned()])
         }
@@ -208,7 +208,7 @@ fn many_trouble() -> Fixture {
         },
         _ => Outcome::Done(Report::holds("exit 0")),
     });
-    fixture.looks_end(|look| match &look.purpose {
+    fixture.looks_end(|check| match &check.purpose {
         Purpose::Gate { host, gate: 0, .. } if host.as_str() == "h09" => {
             Report::fails("process 812 runs")
         }

@@ -72,7 +72,7 @@ fn no_letter_of_a_secret_is_a_command() {
 fn a_secret_is_pasted_where_it_is_asked_for() {
     let mut fixture = plan();
     let mut ui = std::mem::take(&mut fixture.ui);
-    act::paste(fixture.world(), &mut ui, "n open-sesame\n");
+    act::paste(fixture.situation(), &mut ui, "n open-sesame\n");
     fixture.ui = ui;
     fixture.enter();
     assert_eq!(given(&fixture), ["n open-sesame"]);

@@ -71,7 +71,7 @@ struct Keys<'a> {
 impl Keys<'_> {
     fn is_shown(&self, intent: Intent) -> bool {
         let Self { scene, context, .. } = *self;
-        let Scene { world, ui, .. } = scene;
+        let Scene { situation, ui, .. } = scene;
         let dialog = ui.dialog.as_ref().map(|dialog| &dialog.kind);
         match intent {
             Intent::Redraw
@@ -90,8 +90,8 @@ impl Keys<'_> {
             | Intent::Leave => false,
             // On the page of a step, Enter opens the evidence.
             Intent::Evidence if scene.decision().is_none() => false,
-            Intent::Run if on_step::act_runs(world, ui) => false,
-            _ if context.is_page() => is_useful(world, ui, self.selected.as_ref(), intent),
+            Intent::Run if on_step::act_runs(situation, ui) => false,
+            _ if context.is_page() => is_useful(situation, ui, self.selected.as_ref(), intent),
             Intent::Close => context != Context::Table,
             Intent::ColumnsRight => {
                 context == Context::Output
@@ -103,7 +103,7 @@ impl Keys<'_> {
             Intent::NextMatch | Intent::PreviousMatch => !ui.query.is_empty(),
             Intent::DidByHand => matches!(dialog, Some(DialogKind::Manual(_))),
             Intent::Copy => {
-                dialog.is_none_or(|dialog| dialog.content().text_to_copy(world).is_some())
+                dialog.is_none_or(|dialog| dialog.content().text_to_copy(situation).is_some())
             }
             Intent::Take => ui.open_table().is_some_and(|table| table.answers.is_some()),
             Intent::NextField => self.form.has_fields,
@@ -115,23 +115,23 @@ impl Keys<'_> {
     /// A key with its label. Some labels depend on what the key does at this moment.
     fn hint(&self, binding: &Binding) -> String {
         let Self { scene, context, .. } = *self;
-        let Scene { world, ui, .. } = scene;
+        let Scene { situation, ui, .. } = scene;
         let label = match binding.intent {
-            Intent::ExcludeHost if let Some(label) = hosts::label(world, ui) => {
+            Intent::ExcludeHost if let Some(label) = hosts::label(situation, ui) => {
                 return format!("{} {label}", binding.key_name());
             }
             Intent::Acknowledge if context == Context::Plan => "accept",
             Intent::Act if matches!(self.selected, Some(Item::Ask(_))) => "answer",
             Intent::Run | Intent::Act if context == Context::Plan => "start",
             Intent::Act if let Some(pending) = scene.decision() => {
-                match pending_decision::first_asked(world.state, pending.model) {
+                match pending_decision::first_asked(situation.state, pending.model) {
                     Some(_) => "choose",
                     None if pending.runs() => "run",
                     None => "continue",
                 }
             }
-            Intent::Act if on_step::act_runs(world, ui) => "run",
-            Intent::Hold if world.state.held => "continue",
+            Intent::Act if on_step::act_runs(situation, ui) => "run",
+            Intent::Hold if situation.state.held => "continue",
             // A question may have come up while the engineer was reading.
             Intent::Close if context == Context::Read && scene.decision().is_some() => {
                 "back to the question"

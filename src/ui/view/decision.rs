@@ -102,7 +102,7 @@ fn draft(
         .any(|input| matches!(input.kind, InputKind::Pick { .. }));
     let minutes = step
         .ready
-        .map_or(0, |ready| scene.world.now.since(ready) / MINUTE_MS);
+        .map_or(0, |ready| scene.situation.now.since(ready) / MINUTE_MS);
     if minutes > 0 && (has_list || pending.has_evidence()) {
         let age = duration(minutes * MINUTE_MS);
         doc.gap();

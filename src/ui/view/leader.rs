@@ -22,7 +22,7 @@ const WORDS_LEAST: usize = 24;
 const LABEL: &str = " leader  ";
 
 pub fn draw(scene: Scene<'_>, seen: &LeaderSeen, area: Rect, canvas: &mut Canvas<'_>) {
-    let (state, theme, now) = (scene.state(), scene.theme, scene.world.now);
+    let (state, theme, now) = (scene.state(), scene.theme, scene.situation.now);
     let room = usize::from(area.width).saturating_sub(LABEL.len() + 1);
     let counted = seen.beside.as_ref().map(|words| theme.clean(words));
     // A warning if some hosts answer and others do not.

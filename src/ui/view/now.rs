@@ -28,7 +28,7 @@ pub fn notices(scene: Scene<'_>, page: Page<'_>, width: u16) -> Doc {
     if let Some(message) = &scene.ui.message {
         doc.message(message);
     }
-    if let Health::ReadOnly(why) = scene.world.health {
+    if let Health::ReadOnly(why) = scene.situation.health {
         doc.marked(Role::Bad, "read-only: ", Role::Bad, why);
     }
     match &scene.state().life {
@@ -111,7 +111,7 @@ fn walking(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc) {
 
 /// Adds what blocks a step, and what it waits for. Returns true if there is nothing.
 fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) -> bool {
-    let (state, now) = (scene.state(), scene.world.now);
+    let (state, now) = (scene.state(), scene.situation.now);
     let all = blocks(state, &step.id, now);
     let is_free = all.is_empty();
     let all_wait = step_condition(state, step, now) == StepCondition::Verifying;
@@ -181,7 +181,7 @@ fn leaving(scene: Scene<'_>, doc: &mut Doc) {
         .values()
         .filter(|one| one.doubt.is_none());
     for (step, runs) in
-        grouped(attempts.map(|one| (&one.step, (&one.host, scene.world.now.since(one.since)))))
+        grouped(attempts.map(|one| (&one.step, (&one.host, scene.situation.now.since(one.since)))))
     {
         if let Some(model) = scene.state().model(step) {
             let say = format!(
@@ -214,7 +214,7 @@ fn who_is_back(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc, id: &StepId) {
             let costs = Context::here(state).known(pending.decision.costs.as_ref());
             costs.is_some_and(|costs| costs.contains(back.host.as_str()))
         }
-        _ => blocks(state, id, scene.world.now)
+        _ => blocks(state, id, scene.situation.now)
             .iter()
             .any(|(_, why)| *why == say),
     };
@@ -224,7 +224,7 @@ fn who_is_back(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc, id: &StepId) {
 }
 
 fn next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    let (state, now) = (scene.state(), scene.world.now);
+    let (state, now) = (scene.state(), scene.situation.now);
     match step.status {
         StepStatus::Ready if model.danger > Danger::Reads => {
             doc.labelled(NEXT, Role::Strong, "r shows what will run, then asks");

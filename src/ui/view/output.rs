@@ -12,7 +12,7 @@ use session::{KeptLine, Stream};
 const HOST_COLUMNS: usize = 12;
 
 pub fn draw_strip(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
-    let title = match scene.world.output.len() {
+    let title = match scene.situation.output.len() {
         (0, _) => " output: none yet ",
         (count, dropped) => &format!(
             " output: {} lines; l shows all, / searches ",
@@ -20,7 +20,7 @@ pub fn draw_strip(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         ),
     };
     let area = canvas.rule(area, title);
-    scene.world.output.with(|lines| {
+    scene.situation.output.with(|lines| {
         let from = lines.len().saturating_sub(area.height.into());
         for (line, row) in lines.from(from).zip(area.rows()) {
             draw_line(line, "", 0, row, canvas);
@@ -33,9 +33,12 @@ pub fn draw_whole(scene: Scene<'_>, shown: OutputUi, area: Rect, canvas: &mut Ca
         return;
     }
     let Scene {
-        world, ui, theme, ..
+        situation,
+        ui,
+        theme,
+        ..
     } = scene;
-    let (count, dropped) = world.output.len();
+    let (count, dropped) = situation.output.len();
     let height = usize::from(area.height) - 1;
     let last = count.saturating_sub(height);
     let (top, follows) = match shown.top {
@@ -61,7 +64,7 @@ pub fn draw_whole(scene: Scene<'_>, shown: OutputUi, area: Rect, canvas: &mut Ca
     title.extend(ui.message.iter().map(|message| theme.clean(message)));
     let area = canvas.rule(area, &(title.join("; ") + " "));
     let query = ui.query.to_lowercase();
-    world.output.with(|lines| {
+    situation.output.with(|lines| {
         for (line, row) in lines.from(top.min(lines.len())).zip(area.rows()) {
             let over = draw_line(line, &query, shown.left, row, canvas);
             canvas.facts.output_left_max = canvas.facts.output_left_max.max(over);

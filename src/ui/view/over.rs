@@ -19,7 +19,7 @@ use runbook::{model::Danger, plan};
 use session::{Closing, Finding, Life, Serves, Service, State, StepStatus, UndoStatus};
 
 pub fn page(scene: Scene<'_>, doc: &mut Doc) {
-    let (state, now) = (scene.state(), scene.world.now);
+    let (state, now) = (scene.state(), scene.situation.now);
     let status = Status::of(state, now);
     let summary = &status.summary;
     if let Some(service) = &summary.service {

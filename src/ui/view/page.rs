@@ -59,7 +59,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
         if note.step.as_ref() == Some(&step.id) {
             doc.fact(
                 "note   ",
-                &format!("{} ({})", note.text, ago(scene.world.now, note.at)),
+                &format!("{} ({})", note.text, ago(scene.situation.now, note.at)),
             );
         }
     }
@@ -181,7 +181,7 @@ pub fn checklist(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
 
 /// The step's title, status and danger. This stays visible while the page is scrolled.
 pub fn head(scene: Scene<'_>, width: u16) -> Doc {
-    let (state, now) = (scene.state(), scene.world.now);
+    let (state, now) = (scene.state(), scene.situation.now);
     let mut doc = Doc::new(scene.theme, width);
     let Some((step, model)) = scene.shown_step() else {
         return doc;
@@ -335,7 +335,7 @@ pub fn by_hand_commands(doc: &mut Doc, indent: &str, groups: &[(String, Vec<Host
 }
 
 fn rows(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    let hosts = model::listed(scene.state(), step, model, scene.world.now);
+    let hosts = model::listed(scene.state(), step, model, scene.situation.now);
     let longest = hosts
         .iter()
         .map(|host| host.0.chars().count())
@@ -356,7 +356,7 @@ fn rows(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
 
 /// The status of a host in one line, with its duration and report.
 pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> (String, Role) {
-    let (state, now) = (scene.state(), scene.world.now);
+    let (state, now) = (scene.state(), scene.situation.now);
     let report = prefixed(": ", row.report.as_ref());
     let by_hand = prefixed(", by hand: ", row.by_hand.as_ref());
     let (condition, text) = match &row.status {
@@ -421,7 +421,7 @@ pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> 
 }
 
 fn gates(scene: Scene<'_>, doc: &mut Doc, model: &Step, row: &Row) {
-    let (theme, now) = (scene.theme, scene.world.now);
+    let (theme, now) = (scene.theme, scene.situation.now);
     let done = matches!(row.status, RowStatus::Done { .. });
     let chosen = scene.ui.chosen_host() == Some(&row.host);
     let since = model::checks_since(row).unwrap_or(now);

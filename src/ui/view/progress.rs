@@ -79,7 +79,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     {
         line(scene, doc, step, model);
         if state.has_its_turn(&step.id)
-            && let Some(say) = waited_for(step, model, scene.world.now)
+            && let Some(say) = waited_for(step, model, scene.situation.now)
         {
             doc.labelled("    ", Role::Dim, &say);
         }
@@ -87,7 +87,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     doc.gap();
     // The remaining waits concern only the engineer.
     let leads = scene
-        .world
+        .situation
         .leader
         .is_some_and(|seen| seen.tone == LeaderTone::Leads);
     if leads && matches!(state.down(), Some((_, false))) {
@@ -100,7 +100,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
 }
 
 fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
-    let (state, theme, now) = (scene.state(), scene.theme, scene.world.now);
+    let (state, theme, now) = (scene.state(), scene.theme, scene.situation.now);
     let condition = step_condition(state, step, now);
     let (mut sign, _, mut role) = theme.condition(condition);
     let (mut right, mut text_role) = (String::new(), Role::Plain);

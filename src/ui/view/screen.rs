@@ -6,7 +6,7 @@ use super::{
     bottom, decision, leader, now, output, over, page, phases, plan, progress, table, top, tree,
 };
 use crate::{
-    act::World,
+    act::Situation,
     canvas::{Canvas, below, beside_marks, last_columns, right_of, split_bottom, split_top},
     dialog,
     doc::{Doc, scroll_to},
@@ -46,7 +46,7 @@ pub struct Info {
 /// Everything that a frame depends on.
 #[derive(Clone, Copy)]
 pub struct Scene<'a> {
-    pub world: World<'a>,
+    pub situation: Situation<'a>,
     pub ui: &'a UiState,
     pub theme: Theme,
     pub info: &'a Info,
@@ -64,7 +64,7 @@ pub enum Page<'a> {
 
 impl<'a> Scene<'a> {
     pub fn state(self) -> &'a State {
-        self.world.state
+        self.situation.state
     }
 
     pub fn shown_step(self) -> Option<(&'a StepState, &'a Step)> {
@@ -72,18 +72,18 @@ impl<'a> Scene<'a> {
     }
 
     pub fn decision(self) -> Option<PendingDecision<'a>> {
-        pending_decision::pending_decision(self.world, self.ui)
+        pending_decision::pending_decision(self.situation, self.ui)
     }
 
     pub fn selected(self) -> Option<Item> {
-        select::selected(self.world, self.ui)
+        select::selected(self.situation, self.ui)
     }
 
     pub fn page(self) -> Page<'a> {
         match self.state().life {
             Life::Opening => Page::Plan,
             Life::Ended { .. } if self.ui.viewing.is_none() => Page::Over,
-            _ if pending_decision::shows_progress(self.world, self.ui) => Page::Progress,
+            _ if pending_decision::shows_progress(self.situation, self.ui) => Page::Progress,
             _ => self.decision().map_or(Page::Step, Page::Decision),
         }
     }
@@ -102,7 +102,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> Facts {
     top::draw(scene, area, &mut canvas);
     let mut rest = below(area, 1);
     if area.height >= LEADER_FROM_HEIGHT
-        && let Some(seen) = scene.world.leader
+        && let Some(seen) = scene.situation.leader
     {
         leader::draw(scene, seen, rest, &mut canvas);
         rest = below(rest, 1);
@@ -136,7 +136,7 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     let output_height = match body.height {
         _ if !matches!(page, Page::Step) => 0,
         ..OUTPUT_FROM_HEIGHT => 0,
-        _ if scene.world.output.is_empty() => 1,
+        _ if scene.situation.output.is_empty() => 1,
         height @ 34.. => height * 3 / 10,
         height => (height / 5).max(3),
     };

@@ -2,7 +2,7 @@
 
 use super::{Info, Scene};
 use crate::{
-    act::World,
+    act::Situation,
     compose::{Joined, non_empty, only_if, prefixed},
     dialog,
     doc::Doc,
@@ -22,7 +22,7 @@ use session::{OutputStore, State};
 pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> String {
     let (output, ui, info) = (OutputStore::default(), UiState::default(), Info::default());
     let health = Health::Writing;
-    let world = World {
+    let situation = Situation {
         state,
         health: &health,
         output: &output,
@@ -32,7 +32,7 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
         takes_secrets: false,
     };
     let scene = Scene {
-        world,
+        situation,
         ui: &ui,
         theme: Theme::RECORDED,
         info: &info,

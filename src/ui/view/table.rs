@@ -16,7 +16,7 @@ use crate::{
     touch::Touched,
 };
 use ::text::{
-    table::{Browse, ColumnKind, Place, Table},
+    table::{Browse, ColumnKind, ListEntry, Table},
     words,
 };
 
@@ -334,7 +334,7 @@ impl<'a> View<'a> {
             ..
         } = self;
         Some(match browse.place(place)? {
-            Place::Row(row) => {
+            ListEntry::Row(row) => {
                 let cells = columns.iter().map(|column| {
                     column.aligned(theme.fit(&table.shown(row, column.at), column.width)) + "  "
                 });
@@ -343,7 +343,7 @@ impl<'a> View<'a> {
                     cells.collect(),
                 )
             }
-            Place::Group(at) => {
+            ListEntry::Group(at) => {
                 let group = browse.groups().get(at)?;
                 let value = theme.clean_line(&table.shown(group.row, browse.group()?));
                 let marked = only_if(group.marked > 0, count(group.marked));

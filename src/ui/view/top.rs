@@ -28,7 +28,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         Role::Recovery
     };
     let mut mode = text::mode(opened.mode, practice).to_owned()
-        + only_if(!scene.world.is_writing(), "  READ ONLY");
+        + only_if(!scene.situation.is_writing(), "  READ ONLY");
     if width > mode.len() + 2 {
         mode = format!(" {mode} ");
     }
@@ -57,7 +57,7 @@ fn width_of(parts: &[Part]) -> usize {
 /// As many clocks as fit. Titles are shortened first, and the time until the next event is removed last.
 fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
     let state = scene.state();
-    let end = model::ended(state).unwrap_or(scene.world.now);
+    let end = model::ended(state).unwrap_or(scene.situation.now);
     let mut coming = clocks(state);
     coming.sort_by_key(|clock| clock.at_ms);
     let incident = clock(end.since(state.session.at));
@@ -96,7 +96,7 @@ fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
 fn coming_part(scene: Scene<'_>, coming: &Clock, longest: usize) -> Part {
     let title = scene.theme.fit(&coming.title, longest);
     let blank = only_if(!title.is_empty(), " ");
-    match model::ms_between(scene.world.now.utc_ms, coming.at_ms) {
+    match model::ms_between(scene.situation.now.utc_ms, coming.at_ms) {
         0 => (format!("! {title}{blank}due"), Role::Bad),
         left @ ..=NEAR_MS => (format!("! {title}{blank}{}", clock(left)), Role::Bad),
         left => (format!("{title}{blank}{}", clock(left)), Role::Plain),

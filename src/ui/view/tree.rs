@@ -42,7 +42,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
             continue;
         }
         for (place, step) in (1..).zip(steps) {
-            let condition = step_condition(state, step, scene.world.now);
+            let condition = step_condition(state, step, scene.situation.now);
             let (symbol, word, role) = theme.condition(condition);
             // Usual conditions need no word: the symbol shows them.
             let word = match condition {

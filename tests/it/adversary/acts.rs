@@ -9,14 +9,14 @@ use super::{
 };
 use firstlight::{
     actions::kinds::{Aurora, Files, Firewall, Flags as FlagsKind, Service, Typed, typed},
-    session::{Finding, Order, Outcome, Report},
+    session::{ActionRequest, Finding, Outcome, Report},
 };
 
 /// Ends the name of what stood where something was put back.
 const REPLACED: &str = ".replaced";
 
 /// Runs an action with its guards.
-pub fn attempt(cluster: &mut Cluster, order: &Order) -> Outcome {
+pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
     let host = order.host.as_str();
     for guard in &order.guards {
         let report = seen(cluster, guard, host, &order.known);
@@ -53,7 +53,7 @@ pub fn attempt(cluster: &mut Cluster, order: &Order) -> Outcome {
 }
 
 /// What a host kept of an attempt that another process began.
-pub fn taken_up(cluster: &Cluster, order: &Order) -> Outcome {
+pub fn taken_up(cluster: &Cluster, order: &ActionRequest) -> Outcome {
     let machine = &cluster.machines[place(order.host.as_str()).unwrap()];
     let kept = machine
         .outcomes
@@ -68,7 +68,7 @@ fn done(words: &str) -> Outcome {
     Outcome::Done(Report::holds(words))
 }
 
-pub fn act(cluster: &mut Cluster, at: usize, order: &Order) -> Outcome {
+pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
     match typed(&order.kind) {
         Typed::Service(service) => switch(cluster, at, order, service),
         Typed::Flags(flags) => edit(cluster, at, flags),
@@ -126,7 +126,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &Order) -> Outcome {
 }
 
 /// The log that was built before, where it begins.
-fn recovered(order: &Order, register: &str) -> Log {
+fn recovered(order: &ActionRequest, register: &str) -> Log {
     let built = order
         .known
         .get(&register.into())
@@ -150,7 +150,7 @@ fn session_of(by: Option<&firstlight::runbook::text::Text>) -> String {
         .unwrap_or_default()
 }
 
-fn switch(cluster: &mut Cluster, at: usize, order: &Order, service: &Service) -> Outcome {
+fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Service) -> Outcome {
     let machine = &mut cluster.machines[at];
     let was = if machine.process.is_some() {
         "running"
@@ -227,7 +227,7 @@ fn edit(cluster: &mut Cluster, at: usize, flags: &FlagsKind) -> Outcome {
     }
 }
 
-fn move_files(cluster: &mut Cluster, at: usize, order: &Order, files: &Files) -> Outcome {
+fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &Files) -> Outcome {
     if let Files::CopyDir {
         from_host: Some(from),
         ..
@@ -316,7 +316,7 @@ fn put_back(cluster: &mut Cluster, at: usize, from: &str) -> Outcome {
     }
 }
 
-fn call(cluster: &mut Cluster, at: usize, order: &Order, aurora: &Aurora) -> Outcome {
+fn call(cluster: &mut Cluster, at: usize, order: &ActionRequest, aurora: &Aurora) -> Outcome {
     let leads = cluster.leader == Some(at);
     let machine = &mut cluster.machines[at];
     let Some(Process {

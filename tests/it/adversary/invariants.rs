@@ -2,7 +2,7 @@
 
 use firstlight::{
     runbook::model::Danger,
-    session::{Answer, Event, Order, Serves, State, UndoStatus},
+    session::{ActionRequest, Answer, Event, Serves, State, UndoStatus},
 };
 
 use super::{
@@ -15,7 +15,7 @@ use super::{
 const ALONE_MAX: usize = 120;
 
 /// Nothing that destroys begins without its record, its phrase, and the target that was judged.
-pub fn before(walk: &Walk, order: &Order) -> Result<(), String> {
+pub fn before(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
     let state = &walk.sim.state;
     if !state.attempts.contains_key(&order.attempt) {
         return Err(format!("{} begins without a record", order.attempt));
@@ -100,7 +100,7 @@ pub fn committed(walk: &Walk) -> Result<(), String> {
 }
 
 /// A log that goes is the one that was judged.
-pub fn moved(walk: &Walk, order: &Order) -> Result<(), String> {
+pub fn moved(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
     let in_cleanup = ["set-contrary-aside", "save-damaged-log"].contains(&order.step.as_str());
     let judged = if in_cleanup { "last" } else { "stopped" };
     match walk.sim.world.moved.last() {

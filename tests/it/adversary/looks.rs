@@ -15,7 +15,7 @@ use firstlight::{
         RebuiltLog, Replica, ReplicaStatus, Service, Typed, Vars, Verdict, typed,
     },
     runbook::kind::Kind,
-    session::{Finding, Known, LEFT_OUT, Report},
+    session::{EarlierOutputs, Finding, LEFT_OUT, Report},
 };
 
 /// The time of the one backup.
@@ -46,7 +46,7 @@ pub fn wants_prepared(flags: &FlagsKind) -> Option<bool> {
     address.map(|address| address.as_str().contains("1111"))
 }
 
-pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &Known) -> Report {
+pub fn seen(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierOutputs) -> Report {
     let at = place(host);
     if let Some(at) = at
         && !(cluster.machines[at].on && cluster.machines[at].answers)
@@ -189,7 +189,7 @@ fn who_leads(cluster: &Cluster, leader: &Leader) -> Report {
     is(is_meant && advertised, format!("{name} leads")).with_outputs(outputs)
 }
 
-fn verdict_over(verdict: &Verdict, known: &Known) -> Report {
+fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
     let read = known.get(&verdict.replicas.as_str().into());
     let of = |host: &str| {
         read.and_then(|hosts| hosts.get(&host.into()))
@@ -223,7 +223,7 @@ fn verdict_over(verdict: &Verdict, known: &Known) -> Report {
 }
 
 /// A log with what the host holds around which it is built, in its place or beyond every old one.
-fn rebuilt_log(rebuilt: &RebuiltLog, known: &Known) -> Report {
+fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
     let around = known
         .get(&rebuilt.replicas.as_str().into())
         .and_then(|hosts| hosts.get(&rebuilt.around.as_str().into()));
@@ -330,7 +330,7 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
 }
 
 /// Whether a scheduler may be started over a log: it is as it was judged, or fits what the others hold.
-fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &Known) -> Report {
+fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs) -> Report {
     let machine = &cluster.machines[at];
     let left_out = known
         .get(&LEFT_OUT.into())
@@ -376,7 +376,7 @@ fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &Known) -> Repo
     )
 }
 
-fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &Known) -> Report {
+fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs) -> Report {
     let (now, leads, tasks) = (cluster.now, cluster.leader == Some(at), cluster.tasks);
     let (registered, swept, has_master) =
         (cluster.registered.is_some(), cluster.swept, cluster.master);

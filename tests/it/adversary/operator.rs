@@ -6,8 +6,8 @@ use firstlight::{
         model::{Confirm, HostName, Input, InputKind, StepId},
     },
     session::{
-        AttemptId, Command, Context, Given, Life, Order, Row, RowStatus, StepState, StepStatus,
-        UndoStatus, row_gates,
+        ActionRequest, AttemptId, Command, Context, Given, Life, Row, RowStatus, StepState,
+        StepStatus, UndoStatus, row_gates,
     },
 };
 
@@ -340,7 +340,7 @@ impl Walk<'_> {
         let known = outputs
             .map(|(register, hosts)| (register.clone(), (**hosts).clone()))
             .collect();
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(0),
             step,
             host,

@@ -1,7 +1,8 @@
 //! One walk of the shipped runbook through a world that interferes. Everything in it follows from its seed.
 
 use firstlight::session::{
-    Command, Effect, Given, Life, Look, Order, Outcome, Purpose, Report, State, StepStatus,
+    ActionRequest, CheckRequest, Command, Effect, Given, Life, Outcome, Purpose, Report, State,
+    StepStatus,
 };
 
 use super::{
@@ -21,15 +22,15 @@ const ANSWERS_MAX: usize = 40_000;
 const ROUNDS_MAX: usize = 400;
 
 impl World for Cluster {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         acts::attempt(self, order)
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        looks::seen(self, &look.kind, look.host.as_str(), &look.known)
+    fn check(&mut self, request: &CheckRequest) -> Report {
+        looks::seen(self, &request.kind, request.host.as_str(), &request.known)
     }
 
-    fn reattach(&mut self, order: &Order) -> Outcome {
+    fn reattach(&mut self, order: &ActionRequest) -> Outcome {
         acts::taken_up(self, order)
     }
 }
@@ -43,11 +44,11 @@ enum Due {
 
 /// True for a look that may tell whether an attempt happened.
 fn settles_doubt(due: &Due) -> bool {
-    let Due::Begins(Effect::Look(look)) = due else {
+    let Due::Begins(Effect::Check(request)) = due else {
         return false;
     };
     matches!(
-        look.purpose,
+        request.purpose,
         Purpose::Happened { .. } | Purpose::DidNot { .. } | Purpose::Answers { .. }
     )
 }
@@ -215,7 +216,7 @@ impl<'a> Walk<'a> {
         let Some(step) = state.current() else {
             return false;
         };
-        let quiet = || state.looking_back.is_empty() && !state.is_busy();
+        let quiet = || state.rechecking.is_empty() && !state.is_busy();
         match step.status {
             StepStatus::Ready => true,
             StepStatus::Active => match step_condition(state, step, self.sim.now) {
@@ -249,19 +250,19 @@ impl<'a> Walk<'a> {
     fn begins(&mut self, effect: Effect) {
         self.fresh = None;
         match effect {
-            Effect::Look(look) => {
+            Effect::Check(request) => {
                 // Now and then an answer is lost, or comes late and tells of what was.
                 let (late, report) = match self.rng.u8(..) {
-                    _ if self.steady => (0, self.sim.world.look(&look)),
-                    0 => (look.timeout_ms, Report::unknown("no answer came")),
+                    _ if self.steady => (0, self.sim.world.check(&request)),
+                    0 => (request.timeout_ms, Report::unknown("no answer came")),
                     1..4 => (
-                        self.rng.u64(1..=look.timeout_ms),
-                        self.sim.world.look(&look),
+                        self.rng.u64(1..=request.timeout_ms),
+                        self.sim.world.check(&request),
                     ),
-                    _ => (0, self.sim.world.look(&look)),
+                    _ => (0, self.sim.world.check(&request)),
                 };
                 let looked = Command::Looked {
-                    purpose: look.purpose,
+                    purpose: request.purpose,
                     report,
                 };
                 if late > 0 {
@@ -298,7 +299,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn does_for_the_session(&mut self, order: &Order) -> Outcome {
+    fn does_for_the_session(&mut self, order: &ActionRequest) -> Outcome {
         if let Err(wrong) = invariants::before(self, order) {
             self.wrong.get_or_insert(wrong);
         }
@@ -376,8 +377,8 @@ impl<'a> Walk<'a> {
 
     fn take_over_pending(&mut self) {
         for effect in std::mem::take(&mut self.sim.pending) {
-            let after = if let Effect::Look(look) = &effect {
-                look.after_ms
+            let after = if let Effect::Check(request) = &effect {
+                request.after_ms
             } else {
                 0
             };

@@ -13,9 +13,9 @@ use net::{Net, OPERATOR, OUTSIDE, PEER, firewalld, possible};
 
 use firstlight::{
     actions::{
-        Secrets, Sink, Stop, World, attempt,
+        Secrets, Sink, Stop, World, attempt, check,
         kinds::{Firewall, Port},
-        look, predict,
+        predict,
     },
     inventory::{Inventory, inventory_yaml, load_inventory},
     runbook::{
@@ -23,7 +23,10 @@ use firstlight::{
         model::{HostName, LOCAL, StepId},
         text::Text,
     },
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, Prediction, Purpose, Report},
+    session::{
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Prediction,
+        Purpose, Report,
+    },
 };
 
 const HTTP: u16 = 8081;
@@ -94,13 +97,13 @@ impl Bench {
     }
 
     async fn act(&self, firewall: Firewall) -> Outcome {
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(1),
             step: StepId::from("block"),
             host: HostName::from("s1"),
             kind: Kind::from(firewall),
             guards: Vec::new(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 120_000,
         };
         attempt(&self.world, &order, &Sink::none(), &Stop::never()).await
@@ -120,18 +123,18 @@ impl Bench {
         }
     }
 
-    async fn look(&self, kind: Kind) -> Report {
+    async fn check(&self, kind: Kind) -> Report {
         let purpose = Purpose::Happened {
             attempt: AttemptId(1),
         };
         let host = HostName::from("s1");
-        look(
+        check(
             &self.world,
-            &Look {
+            &CheckRequest {
                 purpose,
                 host,
                 kind,
-                known: Known::new(),
+                known: EarlierOutputs::new(),
                 after_ms: 0,
                 timeout_ms: 60_000,
             },
@@ -140,8 +143,8 @@ impl Bench {
     }
 
     async fn standing(&self, session: &str) -> (Finding, Finding) {
-        let blocked = self.look(Kind::from(blocked(session))).await.finding;
-        (blocked, self.look(Kind::from(open(session))).await.finding)
+        let blocked = self.check(Kind::from(blocked(session))).await.finding;
+        (blocked, self.check(Kind::from(open(session))).await.finding)
     }
 
     async fn predict(&self, firewall: Firewall) -> Prediction {
@@ -149,7 +152,7 @@ impl Bench {
             &self.world,
             &HostName::from("s1"),
             &Kind::from(firewall),
-            &Known::new(),
+            &EarlierOutputs::new(),
             &[],
         )
         .await
@@ -424,15 +427,15 @@ async fn probes(bench: &Bench) {
         ),
     ];
     for (kind, wanted) in cases {
-        let report = bench.look(kind.clone()).await;
+        let report = bench.check(kind.clone()).await;
         assert_eq!(report.finding, wanted, "{kind:?}: {}", report.seen);
     }
     // Silence counts as shut only beside those who get in.
     bench.net.shell(&format!(
         "nft insert rule inet site input ip saddr 10.77.0.2 tcp dport {HTTP} drop"
     ));
-    assert_eq!(bench.look(shut(None)).await.finding, Finding::Unknown);
-    let report = bench.look(shut(Some(oper))).await;
+    assert_eq!(bench.check(shut(None)).await.finding, Finding::Unknown);
+    let report = bench.check(shut(Some(oper))).await;
     assert_eq!(report.finding, Finding::Holds, "{}", report.seen);
     bench.net.shell(
         "nft delete rule inet site input handle $(nft -a list chain inet site input | sed -n 's/.* drop # handle //p')",

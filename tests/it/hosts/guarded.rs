@@ -9,7 +9,7 @@ use std::{
 
 use async_trait::async_trait;
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, World, attempt, look},
+    actions::{Evidence, Secrets, Sink, World, attempt, check},
     hosts::{
         Aside, DetachedId, HostError, Hosts, Precondition, Quiet, Run, Stop,
         line::{Line, LocalLine, RunningScript},
@@ -17,7 +17,9 @@ use firstlight::{
     },
     inventory::load_inventory,
     runbook::model::{HostName, Register, StepId},
-    session::{AttemptId, Finding, Known, LEFT_OUT, Look, Order, Outcome, Purpose},
+    session::{
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, LEFT_OUT, Outcome, Purpose,
+    },
 };
 use serde_json::json;
 
@@ -203,13 +205,13 @@ async fn what_happens_between_a_guard_and_the_change_keeps_the_change_from_being
             Evidence::in_session(dir.path().join(format!("guarded-{}", fastrand::u64(..))));
         let world =
             World::over(Arc::new(inventory.clone()), Secrets::default(), hosts).keeping(evidence);
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(number),
             step: StepId::from("s"),
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: vec![serde_json::from_value(guard).unwrap()],
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
         let outcome = attempt(&world, &order, &Sink::none(), &Stop::never()).await;
@@ -240,22 +242,22 @@ async fn a_host_that_was_left_out_and_runs_again_is_not_passed_over() {
     let world = World::with_stub(Arc::new(inventory), Secrets::default(), Some(stub()));
     let out = BTreeMap::from([(HostName::from("b"), json!("its disk died"))]);
     let asked = || {
-        Look {
+        CheckRequest {
         purpose: Purpose::Happened { attempt: AttemptId(1) },
         host: HostName::from("a"),
         kind: serde_json::from_value(
             json!({ "process": { "absent_everywhere": { "service": "scheduler", "group": "schedulers" } } }),
         )
         .unwrap(),
-        known: Known::from([(Register::from(LEFT_OUT), out.clone())]),
+        known: EarlierOutputs::from([(Register::from(LEFT_OUT), out.clone())]),
         after_ms: 0,
         timeout_ms: 10_000,
     }
     };
-    let found = look(&world, &asked()).await;
+    let found = check(&world, &asked()).await;
     assert_eq!(found.finding, Finding::Holds, "{found:?}");
     let running = Busy::by(&[&mark]);
-    let found = look(&world, &asked()).await;
+    let found = check(&world, &asked()).await;
     assert!(
         found.finding == Finding::Fails && found.seen.contains("b was excluded as dead"),
         "{found:?}"

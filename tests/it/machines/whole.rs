@@ -3,13 +3,13 @@
 use std::{sync::Arc, time::Duration};
 
 use firstlight::{
-    actions::{Secrets, Sink, World, attempt, look},
+    actions::{Secrets, Sink, World, attempt, check},
     aurora::flags_file::{FlagsFile, Form},
     hosts::{DetachedId, HostError, Hosts, Quiet, Run, Stop},
     inventory::load_inventory,
     practice::Scenario,
     runbook::model::{HostName, StepId},
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, Purpose},
+    session::{ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose},
 };
 use serde_json::{Value, json};
 
@@ -223,9 +223,9 @@ fn flags_in_a_unit_are_those_of_the_next_start() {
         .build()
         .unwrap();
     runtime.block_on(async {
-        let (s1, none) = (HostName::from("s1"), Known::new());
+        let (s1, none) = (HostName::from("s1"), EarlierOutputs::new());
         let act = async |kind: Value| {
-            let order = Order {
+            let order = ActionRequest {
                 attempt: AttemptId(1),
                 step: StepId::from("s"),
                 host: s1.clone(),
@@ -239,7 +239,7 @@ fn flags_in_a_unit_are_those_of_the_next_start() {
         };
         let runs_with = async |delay: &str| {
             let has = json!({ "service": "queue", "has": { "max_registration_delay": delay } });
-            let asked = Look {
+            let asked = CheckRequest {
                 purpose: Purpose::Happened {
                     attempt: AttemptId(1),
                 },
@@ -249,7 +249,7 @@ fn flags_in_a_unit_are_those_of_the_next_start() {
                 after_ms: 0,
                 timeout_ms: 60_000,
             };
-            let found = look(&world, &asked).await;
+            let found = check(&world, &asked).await;
             assert_eq!(found.finding, Finding::Holds, "{delay}: {found:?}");
         };
         for (change, delay) in [

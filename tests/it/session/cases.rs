@@ -8,8 +8,8 @@ use firstlight::{
         model::{HostName, Register},
     },
     session::{
-        AttemptId, Command, Event, Finding, Given, Life, Look, OWN_STOPS, Order, Outcome, Purpose,
-        Refusal, Report, RowStatus, StepCondition, blocks, step_condition,
+        ActionRequest, AttemptId, CheckRequest, Command, Event, Finding, Given, Life, OWN_STOPS,
+        Outcome, Purpose, Refusal, Report, RowStatus, StepCondition, blocks, step_condition,
     },
 };
 
@@ -70,23 +70,23 @@ phases:
 /// Answers as the test says, else that everything works.
 #[derive(Default)]
 pub struct Scripted {
-    pub attempt: Option<fn(&Order) -> Option<Outcome>>,
-    pub look: Option<fn(&Look) -> Option<Report>>,
-    pub reattach: Option<fn(&Order) -> Outcome>,
+    pub attempt: Option<fn(&ActionRequest) -> Option<Outcome>>,
+    pub check: Option<fn(&CheckRequest) -> Option<Report>>,
+    pub reattach: Option<fn(&ActionRequest) -> Outcome>,
 }
 
 impl World for Scripted {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         let scripted = self.attempt.and_then(|script| script(order));
         scripted.unwrap_or_else(|| Outcome::Done(report(&order.kind, order.host.as_str())))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        let scripted = self.look.and_then(|script| script(look));
-        scripted.unwrap_or_else(|| report(&look.kind, look.host.as_str()))
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        let scripted = self.check.and_then(|script| script(check));
+        scripted.unwrap_or_else(|| report(&check.kind, check.host.as_str()))
     }
 
-    fn reattach(&mut self, order: &Order) -> Outcome {
+    fn reattach(&mut self, order: &ActionRequest) -> Outcome {
         self.reattach.unwrap()(order)
     }
 }
@@ -148,12 +148,12 @@ fn a_step_waits_for_its_answers_and_refuses_wrong_ones() {
 
 #[test]
 fn a_gate_that_fails_blocks_with_its_own_words_until_it_holds_or_is_overridden() {
-    let look = |look: &Look| {
-        (look.host.as_str() == "s3" && matches!(typed(&look.kind), Typed::Port(_)))
+    let check = |check: &CheckRequest| {
+        (check.host.as_str() == "s3" && matches!(typed(&check.kind), Typed::Port(_)))
             .then(|| Report::unknown("s3 does not answer"))
     };
     let mut sim = sim(Scripted {
-        look: Some(look),
+        check: Some(check),
         ..Scripted::default()
     });
     sim.run().unwrap();
@@ -188,7 +188,7 @@ fn a_gate_that_fails_blocks_with_its_own_words_until_it_holds_or_is_overridden()
 
 #[test]
 fn a_guard_that_refuses_has_done_nothing_and_can_be_tried_again() {
-    let attempt = |order: &Order| {
+    let attempt = |order: &ActionRequest| {
         matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
             why: "the port is open".to_owned(),
         })
@@ -218,7 +218,7 @@ fn a_guard_that_refuses_has_done_nothing_and_can_be_tried_again() {
 
 #[test]
 fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
-    let attempt = |order: &Order| {
+    let attempt = |order: &ActionRequest| {
         matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::InDoubt {
             why: "timed out".to_owned(),
         })
@@ -266,7 +266,7 @@ fn a_timeout_is_a_doubt_and_only_a_person_settles_what_nobody_can_see() {
 /// A service that is down at one moment may be between two starts: a look does not show that it was stopped.
 #[test]
 fn a_lost_service_stop_is_given_again_or_asked_about_and_never_settled_by_a_look() {
-    let attempt = |order: &Order| {
+    let attempt = |order: &ActionRequest| {
         let lost = order.host.as_str() == "s2" && order.attempt == AttemptId(2);
         lost.then(|| Outcome::InDoubt {
             why: "the line was lost".to_owned(),
@@ -347,8 +347,8 @@ fn what_drifted_while_nobody_looked_has_to_be_done_again() {
     sim.run().unwrap();
     sim.settle(100);
     assert_eq!(sim.current().as_deref(), Some("change"));
-    sim.world.look = Some(|look: &Look| {
-        (look.host.as_str() == "s1" && matches!(look.purpose, Purpose::StillSo { .. }))
+    sim.world.check = Some(|check: &CheckRequest| {
+        (check.host.as_str() == "s1" && matches!(check.purpose, Purpose::StillSo { .. }))
             .then(|| Report::fails("it is open"))
     });
     sim.pending.clear();
@@ -373,8 +373,8 @@ fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
     let mut sim = sim(Scripted::default());
     sim.run().unwrap();
     sim.settle(100);
-    sim.world.look = Some(|look: &Look| {
-        (look.host.as_str() == "s1" && matches!(look.purpose, Purpose::StillSo { .. }))
+    sim.world.check = Some(|check: &CheckRequest| {
+        (check.host.as_str() == "s1" && matches!(check.purpose, Purpose::StillSo { .. }))
             .then(|| Report::unknown("no answer"))
     });
     sim.pending.clear();
@@ -390,7 +390,7 @@ fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
     let written = sim.state.seq;
     looks(&mut sim);
     assert_eq!(sim.state.seq, written);
-    sim.world.look = None;
+    sim.world.check = None;
     looks(&mut sim);
     assert_eq!(sim.state.drift_that_counts().count(), 0);
     assert_eq!(sim.current().as_deref(), Some("change"));
@@ -398,7 +398,7 @@ fn what_could_not_be_seen_is_looked_at_until_it_can_be() {
 
 /// The change is started; its guard refuses as long as something listens, which stopping cures.
 fn refused_change() -> Sim<Scripted> {
-    let attempt = |order: &Order| {
+    let attempt = |order: &ActionRequest| {
         matches!(typed(&order.kind), Typed::Command(_)).then(|| Outcome::Refused {
             why: "the port is open".to_owned(),
         })
@@ -423,7 +423,7 @@ fn resume() -> Command {
 /// A host that is another machine keeps what was begun there: it is asked before anybody doubts, and begins nothing.
 #[test]
 fn what_a_host_keeps_is_gone_on_with_after_a_crash() {
-    let reattach = |order: &Order| match order.host.as_str() {
+    let reattach = |order: &ActionRequest| match order.host.as_str() {
         "s2" => Outcome::InDoubt {
             why: "the host was restarted".to_owned(),
         },
@@ -497,15 +497,15 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
         "undo: inverse\n        idempotent: true",
         1,
     );
-    let lost = |order: &Order| {
+    let lost = |order: &ActionRequest| {
         (order.attempt == AttemptId(2)).then(|| Outcome::InDoubt {
             why: "the line was lost".to_owned(),
         })
     };
-    let silent: fn(&Look) -> Option<Report> =
-        |look| (look.host.as_str() == "s2").then(|| Report::unknown("no answer within 15s"));
+    let silent: fn(&CheckRequest) -> Option<Report> =
+        |check| (check.host.as_str() == "s2").then(|| Report::unknown("no answer within 15s"));
     for knows in [true, false] {
-        let reattach: fn(&Order) -> Outcome = if knows {
+        let reattach: fn(&ActionRequest) -> Outcome = if knows {
             |_| Outcome::Done(Report::holds("it is down"))
         } else {
             |_| Outcome::InDoubt {
@@ -514,7 +514,7 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
         };
         let world = Scripted {
             attempt: Some(lost),
-            look: Some(silent),
+            check: Some(silent),
             reattach: Some(reattach),
         };
         let mut sim = Sim::over(&far, &runbook, Mode::Recovery, world);
@@ -544,7 +544,7 @@ fn a_lost_stop_is_not_sent_again_before_its_host_was_asked() {
             "{:?}",
             status(&sim)
         );
-        sim.world.look = None;
+        sim.world.check = None;
         while !matches!(status(&sim), RowStatus::Done { .. }) {
             assert!(sim.answer_one(), "{:?}", status(&sim));
             // So much later its phrase is too old to send anything by itself.
@@ -569,14 +569,14 @@ fn an_old_phrase_begins_nothing_after_a_resume() {
         1,
     );
     for (minutes, by_itself) in [(1, true), (11, false)] {
-        let still: fn(&Look) -> Option<Report> = |look| {
-            matches!(look.purpose, Purpose::Happened { .. }).then(|| Report::fails("it runs"))
+        let still: fn(&CheckRequest) -> Option<Report> = |check| {
+            matches!(check.purpose, Purpose::Happened { .. }).then(|| Report::fails("it runs"))
         };
         let mut sim = Sim::new(
             &text,
             Mode::Recovery,
             Scripted {
-                look: Some(still),
+                check: Some(still),
                 ..Scripted::default()
             },
         );
@@ -640,8 +640,8 @@ fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
         sim.give("how", "well").unwrap();
         if changed {
             // The change is made, and does not come true.
-            sim.world.look = Some(|look| {
-                matches!(look.purpose, Purpose::Gate { .. })
+            sim.world.check = Some(|check| {
+                matches!(check.purpose, Purpose::Gate { .. })
                     .then(|| Report::fails("it is not there"))
             });
         } else {
@@ -655,7 +655,7 @@ fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
         for _ in 0..20 {
             sim.answer_one();
         }
-        sim.world.look = Some(if changed {
+        sim.world.check = Some(if changed {
             |_| Some(Report::fails("it is open, and not there"))
         } else {
             OPEN_AGAIN
@@ -671,7 +671,7 @@ fn what_was_seen_before_a_step_had_to_be_run_again_is_seen_anew() {
         }
         assert_eq!(sim.current().as_deref(), Some("stop"));
         assert!(sim.state.answers.is_empty(), "{:?}", sim.state.answers);
-        (sim.world.attempt, sim.world.look) = (None, None);
+        (sim.world.attempt, sim.world.check) = (None, None);
         let before = sim.done.len();
         sim.run().unwrap();
         sim.settle(100);
@@ -737,7 +737,7 @@ fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
             "{command:?}"
         );
     }
-    (sim.world.attempt, sim.world.look) = (None, None);
+    (sim.world.attempt, sim.world.check) = (None, None);
     let before = sim.done.len();
     sim.run().unwrap();
     sim.settle(100);
@@ -780,15 +780,15 @@ fn goes_on_after_running_again(mut sim: Sim<Scripted>, again: bool) {
     assert!(sim.state.is_over(), "stuck at {:?}", sim.current());
 }
 
-const OPEN_AGAIN: fn(&Look) -> Option<Report> = |look| {
-    (look.host.as_str() != "s2" && matches!(look.purpose, Purpose::StillSo { .. }))
+const OPEN_AGAIN: fn(&CheckRequest) -> Option<Report> = |check| {
+    (check.host.as_str() != "s2" && matches!(check.purpose, Purpose::StillSo { .. }))
         .then(|| Report::fails("it is open"))
 };
 
 #[test]
 fn a_guard_that_refuses_has_looked_back_and_the_earlier_step_is_run_again() {
     let mut sim = refused_change();
-    sim.world.look = Some(OPEN_AGAIN);
+    sim.world.check = Some(OPEN_AGAIN);
     sim.run().unwrap();
     while sim.answer_one() {}
     goes_on_after_running_again(sim, true);
@@ -800,7 +800,7 @@ fn what_drifted_under_a_started_step_is_run_again_after_a_resume() {
     sim.run().unwrap();
     while sim.answer_one() {}
     assert_eq!(sim.current().as_deref(), Some("change"));
-    sim.world.look = Some(OPEN_AGAIN);
+    sim.world.check = Some(OPEN_AGAIN);
     sim.say(&resume()).unwrap();
     while sim.answer_one() {}
     goes_on_after_running_again(sim, true);
@@ -811,7 +811,7 @@ fn what_drifted_under_a_doubt_is_run_again_once_the_doubt_is_settled() {
     for happened in [true, false] {
         let mut sim = refused_change();
         sim.world.attempt = None;
-        sim.world.look = Some(OPEN_AGAIN);
+        sim.world.check = Some(OPEN_AGAIN);
         sim.run().unwrap();
         // The process dies with the change handed out.
         sim.pending.clear();
@@ -843,7 +843,7 @@ fn what_drifted_under_a_doubt_is_run_again_once_the_doubt_is_settled() {
 #[test]
 fn what_drifted_is_not_run_again_where_nothing_relies_on_it_any_more() {
     let mut sim = refused_change();
-    sim.world.look = Some(OPEN_AGAIN);
+    sim.world.check = Some(OPEN_AGAIN);
     sim.run().unwrap();
     let abandon = Command::Abandon {
         reason: "wrong cluster".to_owned(),
@@ -912,11 +912,11 @@ fn done_by_hand_is_still_looked_at() {
 
 #[test]
 fn what_was_not_done_by_hand_after_all_is_run_only_when_that_is_confirmed() {
-    let is_open = |look: &Look| {
-        matches!(typed(&look.kind), Typed::Port(_)).then(|| Report::fails("the port is open"))
+    let is_open = |check: &CheckRequest| {
+        matches!(typed(&check.kind), Typed::Port(_)).then(|| Report::fails("the port is open"))
     };
     let mut sim = sim(Scripted {
-        look: Some(is_open),
+        check: Some(is_open),
         ..Scripted::default()
     });
     sim.say(&Command::ByHand {
@@ -999,7 +999,7 @@ phases:
 /// What one host did by hand begins nothing on the others, and what they found says nothing of it.
 #[test]
 fn by_hand_on_one_host_is_said_of_that_host_alone() {
-    let fails_on_s2 = |order: &Order| {
+    let fails_on_s2 = |order: &ActionRequest| {
         (order.host.as_str() == "s2").then(|| Outcome::Failed {
             why: "it is not as it was judged".to_owned(),
         })
@@ -1287,7 +1287,7 @@ struct PutBack {
 }
 
 impl World for PutBack {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Files(Files::MoveBack { .. })) {
             if order.host.as_str() == "s1" && !self.failed {
                 self.failed = true;
@@ -1300,8 +1300,8 @@ impl World for PutBack {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        if self.back.contains(&look.host) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        if self.back.contains(&check.host) {
             Report::fails("it is gone")
         } else {
             Report::holds("it is there")
@@ -1313,7 +1313,7 @@ impl World for PutBack {
 struct Replaced;
 
 impl World for Replaced {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Files(Files::MoveBack { .. }))
             && order.host.as_str() == "s2"
         {
@@ -1322,7 +1322,7 @@ impl World for Replaced {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, _: &Look) -> Report {
+    fn check(&mut self, _: &CheckRequest) -> Report {
         Report::holds("it is there")
     }
 }
@@ -1434,7 +1434,7 @@ struct Judge {
 }
 
 impl World for Judge {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Elections(_)) {
             let known = order
                 .known
@@ -1446,7 +1446,7 @@ impl World for Judge {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, _: &Look) -> Report {
+    fn check(&mut self, _: &CheckRequest) -> Report {
         Report::holds("so")
     }
 }
@@ -1506,7 +1506,7 @@ phases:
 
 #[test]
 fn what_a_command_did_not_print_is_no_answer() {
-    let attempt = |order: &Order| {
+    let attempt = |order: &ActionRequest| {
         let printed = serde_json::json!({ "healthy": "yes" });
         matches!(typed(&order.kind), Typed::Command(command) if command.reads)
             .then(|| Outcome::Done(Report::holds("it printed something").with_outputs(printed)))
@@ -1549,7 +1549,7 @@ fn a_look_may_take_as_long_as_its_gate_says() {
     sim.run().unwrap();
     for _ in 0..20 {
         let looks = |effect: &firstlight::session::Effect| match effect {
-            firstlight::session::Effect::Look(look) => Some(look.timeout_ms),
+            firstlight::session::Effect::Check(check) => Some(check.timeout_ms),
             _ => None,
         };
         if let Some(timeout_ms) = sim.pending.iter().find_map(looks) {

@@ -4,7 +4,7 @@ use super::sim::{Sim, World, report};
 use firstlight::{
     actions::kinds::{Service, Typed, typed},
     runbook::{Mode, model::HostName},
-    session::{Command, Effect, IGNORES_STOP, Look, Order, Outcome, Report},
+    session::{ActionRequest, CheckRequest, Command, Effect, IGNORES_STOP, Outcome, Report},
 };
 
 const RUNBOOK: &str = r#"
@@ -52,7 +52,7 @@ phases:
 struct Deadlocked;
 
 impl World for Deadlocked {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         let stops = matches!(
             typed(&order.kind),
             Typed::Service(Service::Stop(_) | Service::Restart(_))
@@ -65,8 +65,8 @@ impl World for Deadlocked {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        report(&look.kind, look.host.as_str())
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        report(&check.kind, check.host.as_str())
     }
 }
 

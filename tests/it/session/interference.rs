@@ -10,8 +10,8 @@ use firstlight::{
     actions::kinds::{Files, Process, Service, Typed, typed},
     runbook::{Mode, kind::Kind, model::HostName},
     session::{
-        Command, Event, Finding, Known, Life, Look, Order, Outcome, Report, RowStatus, Serves,
-        StepStatus, blocks,
+        ActionRequest, CheckRequest, Command, EarlierOutputs, Event, Finding, Life, Outcome,
+        Report, RowStatus, Serves, StepStatus, blocks,
     },
 };
 
@@ -19,14 +19,14 @@ use firstlight::{
 struct Leaderless;
 
 impl World for Leaderless {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match typed(&look.kind) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match typed(&check.kind) {
             Typed::Leader(leader) if !leader.prepared => Report::fails("nobody leads"),
-            _ => report(&look.kind, look.host.as_str()),
+            _ => report(&check.kind, check.host.as_str()),
         }
     }
 }
@@ -76,7 +76,7 @@ struct Started {
 }
 
 impl World for Started {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if order.kind.stopped_service().is_some() {
             (self.up, self.stops) = (false, self.stops + 1);
         }
@@ -89,10 +89,10 @@ impl World for Started {
         }
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match typed(&look.kind) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match typed(&check.kind) {
             Typed::Process(Process::Absent(_)) if self.up => Report::fails("a scheduler runs"),
-            _ => report(&look.kind, look.host.as_str()),
+            _ => report(&check.kind, check.host.as_str()),
         }
     }
 }
@@ -168,7 +168,7 @@ struct Replaced {
 }
 
 impl Replaced {
-    fn seen(&self, kind: &Kind, host: &str, known: &Known) -> Report {
+    fn seen(&self, kind: &Kind, host: &str, known: &EarlierOutputs) -> Report {
         let files = self
             .files
             .get(host)
@@ -197,7 +197,7 @@ impl Replaced {
 }
 
 impl World for Replaced {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         let host = order.host.as_str();
         if let Some(seen) = order
             .guards
@@ -214,8 +214,8 @@ impl World for Replaced {
         Outcome::Done(self.seen(&order.kind, host, &order.known))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        self.seen(&look.kind, look.host.as_str(), &look.known)
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        self.seen(&check.kind, check.host.as_str(), &check.known)
     }
 }
 

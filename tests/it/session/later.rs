@@ -8,7 +8,7 @@ use firstlight::{
         kind::{Foreknown, LaterAction},
         model::HostName,
     },
-    session::{Finding, Look, Report},
+    session::{CheckRequest, Finding, Report},
 };
 
 const RUNBOOK: &str = r#"
@@ -111,12 +111,12 @@ fn ahead(sim: &Sim<Scripted>, host: &str) -> Vec<LaterAction> {
 #[test]
 fn a_look_ahead_is_told_what_later_steps_do_on_its_host() {
     // It never holds, so that the step stays.
-    let look = |look: &Look| {
-        matches!(typed(&look.kind), Typed::Possible(_))
+    let check = |check: &CheckRequest| {
+        matches!(typed(&check.kind), Typed::Possible(_))
             .then(|| Report::new(Finding::Fails, "in the way"))
     };
     let world = Scripted {
-        look: Some(look),
+        check: Some(check),
         ..Scripted::default()
     };
     let mut sim = Sim::new(RUNBOOK, Mode::Recovery, world);

@@ -11,8 +11,8 @@ use firstlight::{
         model::{HostName, Register},
     },
     session::{
-        Command, Event, LEFT_OUT, Life, Look, Order, Outcome, Refusal, Report, RowStatus, Serves,
-        State, UndoStatus,
+        ActionRequest, CheckRequest, Command, Event, LEFT_OUT, Life, Outcome, Refusal, Report,
+        RowStatus, Serves, State, UndoStatus,
     },
 };
 
@@ -113,15 +113,16 @@ fn away(host: &HostName) -> bool {
 
 /// Nothing can be asked of s3.
 fn dead() -> Scripted {
-    let refused = |order: &Order| {
+    let refused = |order: &ActionRequest| {
         away(&order.host).then(|| Outcome::Refused {
             why: "s3 does not answer".to_owned(),
         })
     };
-    let unseen = |look: &Look| away(&look.host).then(|| Report::unknown("s3 does not answer"));
+    let unseen =
+        |check: &CheckRequest| away(&check.host).then(|| Report::unknown("s3 does not answer"));
     Scripted {
         attempt: Some(refused),
-        look: Some(unseen),
+        check: Some(unseen),
         ..Scripted::default()
     }
 }
@@ -335,14 +336,14 @@ fn what_was_not_done_there_settles_nothing_there() {
 
 #[test]
 fn another_leader_is_found_where_the_one_that_was_found_died() {
-    let leads = |look: &Look| {
-        let out = look.known.contains_key(&Register::from(LEFT_OUT));
+    let leads = |check: &CheckRequest| {
+        let out = check.known.contains_key(&Register::from(LEFT_OUT));
         let name = if out { "s1" } else { "s3" };
         let outputs = serde_json::json!({ "name": name, "url": "http://127.0.0.1:8081" });
-        matches!(typed(&look.kind), Typed::Leader(_))
-            .then(|| report(&look.kind, "local").with_outputs(outputs))
+        matches!(typed(&check.kind), Typed::Leader(_))
+            .then(|| report(&check.kind, "local").with_outputs(outputs))
     };
-    let lost = |order: &Order| {
+    let lost = |order: &ActionRequest| {
         let lost = away(&order.host)
             && matches!(typed(&order.kind), Typed::Command(_))
             && order.step.as_str() == "change";
@@ -352,7 +353,7 @@ fn another_leader_is_found_where_the_one_that_was_found_died() {
     };
     let mut sim = begun(Scripted {
         attempt: Some(lost),
-        look: Some(leads),
+        check: Some(leads),
         ..Scripted::default()
     });
     for _ in 0..2 {
@@ -425,12 +426,12 @@ fn what_runs_there_is_waited_for() {
 
 /// It answers again, and its service runs, over what nobody judged.
 fn back() -> Scripted {
-    let runs = |look: &Look| {
-        let asked = matches!(typed(&look.kind), Typed::Process(_)) && away(&look.host);
+    let runs = |check: &CheckRequest| {
+        let asked = matches!(typed(&check.kind), Typed::Process(_)) && away(&check.host);
         asked.then(|| Report::fails("scheduler is process 4711"))
     };
     Scripted {
-        look: Some(runs),
+        check: Some(runs),
         ..Scripted::default()
     }
 }
@@ -530,7 +531,7 @@ fn an_answer_takes_in_who_is_back() {
 /// What is held down once more has to be let go once more, also where that was done.
 #[test]
 fn what_is_done_again_is_settled_again() {
-    let refused = |order: &Order| {
+    let refused = |order: &ActionRequest| {
         let refused = away(&order.host) && order.step.as_str() == "let-go";
         refused.then(|| Outcome::Refused {
             why: "not yet".to_owned(),

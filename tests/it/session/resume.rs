@@ -11,7 +11,8 @@ use firstlight::{
     actions::kinds::{Aurora, Flags, Port, Process, Service, Typed, typed},
     runbook::{Mode, kind::Kind},
     session::{
-        Command, Event, Finding, Given, Look, Order, Outcome, Refusal, Report, RowStatus, Serves,
+        ActionRequest, CheckRequest, Command, Event, Finding, Given, Outcome, Refusal, Report,
+        RowStatus, Serves,
     },
 };
 
@@ -107,7 +108,7 @@ impl Cluster {
 }
 
 impl World for Cluster {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         let host = order.host.as_str();
         let refuses = order
             .guards
@@ -140,8 +141,8 @@ impl World for Cluster {
         }
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        self.seen(&look.kind, look.host.as_str())
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        self.seen(&check.kind, check.host.as_str())
     }
 }
 
@@ -360,16 +361,16 @@ phases:
 struct Tests;
 
 impl World for Tests {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        let broken = matches!(typed(&look.kind), Typed::Command(command) if command.argv.iter().any(|word| word.as_str() == "broken"));
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        let broken = matches!(typed(&check.kind), Typed::Command(command) if command.argv.iter().any(|word| word.as_str() == "broken"));
         if broken {
             Report::fails("it cannot be read")
         } else {
-            report(&look.kind, look.host.as_str())
+            report(&check.kind, check.host.as_str())
         }
     }
 }

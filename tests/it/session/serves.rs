@@ -5,7 +5,10 @@ use firstlight::{
     actions::kinds::{Typed, typed},
     headless::ended_exit,
     runbook::{Mode, lint::lint_source},
-    session::{Command, Life, Look, Order, Outcome, Report, Serves, StepCondition, step_condition},
+    session::{
+        ActionRequest, CheckRequest, Command, Life, Outcome, Report, Serves, StepCondition,
+        step_condition,
+    },
 };
 
 const RUNBOOK: &str = r#"
@@ -52,13 +55,13 @@ struct After {
 }
 
 impl World for After {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match typed(&look.kind) {
-            Typed::Port(_) if self.up.contains(&look.host.as_str()) => {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match typed(&check.kind) {
+            Typed::Port(_) if self.up.contains(&check.host.as_str()) => {
                 Report::holds("it accepts connections")
             }
             Typed::Port(_) => Report::fails("it refuses connections"),
@@ -149,15 +152,15 @@ fn whatever_ended_it_the_outcome_says_first_whether_it_serves() {
 struct Silent(After);
 
 impl World for Silent {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         self.0.attempt(order)
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        if look.host.as_str() == "s1" {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        if check.host.as_str() == "s1" {
             Report::unknown("s1 does not answer")
         } else {
-            self.0.look(look)
+            self.0.check(check)
         }
     }
 }

@@ -11,8 +11,8 @@ use firstlight::{
         model::{Confirm, HostName, StepId},
     },
     session::{
-        AttemptId, Command, Context, Effect, Event, Finding, Given, Life, Look, Opened, Order,
-        Outcome, Refusal, Report, RowStatus, State, StepStatus, decide,
+        ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Event, Finding, Given,
+        Life, Opened, Outcome, Refusal, Report, RowStatus, State, StepStatus, decide,
     },
     units::Stamp,
 };
@@ -54,10 +54,10 @@ groups:
 
 /// Answers effects.
 pub trait World {
-    fn attempt(&mut self, order: &Order) -> Outcome;
-    fn look(&mut self, look: &Look) -> Report;
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome;
+    fn check(&mut self, check: &CheckRequest) -> Report;
 
-    fn reattach(&mut self, _order: &Order) -> Outcome {
+    fn reattach(&mut self, _order: &ActionRequest) -> Outcome {
         panic!("this world's hosts keep nothing")
     }
 }
@@ -194,12 +194,12 @@ impl<W: World> Sim<W> {
                     outcome,
                 }
             }
-            Effect::Look(look) => {
-                self.now.utc_ms += look.after_ms as i64;
-                self.now.mono_ms += look.after_ms;
-                let report = self.world.look(&look);
+            Effect::Check(check) => {
+                self.now.utc_ms += check.after_ms as i64;
+                self.now.mono_ms += check.after_ms;
+                let report = self.world.check(&check);
                 Command::Looked {
-                    purpose: look.purpose,
+                    purpose: check.purpose,
                     report,
                 }
             }
@@ -315,12 +315,12 @@ impl<W: World> Sim<W> {
 pub struct Fine;
 
 impl World for Fine {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        report(&look.kind, look.host.as_str())
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        report(&check.kind, check.host.as_str())
     }
 }
 

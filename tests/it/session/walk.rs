@@ -5,8 +5,8 @@ use firstlight::{
     actions::kinds::{Aurora, Port, Process, Service, Typed, typed},
     runbook::{Mode, kind::Kind},
     session::{
-        Command, Effect, Event, Finding, Life, Look, Order, Outcome, Report, RowStatus, StepState,
-        StepStatus, UndoStatus,
+        ActionRequest, CheckRequest, Command, Effect, Event, Finding, Life, Outcome, Report,
+        RowStatus, StepState, StepStatus, UndoStatus,
     },
 };
 
@@ -140,7 +140,7 @@ struct StartedAgain {
 }
 
 impl World for StartedAgain {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
             self.up = false;
         } else if self.up && order.guards.iter().any(finds_none) {
@@ -152,11 +152,11 @@ impl World for StartedAgain {
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        if self.up && finds_none(&look.kind) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        if self.up && finds_none(&check.kind) {
             return Report::fails("a scheduler runs");
         }
-        report(&look.kind, look.host.as_str())
+        report(&check.kind, check.host.as_str())
     }
 }
 
@@ -277,7 +277,7 @@ impl Elects {
 }
 
 impl World for Elects {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         let host = order.host.as_str();
         let refuses = order
             .guards
@@ -310,8 +310,8 @@ impl World for Elects {
         }
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        self.seen(&look.kind, look.host.as_str())
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        self.seen(&check.kind, check.host.as_str())
     }
 }
 
@@ -476,20 +476,20 @@ struct GaveUp {
 }
 
 impl World for GaveUp {
-    fn attempt(&mut self, order: &Order) -> Outcome {
+    fn attempt(&mut self, order: &ActionRequest) -> Outcome {
         if matches!(typed(&order.kind), Typed::Service(Service::Stop(_))) {
             self.given_up = false;
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 
-    fn look(&mut self, look: &Look) -> Report {
-        match typed(&look.kind) {
+    fn check(&mut self, check: &CheckRequest) -> Report {
+        match typed(&check.kind) {
             Typed::Port(Port::Open(_)) if self.given_up => {
                 Report::fails("the port refuses connections")
             }
             Typed::Leader(_) if self.given_up => Report::fails("nobody leads"),
-            _ => report(&look.kind, look.host.as_str()),
+            _ => report(&check.kind, check.host.as_str()),
         }
     }
 }

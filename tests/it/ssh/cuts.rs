@@ -10,13 +10,13 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Evidence, Secrets, Sink, Stop, World, attempt, look},
+    actions::{Evidence, Secrets, Sink, Stop, World, attempt, check},
     inventory::load_inventory,
     runbook::{
         kind::Kind,
         model::{HostName, StepId},
     },
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, Purpose},
+    session::{ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, Purpose},
 };
 use serde_json::{Value, json};
 
@@ -136,13 +136,13 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
         .keeping(Evidence::in_session(own));
     let kind: Kind = serde_json::from_value((case.kind)(&dir)).unwrap();
     let run = async |number| {
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(number),
             step: StepId::from("s"),
             host: HostName::from("a"),
             kind: kind.clone(),
             guards: Vec::new(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
         attempt(&world, &order, &Sink::none(), &Stop::never()).await
@@ -173,8 +173,8 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
                         let purpose = Purpose::Happened {
                             attempt: AttemptId(number),
                         };
-                        let (host, known) = (HostName::from("a"), Known::new());
-                        let asked = Look {
+                        let (host, known) = (HostName::from("a"), EarlierOutputs::new());
+                        let asked = CheckRequest {
                             purpose,
                             host,
                             kind,
@@ -182,11 +182,11 @@ async fn story_on(rig: &Rig, run: &str, firewall: &str, case: Case<'_>) {
                             after_ms: 0,
                             timeout_ms: 10_000,
                         };
-                        let mut found = look(&world, &asked).await;
+                        let mut found = check(&world, &asked).await;
                         while found.finding == Finding::Unknown
                             && found.seen.contains("nothing was done there")
                         {
-                            found = look(&world, &asked).await;
+                            found = check(&world, &asked).await;
                         }
                         let expected = if seen == Seen::All {
                             Finding::Holds
@@ -589,13 +589,13 @@ async fn what_a_broken_line_leaves_in_the_middle_comes_to_its_end() {
     ];
     for (number, (kind, is_whole)) in (1..).zip(cases) {
         fs::write(host.home.join("armed"), "").unwrap();
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(number),
             step: StepId::from("s"),
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
         let outcome = attempt(&world, &order, &Sink::none(), &Stop::never()).await;

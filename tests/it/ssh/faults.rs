@@ -11,9 +11,8 @@ use super::{
 };
 use firstlight::{
     actions::{
-        Secrets, Sink, World, attempt,
+        Secrets, Sink, World, attempt, check,
         kinds::{Files, Firewall},
-        look,
     },
     hosts::{
         Host, HostError, Hosts, Person, Quiet, Run, Stop,
@@ -25,7 +24,10 @@ use firstlight::{
         model::{HostName, StepId},
         text::{ShellText, Text},
     },
-    session::{AttemptId, Finding, Known, Look, Order, Outcome, OutputStore, Purpose},
+    session::{
+        ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Finding, Outcome, OutputStore,
+        Purpose,
+    },
 };
 
 fn name() -> HostName {
@@ -39,14 +41,14 @@ fn run(line: &str) -> Run {
     )
 }
 
-fn order(kind: Kind, timeout_ms: u64) -> Order {
-    Order {
+fn order(kind: Kind, timeout_ms: u64) -> ActionRequest {
+    ActionRequest {
         attempt: AttemptId(1),
         step: StepId::from("s"),
         host: name(),
         kind,
         guards: Vec::new(),
-        known: Known::new(),
+        known: EarlierOutputs::new(),
         timeout_ms,
     }
 }
@@ -77,12 +79,12 @@ async fn looked(world: &World, kind: Kind, timeout_ms: u64) -> firstlight::sessi
         gate: 0,
         epoch: 0,
     };
-    look(
+    check(
         world,
-        &Look {
+        &CheckRequest {
             host: name(),
             kind,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms,
             after_ms: 0,
             purpose,

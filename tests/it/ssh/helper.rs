@@ -8,7 +8,7 @@ use std::{
 };
 
 use firstlight::{
-    actions::{Evidence, Secrets, World, backup_report_of, look},
+    actions::{Evidence, Secrets, World, backup_report_of, check},
     backups::BackupReport,
     hosts::Hosts,
     inventory::load_inventory,
@@ -16,7 +16,7 @@ use firstlight::{
         kind::Kind,
         model::{HostName, StepId},
     },
-    session::{Finding, Known, Look, Purpose, Report},
+    session::{CheckRequest, EarlierOutputs, Finding, Purpose, Report},
 };
 use serde_json::{Value, json};
 
@@ -50,12 +50,12 @@ async fn looked(world: &World, kind: &Value) -> Report {
         gate: 0,
         epoch: 0,
     };
-    look(
+    check(
         world,
-        &Look {
+        &CheckRequest {
             host: name(),
             kind,
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 60_000,
             after_ms: 0,
             purpose,

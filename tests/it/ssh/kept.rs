@@ -21,7 +21,9 @@ use firstlight::{
         model::{HostName, StepId},
         text::{ShellText, Text},
     },
-    session::{AttemptId, Event, Known, Order, Outcome, OutputStore, Report, Stream},
+    session::{
+        ActionRequest, AttemptId, EarlierOutputs, Event, Outcome, OutputStore, Report, Stream,
+    },
 };
 
 pub const A_WHILE: Duration = Duration::from_mins(1);
@@ -127,20 +129,20 @@ fn shell(line: &str, detached: Option<DetachedId>) -> Run {
     run
 }
 
-fn order(line: &str) -> Order {
+fn order(line: &str) -> ActionRequest {
     let command = Command {
         shell: Some(ShellText::from(line)),
         capture: Capture::Lines,
         ..Command::default()
     };
     let (step, kind) = (StepId::from("s"), Kind::from(command));
-    Order {
+    ActionRequest {
         attempt: AttemptId(7),
         step,
         host: name(),
         kind,
         guards: Vec::new(),
-        known: Known::new(),
+        known: EarlierOutputs::new(),
         timeout_ms: 60_000,
     }
 }
@@ -273,7 +275,7 @@ async fn found_again(reach: &str) {
         "{again:?}"
     );
     // If the host does not know the program, the result is unknown, and the program never starts.
-    let other = Order {
+    let other = ActionRequest {
         attempt: AttemptId(8),
         ..order.clone()
     };
@@ -289,7 +291,7 @@ async fn found_again(reach: &str) {
     assert_eq!(waiting.runs(), 1);
     // The files of ended programs are deleted if there are eight of them. The end of the session deletes the rest.
     for number in 9..=15 {
-        let next = Order {
+        let next = ActionRequest {
             attempt: AttemptId(number),
             ..order.clone()
         };
@@ -325,7 +327,7 @@ async fn a_secret_that_is_forgotten_stays_on_the_host() {
         capture,
         ..Command::default()
     };
-    let order = |capture| Order {
+    let order = |capture| ActionRequest {
         kind: Kind::from(command(capture)),
         ..order("")
     };
@@ -372,7 +374,7 @@ async fn a_restart_that_was_left_in_the_middle_is_not_finished_unasked() {
         load_inventory("west.yaml", (rig.inventory_yaml("") + &services).as_bytes()).unwrap();
     let mut world = session.world(&rig, &hosts);
     world.inventory = Arc::new(inventory);
-    let restart = |attempt| Order {
+    let restart = |attempt| ActionRequest {
         attempt: AttemptId(attempt),
         kind: Kind::from(Service::Restart(Text::from("web"))),
         ..order("")

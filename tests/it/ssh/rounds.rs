@@ -11,7 +11,7 @@ use firstlight::{
     hosts::{Host as _, Hosts, line::Line, shell::ShellHost},
     inventory::load_inventory,
     runbook::model::{HostName, StepId},
-    session::{AttemptId, Known, Order, Outcome},
+    session::{ActionRequest, AttemptId, EarlierOutputs, Outcome},
 };
 use serde_json::{Value, json};
 
@@ -81,13 +81,13 @@ async fn an_action_looks_once_and_changes_once() {
     ];
     let mut wrong = Vec::new();
     for (number, (scripts, kind)) in (1..).zip(cases) {
-        let order = Order {
+        let order = ActionRequest {
             attempt: AttemptId(number),
             step: StepId::from("s"),
             host: HostName::from("a"),
             kind: serde_json::from_value(kind.clone()).unwrap(),
             guards: Vec::new(),
-            known: Known::new(),
+            known: EarlierOutputs::new(),
             timeout_ms: 30_000,
         };
         line.scripts.store(0, Ordering::Relaxed);

@@ -3,7 +3,7 @@
 
 use std::{fs, time::Duration};
 
-use firstlight::session::{Finding, Known, Report};
+use firstlight::session::{EarlierOutputs, Finding, Report};
 use serde_json::{Value, json};
 
 use super::{
@@ -133,7 +133,12 @@ fn ballots_of_every_library_and_names_of_every_form() {
                 )
                 .await;
             }
-            let seen = see(&world, leader(zk, &path, true, None), &Known::new()).await;
+            let seen = see(
+                &world,
+                leader(zk, &path, true, None),
+                &EarlierOutputs::new(),
+            )
+            .await;
             assert!(by_zookeeper(&seen).starts_with(&wanted), "{name}: {seen:?}");
             assert_eq!(seen.finding, finding, "{name}: {seen:?}");
             assert!(
@@ -175,7 +180,7 @@ fn three_ways_side_by_side() {
         make(&client, "/three").await;
         let ballot = announce(&client, "/three/_c_f-lock-", "sched-1").await;
         let asked = |prepared| leader(zk, "/three", prepared, Some("log"));
-        let seen = see(&world, asked(false), &Known::new()).await;
+        let seen = see(&world, asked(false), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails
                 && seen
@@ -183,7 +188,7 @@ fn three_ways_side_by_side() {
                     .contains("not advertised, because it has not registered yet"),
             "{seen:?}"
         );
-        let seen = see(&world, asked(true), &Known::new()).await;
+        let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
         assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
         let ways = ["by_vars", "by_log", "by_zookeeper"]
             .map(|way| seen.outputs[way].as_str().unwrap().to_owned());
@@ -194,7 +199,7 @@ fn three_ways_side_by_side() {
             &endpoint("sched-1", port(&urls[0]), "ALIVE"),
         )
         .await;
-        let seen = see(&world, asked(false), &Known::new()).await;
+        let seen = see(&world, asked(false), &EarlierOutputs::new()).await;
         assert_eq!(
             (seen.finding, &seen.outputs["by_zookeeper"]),
             (Finding::Holds, &json!("s1, s1")),
@@ -205,7 +210,7 @@ fn three_ways_side_by_side() {
         let next = zk.writer().await;
         announce(&next, "/three/_c_a-lock-", "sched-2").await;
         client.delete(&ballot, None).await.unwrap();
-        let seen = see(&world, asked(true), &Known::new()).await;
+        let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails
                 && seen.seen.contains("normal for some seconds after a commit"),
@@ -227,7 +232,7 @@ fn three_ways_side_by_side() {
         fs::write(&log_2, elected.replace("03:04:05", "03:04:06")).unwrap();
         let waited = async {
             loop {
-                let seen = see(&world, asked(true), &Known::new()).await;
+                let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
                 if seen.finding == Finding::Holds {
                     return seen;
                 }
@@ -249,7 +254,7 @@ fn three_ways_side_by_side() {
             &endpoint("sched-1", port(&urls[0]), "ALIVE"),
         )
         .await;
-        let seen = see(&world, asked(true), &Known::new()).await;
+        let seen = see(&world, asked(true), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails
                 && seen.seen.contains("more than one scheduler is advertised"),
@@ -266,7 +271,7 @@ fn who_is_advertised_and_which_nodes_there_are() {
         let world = world(&json!([{ "name": "s1", "reach": "local" }]));
         let connect = format!("{}/advertised", zk.connect());
         let serverset = |member: Option<&str>, is: &str| json!({ "serverset": { "connect": connect, "path": "/scheduler", "member": member, "is": is } });
-        let seen = see(&world, serverset(None, "absent"), &Known::new()).await;
+        let seen = see(&world, serverset(None, "absent"), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Holds && seen.seen.contains("does not exist"),
             "{seen:?}"
@@ -288,7 +293,7 @@ fn who_is_advertised_and_which_nodes_there_are() {
             (None, "absent", Finding::Fails),
         ] {
             assert_eq!(
-                see(&world, serverset(member, is), &Known::new())
+                see(&world, serverset(member, is), &EarlierOutputs::new())
                     .await
                     .finding,
                 wanted,
@@ -297,25 +302,29 @@ fn who_is_advertised_and_which_nodes_there_are() {
         }
         let node = |exists| json!({ "zookeeper": { "connect": zk.connect(), "path": member, "exists": exists } });
         assert_eq!(
-            see(&world, node(true), &Known::new()).await.finding,
+            see(&world, node(true), &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Holds
         );
         assert_eq!(
-            see(&world, node(false), &Known::new()).await.finding,
+            see(&world, node(false), &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Fails
         );
         client
             .set_data(&member, endpoint("sched-1", 8081, "DEAD").as_bytes(), None)
             .await
             .unwrap();
-        let seen = see(&world, serverset(None, "present"), &Known::new()).await;
+        let seen = see(&world, serverset(None, "present"), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails && seen.seen.contains("sched-1:8081 with status DEAD"),
             "{seen:?}"
         );
         announce(&client, "/advertised/scheduler/member_", "not json").await;
         assert_eq!(
-            see(&world, serverset(None, "absent"), &Known::new())
+            see(&world, serverset(None, "absent"), &EarlierOutputs::new())
                 .await
                 .finding,
             Finding::Unknown
@@ -332,26 +341,28 @@ fn a_master_leads_where_it_has_a_node() {
     run(async {
         let world = world(&json!([{ "name": "s1", "reach": "local" }]));
         let at = format!("zk://{}/masters", zk.connect());
-        let look = json!({ "port": { "master_at": at } });
+        let check = json!({ "port": { "master_at": at } });
         assert_eq!(
-            see(&world, look.clone(), &Known::new()).await.finding,
+            see(&world, check.clone(), &EarlierOutputs::new())
+                .await
+                .finding,
             Finding::Fails
         );
         let client = zk.writer().await;
         make(&client, "/masters/log_replicas").await;
-        let seen = see(&world, look.clone(), &Known::new()).await;
+        let seen = see(&world, check.clone(), &EarlierOutputs::new()).await;
         assert!(
             seen.finding == Finding::Fails && seen.seen.contains("no Mesos master leads"),
             "{seen:?}"
         );
         announce(&client, "/masters/json.info_", "{}").await;
         assert_eq!(
-            see(&world, look, &Known::new()).await.finding,
+            see(&world, check, &EarlierOutputs::new()).await.finding,
             Finding::Holds
         );
         let nobody = json!({ "port": { "master_at": "zk://127.0.0.1:1/masters" } });
         assert_eq!(
-            see(&world, nobody, &Known::new()).await.finding,
+            see(&world, nobody, &EarlierOutputs::new()).await.finding,
             Finding::Fails
         );
     });
@@ -380,7 +391,7 @@ fn watching_a_while_says_whether_the_leadership_changes() {
             for _ in 0..ballots {
                 announce(&keeper, &format!("{path}/_c_0-lock-"), "s1").await;
             }
-            let seen = see(&world, watch(&zk.connect(), path), &Known::new()).await;
+            let seen = see(&world, watch(&zk.connect(), path), &EarlierOutputs::new()).await;
             assert_eq!(
                 (seen.finding, &seen.outputs["watched"]),
                 (Finding::Holds, &json!(wanted)),
@@ -396,7 +407,7 @@ fn watching_a_while_says_whether_the_leadership_changes() {
             }
         };
         let watching = watch(&zk.connect(), "/watched/flapping");
-        let known = Known::new();
+        let known = EarlierOutputs::new();
         let seen = tokio::select! {
             seen = see(&world, watching, &known) => seen,
             () = flapping => unreachable!(),
@@ -411,7 +422,7 @@ fn watching_a_while_says_whether_the_leadership_changes() {
             "{seen:?}"
         );
         // What was watched stands beside the logs, and weighs where they know of nothing.
-        let known: Known = [(
+        let known: EarlierOutputs = [(
             "watched".into(),
             [("s1".into(), seen.outputs.clone())].into(),
         )]
@@ -437,7 +448,7 @@ fn watching_a_while_says_whether_the_leadership_changes() {
                 .iter()
                 .any(|line| line.starts_with("ZooKeeper, watched: the leader keeps changing"))
         );
-        let nowhere = see(&world, watch("127.0.0.1:1", "/x"), &Known::new()).await;
+        let nowhere = see(&world, watch("127.0.0.1:1", "/x"), &EarlierOutputs::new()).await;
         assert!(
             nowhere.finding == Finding::Unknown
                 && nowhere

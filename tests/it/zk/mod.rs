@@ -273,11 +273,11 @@ fn members_go_and_come_back() {
             .await
             .unwrap();
         let found = Ok(Some(vec!["_c_1-lock-0000000007=s1".to_owned()]));
-        let look = || candidates_of(zk, "/members");
-        assert_eq!(look().await, found);
+        let check = || candidates_of(zk, "/members");
+        assert_eq!(check().await, found);
         let first = zk.leader();
         zk.kill(first);
-        assert_eq!(look().await, found, "two of three are a quorum");
+        assert_eq!(check().await, found, "two of three are a quorum");
         let second = (first + 1) % ensemble::MEMBERS;
         zk.kill(second);
         let error = candidates(&zk.connect(), None, "/members")
@@ -293,7 +293,7 @@ fn members_go_and_come_back() {
         );
         zk.start(second);
         zk.wait_member(second);
-        assert_eq!(look().await, found);
+        assert_eq!(check().await, found);
         zk.freeze(second);
         let third = (first + 2) % ensemble::MEMBERS;
         let frozen = candidates(&zk.member(second), None, "/members")

@@ -312,7 +312,7 @@ impl Spec for Flags {
             .for_each(|service| give(&[own, "service"], Reference::Service(service)));
     }
 
-    fn check(&self, checker: &mut Checker<'_>, path: &DocPath) {
+    fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let (own, key_set, key_unset) = self.keys();
         let (wanted, path) = (self.wanted(), path.key(own));
         if wanted.only_compares() && wanted.where_given.is_empty() {
@@ -387,7 +387,7 @@ const MASTER: &str = "mesos_master_address";
 
 #[async_trait]
 impl Action for Flags {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Self::File { .. } => look_at_file(&FlagsStore::of(context, self)?, self).await,
             Self::Running {
@@ -437,7 +437,7 @@ impl Action for Flags {
     }
 }
 
-async fn look_at_file(store: &FlagsStore<'_>, flags: &Flags) -> LookResult {
+async fn look_at_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     let path = store.path;
     let current = store.read().await?;
     let current = current.ok_or_else(|| format!("{path} does not exist"))?;

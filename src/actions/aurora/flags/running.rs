@@ -47,7 +47,7 @@ pub(super) async fn look_at_process(
     service: &Text,
     shown: Shown<'_>,
     flags: &Flags,
-) -> LookResult {
+) -> CheckResult {
     let wanted = flags.wanted();
     let only_compares = wanted.only_compares();
     let mut started = started_with(context, service, shown).await;

@@ -163,15 +163,15 @@ async fn place(
 ) -> Result<Option<String>, ActionError> {
     let within = aside_within(path, to);
     let part = format!("{}/.{}.part", above(&within), file_name(&within));
-    for (look, place) in [(to, to), (&within, &within), (&part, &within)] {
-        if (parts || look != part) && context.stat(look).await?.is_some() {
+    for (check, place) in [(to, to), (&within, &within), (&part, &within)] {
+        if (parts || check != part) && context.stat(check).await?.is_some() {
             return Ok(Some(place.to_owned()));
         }
     }
     Ok(None)
 }
 
-pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str) -> LookResult {
+pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
     let found = place(context, path, to, false).await?;
     Ok(match found {
         Some(place) => Report::holds(format!("the renamed original is at {place}"))
@@ -180,7 +180,7 @@ pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str
     })
 }
 
-pub(super) async fn look_moved_back(context: &Context<'_>, from: &str, to: &str) -> LookResult {
+pub(super) async fn look_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
     let found = place(context, to, from, true).await?;
     Ok(match found {
         Some(place) => Report::fails(format!("{place} still exists")),

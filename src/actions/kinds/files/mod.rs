@@ -312,7 +312,7 @@ pub(crate) const CONFIG_BYTES_MAX: u64 = 1024 * 1024;
 
 #[async_trait]
 impl Action for Files {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let host = &*context.host;
         match self {
             Files::Exists { path } | Files::Absent { path } => {

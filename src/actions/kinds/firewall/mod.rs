@@ -224,7 +224,7 @@ impl Spec for Firewall {
 
 #[async_trait]
 impl Action for Firewall {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.name()?;
         let (found, lines) = inspect(context, &name).await?;
         let wants_open = match self {

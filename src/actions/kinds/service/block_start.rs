@@ -601,7 +601,7 @@ pub(super) async fn not_by_others(
     }
 }
 
-pub(super) async fn look_held(context: &Context<'_>, name: &Text, beside: &Text) -> LookResult {
+pub(super) async fn look_held(context: &Context<'_>, name: &Text, beside: &Text) -> CheckResult {
     let mark = &mark_beside(beside);
     let found = hold_state(context, context.world.service(name)?, mark).await?;
     Ok(match (found.mark, found.held) {
@@ -632,7 +632,7 @@ async fn still_runs(context: &Context<'_>, name: &Text) -> bool {
     matches!(status(context, templates).await, Ok((State::Running, _)))
 }
 
-pub(super) async fn look_free(context: &Context<'_>, name: &Text, beside: &Text) -> LookResult {
+pub(super) async fn look_free(context: &Context<'_>, name: &Text, beside: &Text) -> CheckResult {
     let mark = &mark_beside(beside);
     let found = hold_state(context, context.world.service(name)?, mark).await?;
     Ok(match (found.mark, found.held) {

@@ -312,7 +312,7 @@ const MARGIN: Duration = Duration::from_millis(500);
 
 #[async_trait]
 impl Action for Service {
-    async fn look(&self, context: &Context<'_>) -> LookResult {
+    async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.service();
         let wanted_running = match self {
             Service::Running(_) => true,

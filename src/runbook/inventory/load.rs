@@ -11,8 +11,8 @@ use super::{
     raw::{RawFirewall, RawFirewallManager, RawInventory, RawService},
 };
 use crate::{
-    check::{Document, merge, read},
     checker::{Checker, is_made_of},
+    load::{Document, merge, read},
     model::{GroupName, LOCAL},
     problem::{DocPath, Problems},
     raw,

@@ -49,13 +49,13 @@ impl Draft<'_> {
                 host,
             })?;
         }
-        self.look_back();
+        self.recheck();
         Ok(())
     }
 
     /// Checks earlier results again if a check does not pass in time, because they may have changed. Repeats that with
     /// growing intervals.
-    pub(super) fn look_back_if_overdue(
+    pub(super) fn recheck_if_overdue(
         &mut self,
         id: &StepId,
         host: &HostName,
@@ -72,7 +72,7 @@ impl Draft<'_> {
             && row
                 .looked_back
                 .is_none_or(|at| self.now.since(since) > 2 * at.since(since))
-            && self.state.looking_back.is_empty()
+            && self.state.rechecking.is_empty()
             && self.state.relied_on_gates().next().is_some();
         if !is_due {
             return Ok(());
@@ -81,7 +81,7 @@ impl Draft<'_> {
             step: id.clone(),
             host: host.clone(),
         })?;
-        self.look_back();
+        self.recheck();
         Ok(())
     }
 
@@ -94,7 +94,7 @@ impl Draft<'_> {
     ) -> Decided {
         let asked = self
             .state
-            .looking_back
+            .rechecking
             .contains(&(step.clone(), host.clone(), gate));
         let unseen = self.state.drift_that_counts().any(|drift| {
             (&drift.step, &drift.host, drift.gate, drift.finding)
@@ -106,7 +106,7 @@ impl Draft<'_> {
         }
         // Repeat the check until it can tell. Only one such series runs at a time.
         if report.finding == Finding::Unknown && !(asked && unseen) {
-            self.look_back_at(step, host, gate, HOST_AGAIN_MS);
+            self.recheck_step(step, host, gate, HOST_AGAIN_MS);
         }
         if report.finding == Finding::Unknown && !asked {
             return Ok(());
@@ -128,13 +128,13 @@ impl Draft<'_> {
     }
 
     /// Checks the results of earlier steps again, if later ones rely on them.
-    pub(super) fn look_back(&mut self) {
-        let relied_on = self.state.gates_to_look_back_at();
+    pub(super) fn recheck(&mut self) {
+        let relied_on = self.state.gates_to_recheck();
         let gates: Vec<_> = relied_on
             .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate))
             .collect();
         for (step, host, gate) in gates {
-            self.look_back_at(&step, &host, gate, 0);
+            self.recheck_step(&step, &host, gate, 0);
         }
     }
 
@@ -152,7 +152,7 @@ impl Draft<'_> {
         then.moved().into_iter().next()
     }
 
-    fn look_back_at(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
+    fn recheck_step(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
         if let Some(state) = self
             .state
             .row(step, host)
@@ -163,7 +163,7 @@ impl Draft<'_> {
                 host: host.clone(),
                 gate,
             };
-            self.effect(Effect::Look(self.look(
+            self.effect(Effect::Check(self.check(
                 purpose,
                 host,
                 state.order.kind.clone(),

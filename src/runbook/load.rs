@@ -548,7 +548,7 @@ impl Checker<'_> {
     }
 
     fn kind(&mut self, kind: &Kind, path: &DocPath) {
-        kind.check(self, &path.key(kind.name()));
+        kind.validate(self, &path.key(kind.name()));
     }
 }
 

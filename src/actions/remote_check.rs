@@ -28,7 +28,7 @@ use runbook::{
     inventory::{Group, Host as Entry, Inventory, Reach},
     model::{GroupName, LOCAL},
 };
-use session::{AttemptId, Known, OutputStore, Stream};
+use session::{AttemptId, EarlierOutputs, OutputStore, Stream};
 
 /// Name of the file with digests of a replica's values, for comparison with other replicas.
 const VALUES: &str = "replica-values.bin";
@@ -114,7 +114,7 @@ enum Answer {
 }
 
 /// Checks files on the row's host, and saves the data for later comparisons.
-pub(super) async fn look(context: &Context<'_>, probe: FileProbe) -> Report {
+pub(super) async fn check(context: &Context<'_>, probe: FileProbe) -> Report {
     let FileReport { mut report, values } = read(context, probe).await;
     if let (Some(bytes), Some(members)) = (values, report.outputs.as_object_mut()) {
         members.insert(
@@ -127,12 +127,12 @@ pub(super) async fn look(context: &Context<'_>, probe: FileProbe) -> Report {
     report
 }
 
-/// Does the same as [`look`], but saves nothing.
+/// Does the same as [`check`], but saves nothing.
 pub(super) async fn read(context: &Context<'_>, probe: FileProbe) -> FileReport {
     let (mut found, why) = match ask_helper(context, &probe).await {
         Ok(Some(found)) => (found, None),
-        Ok(None) => (look_here(context, &probe).await, None),
-        Err(why) => (look_here(context, &probe).await, Some(why)),
+        Ok(None) => (check_here(context, &probe).await, None),
+        Err(why) => (check_here(context, &probe).await, Some(why)),
     };
     let why = why
         .map(|why| format!("read over the network, because the host cannot read it itself: {why}"));
@@ -147,7 +147,7 @@ pub async fn compared(
     replica: Replica,
     within: Duration,
 ) -> (Report, Option<Vec<u8>>) {
-    let known = Known::default();
+    let known = EarlierOutputs::default();
     let context = match world.host(name) {
         Ok(host) => Context::new(world, name, host, &known, within),
         Err(why) => return (Report::unknown(why), None),
@@ -170,16 +170,16 @@ pub async fn compared(
 }
 
 /// Runs the check on the host of the context.
-async fn look_here(context: &Context<'_>, probe: &FileProbe) -> FileReport {
+async fn check_here(context: &Context<'_>, probe: &FileProbe) -> FileReport {
     let found = match probe {
-        FileProbe::Replica(replica) => replica::look_here(context, replica).await,
-        FileProbe::LogLines(lines) => log_lines::look_here(context, lines)
+        FileProbe::Replica(replica) => replica::check_here(context, replica).await,
+        FileProbe::LogLines(lines) => log_lines::check_here(context, lines)
             .await
             .map(FileReport::from),
-        FileProbe::Backups(found) => backups::look_here(context, found)
+        FileProbe::Backups(found) => backups::check_here(context, found)
             .await
             .map(FileReport::from),
-        FileProbe::Backup(found) => backup::look_here(context, found)
+        FileProbe::Backup(found) => backup::check_here(context, found)
             .await
             .map(FileReport::from),
         FileProbe::HeldTasks { path } => unknown_tasks::held_here(context, path).await,
@@ -357,7 +357,7 @@ async fn look_at_this_machine(
     let Some(host) = world.hosts.get(name) else {
         return Report::unknown("the host has no name").into();
     };
-    let known = Known::default();
+    let known = EarlierOutputs::default();
     let mut context = Context::new(
         &world,
         name,
@@ -372,7 +372,7 @@ async fn look_at_this_machine(
         Secrets::default(),
         notes,
     );
-    look_here(&context, probe).await
+    check_here(&context, probe).await
 }
 
 /// Shows the messages of the program on the host as our own.
