@@ -60,7 +60,10 @@ pub fn quorum_holds(logs: &[Option<Log>]) -> bool {
             .filter(|log| log.holds == wanted)
             .count()
     };
-    with(Holds::Original).max(with(Holds::Backup)) >= QUORUM
+    // A newer replica that wins an election before the session stops the schedulers gives its state to a quorum.
+    [Holds::Original, Holds::Newer, Holds::Backup]
+        .into_iter()
+        .any(|state| with(state) >= QUORUM)
 }
 
 /// True if the log at a place holds another state than the quorum, votes, and goes on as far: with an election it could replace

@@ -48,7 +48,9 @@ fn walked(start: &Sim<Fine>, seed: u64, traced: bool) -> (Result<(), String>, Ve
     let mut walk = Walk::new(start, seed, traced);
     let ended = catch_unwind(AssertUnwindSafe(|| walk.run()));
     let ended = ended.unwrap_or_else(|_| Err("it panicked".to_owned()));
-    (ended, walk.told_so_far().to_vec())
+    let mut story = walk.told_so_far().to_vec();
+    story.push(format!("the logs are now {:?}", walk.sim.world.logs()));
+    (ended, story)
 }
 
 /// The ends that `e2e::scenarios` expects of the practice cluster: who leads, whether a backup was committed, and what it killed.
