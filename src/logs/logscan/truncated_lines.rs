@@ -20,6 +20,8 @@ pub(super) struct WidestLines {
     marked: u64,
     /// The letters at the end of lines of this width, with one bit for each.
     ends: u32,
+    /// The first line of this width, also outside the period.
+    text: Option<Vec<u8>>,
     /// The number of lines of this width between `--since` and `--until`, and the first of them.
     in_period: u64,
     first: Option<(u64, Vec<u8>)>,
@@ -33,7 +35,7 @@ impl WidestLines {
 
     /// Checks a line from a table that no pattern matches. The same text may be in many rows.
     pub fn add_cell(&mut self, line: &[u8], at: Option<u64>) {
-        if self.first.as_ref().is_none_or(|(_, first)| first != line) {
+        if self.text.as_deref() != Some(line) {
             self.add_with_signs(line, at, &CELL_SIGNS);
         }
     }
@@ -46,6 +48,7 @@ impl WidestLines {
                 self.ends |= 1 << (end - b'a');
             }
             self.marked += u64::from(signs.iter().any(|sign| line.ends_with(sign)));
+            self.text.get_or_insert_with(|| line.to_vec());
             if let Some(at) = at {
                 self.in_period += 1;
                 self.first.get_or_insert_with(|| (at, line.to_vec()));
@@ -78,5 +81,19 @@ impl Scanner {
             self.add_unread(&line, widest_lines.in_period);
             self.at_line = now;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::WidestLines;
+
+    #[test]
+    fn a_repeated_cell_counts_once_also_outside_the_period() {
+        let mut widest = WidestLines::default();
+        for _ in 0..3 {
+            widest.add_cell(b"Waiting...", None);
+        }
+        assert_eq!(widest.marked, 1);
     }
 }
