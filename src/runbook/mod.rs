@@ -1,7 +1,7 @@
 //! Reads and checks runbooks, and describes them.
 //!
 //! `locate` finds the place of each node of a YAML document, and `shape` compares its values with the `schema`. They
-//! are then parsed into the [`model`]. `check` and `names` report all problems at once, and `lint` checks the safety
+//! are then parsed into the [`model`]. `load` and `names` report all problems at once, and `lint` checks the safety
 //! rules. `plan` describes a runbook. There is no I/O here. The engine does not know Aurora's procedure, which is data
 //! in `runbooks/`.
 

@@ -3,7 +3,7 @@
 //! Files are parsed straight into these types, and the JSON Schema and the manual's reference are generated from them:
 //! **users read these doc comments**. `raw` has the few written forms that differ.
 //!
-//! `check` is the only code that creates a runbook, apart from tests. It sets the times and the defaults that depend on
+//! `load` is the only code that creates a runbook, apart from tests. It sets the times and the defaults that depend on
 //! other keys. It also ensures what the types cannot: ids are unique, every name in a text is defined, gates only
 //! check, and a step that another one names exists and comes in the right order.
 
@@ -81,7 +81,7 @@ pub const LOCAL: &str = "local";
 
 /// A runbook.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-// A file also has `format` and `checks`, which `check` reads.
+// A file also has `format` and `checks`, which `load` reads.
 #[schemars(deny_unknown_fields)]
 pub struct Runbook {
     /// Stable name: lower-case letters, digits, `-` and `_`.

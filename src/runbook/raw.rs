@@ -2,7 +2,7 @@
 //! file uses `serde_yaml`.
 //!
 //! Every document is checked against its schema before serde reads it, so users do not see serde's own errors. The
-//! conversions here never fail: `check` reports what is wrong. Users read the doc comments of `JsonSchema` types.
+//! conversions here never fail: `load` reports what is wrong. Users read the doc comments of `JsonSchema` types.
 
 use std::borrow::Cow;
 
@@ -42,7 +42,7 @@ pub(crate) fn one() -> usize {
     1
 }
 
-/// Skips a time such as `90s`. `check` reads it, because it can report a wrong one with its place.
+/// Skips a time such as `90s`. `load` reads it, because it can report a wrong one with its place.
 pub(crate) fn time<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
     IgnoredAny::deserialize(from).map(|_| 0)
 }

@@ -136,7 +136,7 @@ impl JsonSchema for Scalar {
     }
 }
 
-/// Reads a number that is too large as 0, so that `check` reports it with its place.
+/// Reads a number that is too large as 0, so that `load` reports it with its place.
 pub(super) fn at_once<'de, D: Deserializer<'de>>(from: D) -> Result<u8, D::Error> {
     Ok(u64::deserialize(from)?.try_into().unwrap_or(0))
 }

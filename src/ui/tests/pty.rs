@@ -69,7 +69,7 @@ fn clock() -> Stamp {
     system_clock()
 }
 
-/// Not a test of its own: the other tests run it on a pty.
+/// The other tests start this one as a child process on a pty.
 #[test]
 fn child() {
     let Ok(role) = std::env::var(ROLE) else {
