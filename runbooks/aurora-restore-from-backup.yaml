@@ -307,8 +307,16 @@ phases:
               file:
                 file: "{{ host.flags_file }}"
                 service: scheduler
+                version: "{{ cluster.version }}"
                 has: { mesos_master_address: "{{ cluster.mesos_master_address }}" }
-            say: the flags file has the inventory's mesos_master_address
+                where_given:
+                  cluster_name: "{{ cluster.name }}"
+                  native_log_file_path: "{{ host.log_dir }}"
+                  native_log_quorum_size: "{{ cluster.quorum }}"
+                  native_log_zk_group_path: "{{ cluster.log_group_path }}"
+                  serverset_path: "{{ cluster.serverset_path }}"
+                  backup_dir: "{{ host.backup_dir }}"
+            say: the flags file matches the inventory, and has its mesos_master_address
             every: 10s
             within: 30s
 

@@ -12,28 +12,25 @@ use actions::MarkPlaces;
 pub(super) async fn rows(doctor: &Doctor) -> (Vec<Row>, bool) {
     let places = MarkPlaces::of(doctor.inventory(), &doctor.world.hosts).await;
     // Another row reports a host that does not answer.
-    let (found, _) = places.find_locks().await;
+    let (lock, _) = places.find_locks().await;
     let mut rows: Vec<Row> = Vec::new();
     let mut has_begun = false;
-    for found in found {
-        let (found, mend) = match locate::sessions() {
+    for lock in lock {
+        let (lock, advice) = match locate::sessions() {
             Ok(sessions) => {
-                let found = with_local_copy(&sessions, found);
-                let mend = how_to_continue(&sessions, &found, &doctor.asked);
-                (found, mend)
+                let lock = with_local_copy(&sessions, lock);
+                let advice = how_to_continue(&sessions, &lock, &doctor.asked);
+                (lock, advice)
             }
-            Err(error) => (found, error.to_string()),
+            Err(error) => (lock, error.to_string()),
         };
-        has_begun |= match state_of_copy(&found) {
+        has_begun |= match state_of_copy(&lock) {
             Ok(state) => unfinished_work(&state).is_some(),
             // An empty copy is that of a session that has started nothing.
-            Err(_) => !found.copy.is_empty(),
+            Err(_) => !lock.copy.is_empty(),
         };
-        if !rows
-            .iter()
-            .any(|row| row.seen.contains(&found.mark.session))
-        {
-            rows.push(Checked::Session.bad(words(&found)).mending(mend));
+        if !rows.iter().any(|row| row.seen.contains(&lock.mark.session)) {
+            rows.push(Checked::Session.bad(words(&lock)).mending(advice));
         }
     }
     (rows, has_begun)
@@ -41,10 +38,10 @@ pub(super) async fn rows(doctor: &Doctor) -> (Vec<Row>, bool) {
 
 /// Warns against repairing things by hand that a session may have changed.
 pub(super) fn explain(rows: &mut [Row]) {
-    let mend = "DO NOT CHANGE IT: the session that is at work here may need it like this";
+    let advice = "DO NOT CHANGE IT: the session that is at work here may need it like this";
     for row in rows {
         if row.state == State::NotWell && is_a_sessions_own(row) {
-            row.mend = Some(mend.to_owned());
+            row.mend = Some(advice.to_owned());
         }
     }
 }

@@ -20,15 +20,15 @@ pub(super) fn is_a_sessions_own(row: &Row) -> bool {
 }
 
 /// Reads the file that blocks the start of a host's scheduler.
-pub(super) async fn read(on: &CheckedHost) -> Result<Option<Mark>, String> {
-    let host = on.doctor.world.hosts.get(&on.name);
+pub(super) async fn read(target: &CheckedHost) -> Result<Option<Mark>, String> {
+    let host = target.doctor.world.hosts.get(&target.name);
     let host = host.ok_or("the host cannot be reached")?;
-    held_by(&*host, &on.needed_var("log_dir")?).await
+    held_by(&*host, &target.needed_var("log_dir")?).await
 }
 
 /// Adds to the rows which session blocks a scheduler, and how to continue it.
 pub(super) fn explain(rows: &mut [Row], schedulers: &Schedulers) {
-    let blocks = schedulers.values().map(|seen| &seen.block);
+    let blocks = schedulers.values().map(|scheduler| &scheduler.block);
     if blocks.clone().all(|block| matches!(block, Ok(None))) {
         return;
     }
@@ -37,7 +37,9 @@ pub(super) fn explain(rows: &mut [Row], schedulers: &Schedulers) {
         .unwrap_or_default();
     for row in rows.iter_mut().filter(|row| is_a_sessions_own(row)) {
         let block = match row.host.as_deref() {
-            Some(host) => schedulers.get(&host.into()).map(|seen| &seen.block),
+            Some(host) => schedulers
+                .get(&host.into())
+                .map(|scheduler| &scheduler.block),
             None => blocks.clone().find(|block| matches!(block, Ok(Some(_)))),
         };
         match block {

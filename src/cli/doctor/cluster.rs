@@ -66,8 +66,8 @@ fn count_for_quorum(doctor: &Doctor, count: usize) -> Row {
         return Checked::Replicas.unknown("the inventory has no quorum");
     };
     let needed = group_size(quorum);
-    let seen = format!("{count} schedulers in the inventory, quorum {quorum}");
-    Checked::Replicas.good_if(count == needed, seen).mending(format!(
+    let summary = format!("{count} schedulers in the inventory, quorum {quorum}");
+    Checked::Replicas.good_if(count == needed, summary).mending(format!(
         "a quorum of {quorum} needs {needed} schedulers. Is one missing in the inventory, or is -native_log_quorum_size wrong?"
     ))
 }
@@ -83,11 +83,15 @@ async fn registered(doctor: &Doctor, count: usize, connect: String, path: String
     let report = doctor.check_here(group.into()).await;
     let state = match report.outputs.get("count") {
         None => State::Unknown,
-        Some(found) if report.finding == Finding::Holds && *found != count => State::NotWell,
+        Some(registered_count)
+            if report.finding == Finding::Holds && *registered_count != count =>
+        {
+            State::NotWell
+        }
         Some(_) => report.finding.into(),
     };
-    let mend = "exactly the schedulers of the inventory must be registered, because any other replica votes, too";
-    Checked::Replicas.row(state, report.seen).mending(mend)
+    let advice = "exactly the schedulers of the inventory must be registered, because any other replica votes, too";
+    Checked::Replicas.row(state, report.seen).mending(advice)
 }
 
 /// Returns the leader that ZooKeeper advertises, by its name in the inventory.
@@ -115,8 +119,8 @@ async fn leader(
         None => Sight::Nobody,
     };
     let mut leaders = Vec::new();
-    for (name, seen) in schedulers {
-        if let Some(vars) = &seen.vars
+    for (name, scheduler) in schedulers {
+        if let Some(vars) = &scheduler.vars
             && vars.lifecycle().is_ok_and(Lifecycle::leads)
         {
             leaders.push(name.as_str());
@@ -124,11 +128,11 @@ async fn leader(
     }
     match (leaders.as_slice(), advertised) {
         (_, Sight::Stranger(name)) => {
-            let seen = format!(
+            let summary = format!(
                 "{} is advertised as the leader, but is not in the inventory",
                 clean::line(name)
             );
-            Checked::Leader.bad(seen).mending(format!(
+            Checked::Leader.bad(summary).mending(format!(
                 "add it to the inventory, or a restore does not stop it. Find it with `firstlight discover {} --out -`",
                 doctor.inventory().cluster
             ))
@@ -137,7 +141,10 @@ async fn leader(
             Some((connect, path)) => is_advertised(doctor, leader, connect, path).await,
             None => Checked::Leader.good(format!("{leader} leads")),
         },
-        _ if schedulers.values().all(|seen| seen.vars.is_none()) => {
+        _ if schedulers
+            .values()
+            .all(|scheduler| scheduler.vars.is_none()) =>
+        {
             Checked::Leader.unknown("no scheduler answers")
         }
         ([], Sight::Leader(name)) => Checked::Leader
@@ -175,9 +182,9 @@ async fn is_advertised(doctor: &Doctor, leader: &str, connect: String, path: Str
         Finding::Fails => "is elected, but not serving",
         Finding::Unknown => "is elected",
     };
-    let seen = format!("{leader} {does}; {}", report.seen);
+    let summary = format!("{leader} {does}; {}", report.seen);
     Checked::Leader
-        .row(report.finding.into(), seen)
+        .row(report.finding.into(), summary)
         .mending(NOT_ADVERTISED)
 }
 
@@ -225,8 +232,8 @@ async fn backups(
     }
     let interval = schedulers
         .values()
-        .find_map(|seen| {
-            TimeAmount::parse(seen.vars.as_ref()?.flags()?.get("backup_interval")?).ok()
+        .find_map(|scheduler| {
+            TimeAmount::parse(scheduler.vars.as_ref()?.flags()?.get("backup_interval")?).ok()
         })
         .map_or(INTERVAL, TimeAmount::duration);
     let problems = problems.concat();
@@ -238,10 +245,10 @@ async fn backups(
                 .and_then(|age| u128::try_from(age).ok())
                 .is_some_and(|age| age <= (interval * 2).as_millis());
             let age = words::age(age_ms);
-            let seen = format!("the newest usable one is {age} old, on {host}{problems}");
-            Checked::Backups.good_if(is_recent, seen)
+            let summary = format!("the newest usable one is {age} old, on {host}{problems}");
+            Checked::Backups.good_if(is_recent, summary)
         }
     };
-    let mend = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
-    (row.mending(mend), newest)
+    let advice = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
+    (row.mending(advice), newest)
 }

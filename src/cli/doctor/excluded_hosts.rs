@@ -7,7 +7,7 @@ use runbook::inventory::Inventory;
 use session::{OpenEnd, SEE_TO_IT};
 
 /// Returns a row for each such host. `seen` are the rows that say whether it answers again.
-pub(super) fn rows(inventory: &Inventory, seen: &[Row]) -> Vec<Row> {
+pub(super) fn rows(inventory: &Inventory, checked: &[Row]) -> Vec<Row> {
     let mut rows = Vec::new();
     let Ok(sessions) = locate::sessions() else {
         return rows;
@@ -23,17 +23,17 @@ pub(super) fn rows(inventory: &Inventory, seen: &[Row]) -> Vec<Row> {
                 state
                     .open_ends()
                     .iter()
-                    .map(|end| row(&listing.id, end, seen)),
+                    .map(|follow_up| row(&listing.id, follow_up, checked)),
             );
         }
     }
     rows
 }
 
-fn row(session: &str, end: &OpenEnd, seen: &[Row]) -> Row {
-    let host = end.host.as_str();
-    let excluded = format!("session {session} excluded it ({})", end.reason);
-    let row = if seen
+fn row(session: &str, follow_up: &OpenEnd, checked: &[Row]) -> Row {
+    let host = follow_up.host.as_str();
+    let excluded = format!("session {session} excluded it ({})", follow_up.reason);
+    let row = if checked
         .iter()
         .any(|row| row.check == Checked::Reach && row.is_on(host) && row.state == State::Well)
     {
@@ -45,6 +45,6 @@ fn row(session: &str, end: &OpenEnd, seen: &[Row]) -> Row {
     };
     row.on(host).mending(format!(
         "{} Then `firstlight settle {host} --session {session} --because HOW`",
-        end.words()
+        follow_up.words()
     ))
 }

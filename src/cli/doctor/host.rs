@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 
-use super::{Doctor, LOOK_MAX};
+use super::{Doctor, LOOK_MAX, runbook_checks};
 use crate::{
     cli::discover::printed,
     discovery::{CLOCK_SECS_MAX, Checked, MachineFacts, Row, clock},
@@ -13,7 +13,7 @@ use actions::kinds::Service;
 use hosts::Host;
 use runbook::{
     inventory::{Reach, SshReach},
-    kind::Kind,
+    kind::{Kind, Spec},
     model::HostName,
 };
 
@@ -85,6 +85,14 @@ impl CheckedHost {
         check.row(report.finding.into(), report.seen)
     }
 
+    /// Runs the gate of this type from a step of the runbook, and returns its row.
+    pub async fn check_gate<S: Spec + Clone>(&self, check: Checked, step_id: &str) -> Row {
+        match runbook_checks::gate::<S>(&self.doctor, Some(&self.name), step_id) {
+            Ok(gate) => self.check(check, gate.into()).await,
+            Err(why) => check.unknown(why),
+        }
+    }
+
     pub async fn service(&self, service: &str) -> Row {
         let running = Service::Running(service.into());
         self.check(Checked::Service, running.into()).await
@@ -107,12 +115,12 @@ impl CheckedHost {
                     "install it, or log in as {sudo} and remove `sudo` from the inventory"
                 )),
             Some(sudo) if why.contains("sudo") || why.contains("password") => {
-                let mend = format!(
+                let advice = format!(
                     "allow the login user to run commands as {sudo} without a password: NOPASSWD in /etc/sudoers.d"
                 );
                 Checked::User
                     .bad(format!("sudo refuses: {why}"))
-                    .mending(mend)
+                    .mending(advice)
             }
             _ => Checked::Reach
                 .bad(format!("NOT reached: {why}"))
@@ -140,9 +148,9 @@ impl CheckedHost {
 
 pub(super) async fn compare_clock(host: &dyn Host) -> Row {
     let before = Timestamp::now().as_millisecond();
-    let said = printed(host, &["date", "+clock%t%s"]).await;
+    let output = printed(host, &["date", "+clock%t%s"]).await;
     let after = Timestamp::now().as_millisecond();
-    match said.map(|said| MachineFacts::read(&said).ahead_secs(before, after)) {
+    match output.map(|output| MachineFacts::read(&output).ahead_secs(before, after)) {
         Ok(Some(ahead)) if ahead.abs() <= CLOCK_SECS_MAX => {
             Checked::Clock.good("same time as this machine")
         }

@@ -21,16 +21,16 @@ pub fn metrics_file(name: &str) -> Result<PathBuf, String> {
 }
 
 /// Replaces the file completely or not at all, so that the collector never reads half of it.
-pub(super) fn write(file: &Path, found: &CheckUp) -> anyhow::Result<()> {
+pub(super) fn write(file: &Path, check_up: &CheckUp) -> anyhow::Result<()> {
     let now = jiff::Timestamp::now().as_second();
     // The collector runs as another user.
-    replace(file, &text(found, now), 0o644).context("--metrics")
+    replace(file, &text(check_up, now), 0o644).context("--metrics")
 }
 
 /// The metrics. Unknown values are left out: they are neither good nor bad.
-fn text(found: &CheckUp, now: i64) -> String {
+fn text(check_up: &CheckUp, now: i64) -> String {
     let mut metrics = Metrics {
-        cluster: label(&found.cluster),
+        cluster: label(&check_up.cluster),
         text: String::new(),
     };
     metrics.number(
@@ -46,14 +46,14 @@ fn text(found: &CheckUp, now: i64) -> String {
     metrics.add(
         "checks",
         "Number of checks with this result.",
-        states.map(|(state, word)| (format!(",result=\"{word}\""), found.count(state))),
+        states.map(|(state, word)| (format!(",result=\"{word}\""), check_up.count(state))),
     );
     let Some(Readiness {
         backup,
         loss,
         restores,
         ..
-    }) = &found.readiness
+    }) = &check_up.readiness
     else {
         return metrics.text;
     };
@@ -148,9 +148,9 @@ mod tests {
 
     #[test]
     fn unknown_values_are_left_out() {
-        let mut found = CheckUp::of("we\"st", Vec::new());
-        found.readiness = Some(Readiness::default());
-        let text = text(&found, 1_797_800_000);
+        let mut check_up = CheckUp::of("we\"st", Vec::new());
+        check_up.readiness = Some(Readiness::default());
+        let text = text(&check_up, 1_797_800_000);
         assert!(
             text.contains(
                 "firstlight_check_up_timestamp_seconds{cluster=\"we\\\"st\"} 1797800000\n"
@@ -162,8 +162,8 @@ mod tests {
 
     #[test]
     fn each_value_has_its_line() {
-        let mut found = CheckUp::of("west", Vec::new());
-        found.readiness = Some(Readiness {
+        let mut check_up = CheckUp::of("west", Vec::new());
+        check_up.readiness = Some(Readiness {
             backup: Some(UsableBackup {
                 host: "s1".to_owned(),
                 path: "/backups/one".to_owned(),
@@ -181,7 +181,7 @@ mod tests {
             unknown: None,
             restores: Restores::of(vec![60_000, 600_000, 120_000]),
         });
-        let text = text(&found, 1_797_800_000);
+        let text = text(&check_up, 1_797_800_000);
         for line in [
             "usable_backup_timestamp_seconds{cluster=\"west\"} 1797700000",
             "restore_killed_tasks{cluster=\"west\"} 6",

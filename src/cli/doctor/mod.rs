@@ -1,8 +1,8 @@
 //! `doctor`: checks a cluster's health, and whether it could be restored. Changes nothing.
 //!
 //! All systems share [`host`], which checks hosts in parallel, and [`runbook_checks`], which takes checks from the
-//! procedures. [`other_system`] needs nothing else. For Aurora, [`scheduler_host`], [`scheduler`] and [`cluster`] add
-//! checks that no step of a restore makes in this form.
+//! procedures. [`other_system`] needs nothing else. For Aurora, every check that a restore makes comes from its runbook,
+//! too. [`scheduler_host`], [`scheduler`] and [`cluster`] add those that no step makes, such as clocks and permissions.
 
 mod active_session;
 mod blocked_starts;
@@ -71,14 +71,14 @@ impl Doctor {
     fn connect(
         inventory: Inventory,
         options: ClientOptions,
-        asked: &str,
+        request: &str,
         shipped: Vec<Runbook>,
     ) -> anyhow::Result<Arc<Self>> {
         let hosts = connect::hosts(&inventory)?;
         Ok(Arc::new(Self {
             world: World::over(Arc::new(inventory), Secrets::default(), hosts),
             options,
-            asked: asked.to_owned(),
+            asked: request.to_owned(),
             shipped,
         }))
     }
@@ -129,21 +129,21 @@ pub fn doctor(cluster: &str, json: bool, metrics: Option<&Path>) -> anyhow::Resu
     };
     let doctor = Doctor::connect(inventory, options, cluster, shipped)?;
     let runtime = runtime()?;
-    let found = if is_aurora(doctor.inventory()) {
+    let check_up = if is_aurora(doctor.inventory()) {
         runtime.block_on(check_aurora(&doctor, values))
     } else {
         runtime.block_on(other_system::check_up(&doctor, &file, values))
     };
     runtime.block_on(doctor.world.hosts.close());
     if let Some(file) = metrics {
-        metrics::write(file, &found)?;
+        metrics::write(file, &check_up)?;
     }
     if json {
-        print_json(&found)?;
+        print_json(&check_up)?;
     } else {
-        print(&text::text(&found))?;
+        print(&text::text(&check_up))?;
     }
-    Ok(match found.state {
+    Ok(match check_up.state {
         State::Well => Exit::Done,
         State::Unknown => Exit::NotKnown,
         State::NotWell => Exit::NotWell,
@@ -182,9 +182,9 @@ fn is_aurora(inventory: &Inventory) -> bool {
     inventory.groups.contains_key(&GROUP.into())
 }
 
-fn scheduler_problems(found: &CheckUp, host: &HostName) -> OnReturn {
+fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> OnReturn {
     let mut problems = OnReturn::default();
-    for row in found.rows.iter().filter(|row| row.is_on(&host.0)) {
+    for row in check_up.rows.iter().filter(|row| row.is_on(&host.0)) {
         let words = format!("{}: {}", row.check.words(), row.seen);
         match row.check {
             Checked::Log if row.seen.ends_with(stale_replicas::BEHIND) => {
@@ -229,8 +229,8 @@ async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<Row>) -> CheckUp {
     blocked_starts::explain(&mut rows, &schedulers);
     rows.extend(excluded_hosts::rows(inventory, &rows));
     let start = format!("firstlight start --cluster {}", doctor.asked);
-    for mend in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
-        *mend = mend.replace(START, &start);
+    for advice in rows.iter_mut().filter_map(|row| row.mend.as_mut()) {
+        *advice = advice.replace(START, &start);
     }
     CheckUp {
         readiness: Some(readiness::readiness(doctor, backup).await),
@@ -238,25 +238,25 @@ async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<Row>) -> CheckUp {
     }
 }
 
-async fn check_scheduler(on: CheckedHost) -> (Vec<Row>, SchedulerSeen) {
+async fn check_scheduler(target: CheckedHost) -> (Vec<Row>, SchedulerSeen) {
     let ((mut rows, replica), (of_scheduler, vars), block) = tokio::join!(
-        scheduler_host::rows(&on),
-        scheduler::rows(&on),
-        blocked_starts::read(&on)
+        scheduler_host::rows(&target),
+        scheduler::rows(&target),
+        blocked_starts::read(&target)
     );
     rows.extend(of_scheduler);
     if rows
         .iter()
         .any(|row| row.check == Checked::Reach && row.state == State::Well)
     {
-        rows.extend(scheduler::compare_with_inventory(&on).await);
+        rows.extend(scheduler::compare_with_inventory(&target).await);
     }
-    let seen = SchedulerSeen {
+    let scheduler = SchedulerSeen {
         replica,
         vars,
         block,
     };
-    (rows, seen)
+    (rows, scheduler)
 }
 
 /// Reports a helper binary in the inventory that does not exist.
@@ -265,11 +265,11 @@ fn missing_helper(helper: &Helper) -> Option<Row> {
         return None;
     };
     let why = match std::fs::metadata(path) {
-        Ok(found) if found.is_file() => return None,
+        Ok(check_up) if check_up.is_file() => return None,
         Ok(_) => "it is not a file".to_owned(),
         Err(error) => error.to_string(),
     };
-    let seen = format!("ssh.helper names {path}, which cannot be used: {why}");
-    let mend = "build it with `cargo static` and write its path, or write `helper: never` to read everything over ssh";
-    Some(Checked::Tools.bad(seen).mending(mend))
+    let summary = format!("ssh.helper names {path}, which cannot be used: {why}");
+    let advice = "build it with `cargo static` and write its path, or write `helper: never` to read everything over ssh";
+    Some(Checked::Tools.bad(summary).mending(advice))
 }

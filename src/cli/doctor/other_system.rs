@@ -23,9 +23,9 @@ pub(super) async fn check_up(doctor: &Arc<Doctor>, file: &str, mut rows: Vec<Row
     rows.extend(active_session::rows(doctor).await.0);
     let groups = inventory.groups.keys();
     let names: Vec<_> = groups.flat_map(|group| inventory.hosts_of(group)).collect();
-    let (of_hosts, _) = host::check_each(doctor, &names, |on| {
+    let (of_hosts, _) = host::check_each(doctor, &names, |target| {
         let runbooks = runbooks.clone();
-        async move { (check_host(&on, &runbooks).await, ()) }
+        async move { (check_host(&target, &runbooks).await, ()) }
     })
     .await;
     rows.extend(of_hosts);
@@ -39,12 +39,12 @@ pub(super) async fn unrepaired(
     state: &session::State,
     name: &HostName,
 ) -> Vec<String> {
-    let on = CheckedHost {
+    let target = CheckedHost {
         doctor: doctor.clone(),
         name: name.clone(),
     };
     let is_completed = state.is_over() && state.ending().is_none();
-    let rows = check_host(&on, std::slice::from_ref(state.runbook())).await;
+    let rows = check_host(&target, std::slice::from_ref(state.runbook())).await;
     rows.iter()
         .filter(|row| row.check == Checked::Reach || row.check == Checked::Serves && is_completed)
         .filter(|row| row.state != State::Well)
@@ -54,7 +54,7 @@ pub(super) async fn unrepaired(
 
 /// Returns the runbooks for the groups of this inventory. Adds a row for each, with the values that it misses.
 fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> Vec<Runbook> {
-    let (mut found, mut unreadable) = (Vec::new(), Vec::new());
+    let (mut matching, mut unreadable) = (Vec::new(), Vec::new());
     for name in own_runbooks::names() {
         let source = locate::runbook(&name).ok();
         let Some(runbook) =
@@ -66,7 +66,7 @@ fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> 
         if !runbook.needs.groups.is_empty() && runbook_checks::fits(&runbook, inventory) {
             rows.push(match check_against(file, &runbook, inventory) {
                 Ok(()) => {
-                    found.push(runbook);
+                    matching.push(runbook);
                     Checked::Inventory.good(format!("it has what `{name}` needs"))
                 }
                 Err(problems) => Checked::Inventory
@@ -75,32 +75,32 @@ fn matching_runbooks(inventory: &Inventory, file: &str, rows: &mut Vec<Row>) -> 
             });
         }
     }
-    if found.is_empty() {
-        let seen = "no runbook is for its groups; to list all, run `firstlight runbooks`";
-        rows.push(Checked::Inventory.unknown(seen));
+    if matching.is_empty() {
+        let summary = "no runbook is for its groups; to list all, run `firstlight runbooks`";
+        rows.push(Checked::Inventory.unknown(summary));
         for name in unreadable {
             let row = Checked::Inventory.unknown(format!("the runbook `{name}` cannot be read"));
             rows.push(row.mending(format!("find its mistakes with `firstlight lint {name}`")));
         }
     }
-    found
+    matching
 }
 
-async fn check_host(on: &CheckedHost, runbooks: &[Runbook]) -> Vec<Row> {
-    let inventory = on.doctor.inventory();
-    let (host, user) = match on.connect(None).await {
+async fn check_host(target: &CheckedHost, runbooks: &[Runbook]) -> Vec<Row> {
+    let inventory = target.doctor.inventory();
+    let (host, user) = match target.connect(None).await {
         Ok(connected) => connected,
         Err(row) => return vec![row],
     };
     let mut rows = vec![
         Checked::Reach.good(format!("as {user}")),
         host::compare_clock(&*host).await,
-        on.tools(&*host).await,
+        target.tools(&*host).await,
     ];
     for service in inventory.services.keys() {
-        rows.push(on.service(service).await.mending("look at its log"));
+        rows.push(target.service(service).await.mending("look at its log"));
     }
-    let Some((group, ..)) = inventory.host(&on.name) else {
+    let Some((group, ..)) = inventory.host(&target.name) else {
         return rows;
     };
     let needed: BTreeSet<&String> = runbooks
@@ -109,16 +109,16 @@ async fn check_host(on: &CheckedHost, runbooks: &[Runbook]) -> Vec<Row> {
         .flat_map(|needs| needs.vars.iter().chain(&needs.optional))
         .collect();
     for var in needed {
-        if let Some(path) = on.var(var).filter(|value| value.starts_with('/')) {
+        if let Some(path) = target.var(var).filter(|value| value.starts_with('/')) {
             let exists = Files::Exists { path: Text(path) };
-            let mut row = on.check(Checked::Inventory, exists.into()).await;
+            let mut row = target.check(Checked::Inventory, exists.into()).await;
             if row.state != State::Well {
                 row.seen = format!("{var}: {}", row.seen);
                 rows.push(row.mending("correct it in the inventory, or make it"));
             }
         }
     }
-    let checks = runbook_checks::first_and_last(on, runbooks, group);
-    rows.extend(runbook_checks::run(on, checks).await);
+    let checks = runbook_checks::first_and_last(target, runbooks, group);
+    rows.extend(runbook_checks::run(target, checks).await);
     rows
 }

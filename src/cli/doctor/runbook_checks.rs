@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::CheckedHost;
+use super::{CheckedHost, Doctor};
 use crate::{
     cli::locate,
     discovery::{Checked, Row},
@@ -11,9 +11,9 @@ use actions::kinds::{Typed, typed};
 use runbook::{
     Mode,
     inventory::Inventory,
-    kind::{Kind, LaterCheck, Possible},
+    kind::{Kind, LaterCheck, Possible, Spec},
     load_runbook,
-    model::{Danger, GroupName, Runbook, Step, Target},
+    model::{Danger, GroupName, HostName, Runbook, Step, Target},
     plan::HostLookup,
     shipped::RUNBOOKS,
     template::{self, Lookup, LookupError},
@@ -28,12 +28,39 @@ pub(super) struct Check {
 }
 
 /// Runs the checks in order.
-pub(super) async fn run(on: &CheckedHost, checks: Vec<Check>) -> Vec<Row> {
+pub(super) async fn run(target: &CheckedHost, checks: Vec<Check>) -> Vec<Row> {
     let mut rows = Vec::new();
-    for Check { row, kind, mend } in checks {
-        rows.push(on.check(row, kind).await.mending(mend));
+    for Check {
+        row,
+        kind,
+        mend: advice,
+    } in checks
+    {
+        rows.push(target.check(row, kind).await.mending(advice));
     }
     rows
+}
+
+/// Returns the last gate of this type in a step of a shipped runbook, with its texts rendered for a host or for the
+/// cluster. Fails if the inventory lacks one of its values.
+pub(super) fn gate<S: Spec + Clone>(
+    doctor: &Doctor,
+    host: Option<&HostName>,
+    step_id: &str,
+) -> Result<S, String> {
+    let mut kind = (doctor.shipped.iter().flat_map(Runbook::steps))
+        .filter(|(_, step)| step.id.as_str() == step_id)
+        .flat_map(|(_, step)| &step.gates)
+        .filter(|gate| gate.kind.get::<S>().is_some())
+        .last()
+        .map(|gate| gate.kind.clone());
+    if let Some(kind) = &mut kind {
+        let inventory = doctor.inventory();
+        template::render_kind(kind, &HostLookup { inventory, host })
+            .map_err(|error| format!("the inventory is incomplete: {error}"))?;
+    }
+    kind.and_then(|kind| kind.get().cloned())
+        .ok_or_else(|| format!("the runbook has no such check in the step `{step_id}`"))
 }
 
 /// Returns whether the inventory has all groups of a runbook. Other runbooks are for other systems.
@@ -69,40 +96,40 @@ pub(super) fn unreadable_values(
                 .suggestion
                 .map(|reads| format!("; {reads}"))
                 .unwrap_or_default();
-            let seen = format!("{}: {}", wrong.path, wrong.message);
-            let mend = format!("correct it in {file}{line}; no session starts before{reads}");
-            rows.push(Checked::Inventory.bad(seen).mending(mend));
+            let summary = format!("{}: {}", wrong.path, wrong.message);
+            let advice = format!("correct it in {file}{line}; no session starts before{reads}");
+            rows.push(Checked::Inventory.bad(summary).mending(advice));
         }
     }
     rows
 }
 
 /// Returns the checks of the steps that find out whether the later steps can run.
-pub(super) fn before_first_stop(on: &CheckedHost) -> Vec<Check> {
-    let names = lookup(on);
-    let mut found = Vec::new();
-    for runbook in &on.doctor.shipped {
-        let looks_ahead = checks_of(runbook, &names, &|step| {
+pub(super) fn before_first_stop(target: &CheckedHost) -> Vec<Check> {
+    let names = lookup(target);
+    let mut checks = Vec::new();
+    for runbook in &target.doctor.shipped {
+        let preflight = checks_of(runbook, &names, &|step| {
             let mut gates = step.gates.iter();
             gates.any(|gate| matches!(typed(&gate.kind), Typed::Possible(_)))
         });
-        for LaterCheck { mut kind, .. } in looks_ahead {
+        for LaterCheck { mut kind, .. } in preflight {
             if let Typed::Possible(possible) = typed(&kind) {
-                let checks =
+                let later_checks =
                     checks_of(runbook, &names, &|step| possible.steps.contains(&step.id.0));
                 kind = Kind::from(Possible {
-                    checks,
+                    checks: later_checks,
                     ..possible.clone()
                 });
             }
-            found.push(Check {
+            checks.push(Check {
                 row: Checked::Inventory,
                 kind,
                 mend: "correct the inventory; no restore starts before".to_owned(),
             });
         }
     }
-    found
+    checks
 }
 
 fn checks_of(
@@ -120,13 +147,16 @@ fn checks_of(
 /// Returns the checks of the steps that runbooks run on a host of this group before their first change, and at their
 /// end. Leaves out checks that need results of other steps.
 pub(super) fn first_and_last(
-    on: &CheckedHost,
+    target: &CheckedHost,
     runbooks: &[Runbook],
     group: &GroupName,
 ) -> Vec<Check> {
-    let mut found: Vec<Check> = Vec::new();
+    let mut checks: Vec<Check> = Vec::new();
     for runbook in runbooks {
-        let names = Variables { runbook, on };
+        let names = Variables {
+            runbook,
+            on: target,
+        };
         let first = runbook
             .steps()
             .take_while(|(_, step)| step.danger == Danger::Reads)
@@ -136,31 +166,35 @@ pub(super) fn first_and_last(
             .filter(|(phase, _)| phase.serves)
             .map(|(_, step)| (Checked::Serves, step));
         for (row, step) in first.chain(last) {
-            let mend = format!(
+            let advice = format!(
                 "\u{201c}{}\u{201d} failed. To list the procedures that can repair it, run `firstlight runbooks`",
                 step.title
             );
             // The procedures for one system end with the same step.
-            let is_new = found.iter().all(|check| check.mend != mend);
+            let is_new = checks.iter().all(|check| check.mend != advice);
             if !is_new || !matches!(&step.on, Target::Group(of) if of == group) {
                 continue;
             }
             for gate in step.gates.iter().filter(|gate| gate.when.is_none()) {
                 let mut kind = gate.kind.clone();
                 if template::render_kind(&mut kind, &names).is_ok() {
-                    let mend = mend.clone();
-                    found.push(Check { row, kind, mend });
+                    let advice = advice.clone();
+                    checks.push(Check {
+                        row,
+                        kind,
+                        mend: advice,
+                    });
                 }
             }
         }
     }
-    found
+    checks
 }
 
-fn lookup(on: &CheckedHost) -> HostLookup<'_> {
+fn lookup(target: &CheckedHost) -> HostLookup<'_> {
     HostLookup {
-        inventory: on.doctor.inventory(),
-        host: Some(&on.name),
+        inventory: target.doctor.inventory(),
+        host: Some(&target.name),
     }
 }
 

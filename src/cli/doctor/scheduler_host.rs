@@ -1,11 +1,12 @@
 //! Checks that a restore could do its work on a scheduler's host.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use tokio::task::JoinSet;
 
 use super::{
-    CheckedHost, NOT_LOOKED_AT, START, host::compare_clock, scheduler_log, stale_replicas,
+    CheckedHost, NOT_LOOKED_AT, START, host::compare_clock, runbook_checks, scheduler_log,
+    stale_replicas,
 };
 use crate::{
     cli::discover::printed,
@@ -44,9 +45,9 @@ const ON_HOST: [Checked; 10] = [
 ];
 
 /// Runs all checks on the host. Returns its replica of the log, too, for a comparison with the others.
-pub(super) async fn rows(on: &CheckedHost) -> (Vec<Row>, Option<Replica>) {
-    let sudo = on.ssh().and_then(|ssh| ssh.sudo.as_deref());
-    let (connection, user) = match on.connect(sudo).await {
+pub(super) async fn rows(target: &CheckedHost) -> (Vec<Row>, Option<Replica>) {
+    let sudo = target.ssh().and_then(|ssh| ssh.sudo.as_deref());
+    let (connection, user) = match target.connect(sudo).await {
         Ok(connected) => connected,
         Err(row) => {
             let mut rows = Vec::new();
@@ -60,22 +61,22 @@ pub(super) async fn rows(on: &CheckedHost) -> (Vec<Row>, Option<Replica>) {
     };
     let host = &*connection;
     let mut rows = vec![Checked::Reach.good(format!("as {user}"))];
-    if on.ssh().is_some() {
+    if target.ssh().is_some() {
         rows.push(ssh_limits(&connection).await);
     }
-    rows.push(permissions(on, host, &user).await);
+    rows.push(permissions(target, host, &user).await);
     rows.push(compare_clock(host).await);
-    rows.extend(scheduler_log::unreadable_zone(on));
-    rows.extend(scheduler_log::row(on, host).await);
-    let mend = format!("read its log. If the replicated log is lost, recover it with `{START}`");
-    rows.push(on.service(SERVICE).await.mending(mend));
-    rows.push(flags_file(on).await);
-    let log_dir = log_dir(on, host).await;
+    rows.extend(scheduler_log::unreadable_zone(target));
+    rows.extend(scheduler_log::row(target, host).await);
+    let advice = format!("read its log. If the replicated log is lost, recover it with `{START}`");
+    rows.push(target.service(SERVICE).await.mending(advice));
+    rows.push(flags_file(target).await);
+    let log_dir = log_dir(target, host).await;
     rows.extend(log_dir.unwrap_or_else(|why| vec![Checked::LogDir.unknown(why)]));
-    let (log, replica) = replica(on).await.unzip();
+    let (log, replica) = replica(target).await.unzip();
     rows.extend(log);
-    rows.push(on.tools(host).await);
-    rows.push(prepared_master(on).await);
+    rows.push(target.tools(host).await);
+    rows.push(prepared_master(target).await);
     (rows, replica.flatten())
 }
 
@@ -88,8 +89,8 @@ async fn ssh_limits(host: &Arc<dyn Host>) -> Row {
             .mending("fix this first: every step runs commands there");
     }
     if let Some(late) = late_commands(&**host).await {
-        let mend = "remove programs that run at each login, for example from .bashrc: a restore runs many commands";
-        return Checked::SshLimits.bad(late).mending(mend);
+        let advice = "remove programs that run at each login, for example from .bashrc: a restore runs many commands";
+        return Checked::SshLimits.bad(late).mending(advice);
     }
     let mut running = JoinSet::new();
     for _ in 0..AT_ONCE {
@@ -112,7 +113,7 @@ async fn ssh_limits(host: &Arc<dyn Host>) -> Row {
 }
 
 /// Checks that the user may change the files and the service.
-async fn permissions(on: &CheckedHost, host: &dyn Host, user: &str) -> Row {
+async fn permissions(target: &CheckedHost, host: &dyn Host, user: &str) -> Row {
     if user == "root" {
         return Checked::User.good("root may change everything that a restore changes");
     }
@@ -120,7 +121,7 @@ async fn permissions(on: &CheckedHost, host: &dyn Host, user: &str) -> Row {
         "write `sudo: root` next to `to` in the inventory, and allow sudo without a password";
     let (mut foreign, mut unknown, mut if_unknown) = (Vec::new(), Vec::new(), use_sudo);
     for var in ["log_dir", "flags_file"] {
-        match on.needed_var(var) {
+        match target.needed_var(var) {
             Ok(path) => match host.stat(&path).await {
                 Ok(Some(stat)) if stat.owner == user => {}
                 Ok(Some(stat)) => foreign.push(format!("{path} belongs to {}", stat.owner)),
@@ -134,7 +135,7 @@ async fn permissions(on: &CheckedHost, host: &dyn Host, user: &str) -> Row {
         }
     }
     // For supervisord and the user's own commands, the check of the service shows this.
-    if let Some(service) = on.doctor.inventory().services.get(SERVICE)
+    if let Some(service) = target.doctor.inventory().services.get(SERVICE)
         && let Some(managed) = &service.managed
         && managed.manager != Manager::Supervisor
     {
@@ -143,49 +144,29 @@ async fn permissions(on: &CheckedHost, host: &dyn Host, user: &str) -> Row {
         ));
     }
     if !foreign.is_empty() {
-        let seen = format!("commands run as {user}, but {}", foreign.join(", and "));
-        Checked::User.bad(seen).mending(use_sudo)
+        let summary = format!("commands run as {user}, but {}", foreign.join(", and "));
+        Checked::User.bad(summary).mending(use_sudo)
     } else if !unknown.is_empty() {
-        let seen = format!("commands run as {user}; {}", unknown.join("; "));
-        Checked::User.unknown(seen).mending(if_unknown)
+        let summary = format!("commands run as {user}; {}", unknown.join("; "));
+        Checked::User.unknown(summary).mending(if_unknown)
     } else {
         Checked::User.good(format!("{user} owns everything that a restore changes"))
     }
 }
 
 /// Checks that the flags file can be read, matches the inventory, and has the real master address.
-async fn flags_file(on: &CheckedHost) -> Row {
-    let (Some(file), Some(real)) = (on.var("flags_file"), on.var("mesos_master_address")) else {
-        return Checked::Flags.unknown("the inventory lacks flags_file or mesos_master_address");
+async fn flags_file(target: &CheckedHost) -> Row {
+    let mut flags = match runbook_checks::gate(&target.doctor, Some(&target.name), "way-is-open") {
+        Ok(flags) => flags,
+        Err(why) => return Checked::Flags.unknown(why),
     };
-    let has = [
-        ("mesos_master_address", Some(real)),
-        // Without this flag, a scheduler uses a quorum of 1.
-        (
-            "native_log_quorum_size",
-            on.var("quorum").filter(|quorum| quorum != "1"),
-        ),
-    ];
-    // The steps rename and read the directories in the inventory.
-    let where_given = [
-        ("cluster_name", on.doctor.cluster_var("name")),
-        ("native_log_quorum_size", on.var("quorum")),
-        ("native_log_file_path", on.var("log_dir")),
-        ("backup_dir", on.var("backup_dir")),
-        ("serverset_path", on.var("serverset_path")),
-        ("native_log_zk_group_path", on.var("log_group_path")),
-    ];
-    let flags = Flags::File {
-        file: Text(file),
-        has: known_flags(&has),
-        where_known: BTreeMap::new(),
-        where_given: known_flags(&where_given),
-        has_not: Vec::new(),
-        version: on.var("version").map(Text),
-        form: None,
-        service: Some(SERVICE.into()),
-    };
-    let row = on.check(Checked::Flags, flags.into()).await;
+    // Without this flag, a scheduler uses a quorum of 1. A restore does not insist on it, because it may be set elsewhere.
+    if let Flags::File { has, .. } = &mut flags
+        && let Some(quorum) = target.var("quorum").filter(|quorum| quorum != "1")
+    {
+        has.insert("native_log_quorum_size".to_owned(), Text(quorum));
+    }
+    let row = target.check(Checked::Flags, flags.into()).await;
     if row.state == State::Well {
         // Without the path, hosts with this result share a row.
         return Checked::Flags.good("it matches the inventory, and has the real master address");
@@ -193,17 +174,9 @@ async fn flags_file(on: &CheckedHost) -> Row {
     row.mending("correct the file or the inventory: cluster, quorum, directories and the real master address must be the same")
 }
 
-/// Leaves out the flags whose value the inventory does not have.
-fn known_flags(flags: &[(&str, Option<String>)]) -> BTreeMap<String, Text> {
-    flags
-        .iter()
-        .filter_map(|(flag, value)| Some(((*flag).to_owned(), Text(value.clone()?))))
-        .collect()
-}
-
 /// Checks the replicated log's directory, and the free space.
-async fn log_dir(on: &CheckedHost, host: &dyn Host) -> Result<Vec<Row>, String> {
-    let dir = on.needed_var("log_dir")?;
+async fn log_dir(target: &CheckedHost, host: &dyn Host) -> Result<Vec<Row>, String> {
+    let dir = target.needed_var("log_dir")?;
     let parent = above(&dir);
     let stat = host.stat(&dir).await?;
     let has_parent = host.stat(parent).await?.is_some();
@@ -213,15 +186,15 @@ async fn log_dir(on: &CheckedHost, host: &dyn Host) -> Result<Vec<Row>, String> 
             Checked::LogDir.bad(format!("{parent} does not exist")),
         ]);
     }
-    let row = match (stat, on.var("scheduler_user")) {
+    let row = match (stat, target.var("scheduler_user")) {
         (None, _) => Checked::LogDir
             .bad(format!("{dir} does not exist"))
             .mending("check the path. If it is right, this replica has lost its log"),
         (Some(stat), _) if stat.kind != FileKind::Directory => {
-            let mend = "name the directory itself in the inventory: a link cannot be renamed together with the files";
+            let advice = "name the directory itself in the inventory: a link cannot be renamed together with the files";
             Checked::LogDir
                 .bad(format!("{dir} is not a directory"))
-                .mending(mend)
+                .mending(advice)
         }
         (Some(stat), None) => Checked::LogDir
             .unknown(format!(
@@ -250,38 +223,37 @@ async fn room(host: &dyn Host, dir: &str, disk: &str) -> Result<Row, String> {
     let size: u64 = files.iter().map(|entry| entry.stat.len).sum();
     let free = host.free_bytes(disk).await?;
     let needed = size.max(ROOM_BYTES_MIN);
-    let seen = format!("{} free, the log has {}", bytes(free), bytes(size));
-    let mend = format!(
+    let summary = format!("{} free, the log has {}", bytes(free), bytes(size));
+    let advice = format!(
         "free at least {} for a new log next to the old one",
         bytes(needed)
     );
-    Ok(Checked::Room.good_if(free >= needed, seen).mending(mend))
+    Ok(Checked::Room
+        .good_if(free >= needed, summary)
+        .mending(advice))
 }
 
 /// Checks the contents of the replicated log. Another row reports a missing directory.
-async fn replica(on: &CheckedHost) -> Option<(Row, Option<Replica>)> {
-    let dir = on.var("log_dir")?;
-    let asked = kinds::Replica {
+async fn replica(target: &CheckedHost) -> Option<(Row, Option<Replica>)> {
+    let dir = target.var("log_dir")?;
+    let request = kinds::Replica {
         status: Some(ReplicaStatus::Voting),
         sound: true,
         ..kinds::Replica::at(&dir)
     };
-    let (report, values) = compared(&on.doctor.world, &on.name, asked, LOG_MAX).await;
-    let replica = stale_replicas::replica(&on.name, &report, values);
-    let mend = format!(
+    let (report, values) = compared(&target.doctor.world, &target.name, request, LOG_MAX).await;
+    let replica = stale_replicas::replica(&target.name, &report, values);
+    let advice = format!(
         "judge all replicas with `{START}`, or copy {dir} to your machine for `firstlight log inspect`"
     );
     let row = Checked::Log.row(report.finding.into(), report.seen);
-    Some((row.mending(mend), replica))
+    Some((row.mending(advice), replica))
 }
 
-async fn prepared_master(on: &CheckedHost) -> Row {
-    let nobody = match on.needed_var("prepared_master_address") {
-        Ok(address) => Port::NoMasterAt(Text(address)),
-        Err(why) => return Checked::PreparedMaster.unknown(why),
-    };
-    let mend = "write an address, with a path, at which nothing answers: a scheduler would register with a master there";
-    on.check(Checked::PreparedMaster, nobody.into())
+async fn prepared_master(target: &CheckedHost) -> Row {
+    let advice = "write an address, with a path, at which nothing answers: a scheduler would register with a master there";
+    target
+        .check_gate::<Port>(Checked::PreparedMaster, "set-flags")
         .await
-        .mending(mend)
+        .mending(advice)
 }

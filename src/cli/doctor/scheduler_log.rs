@@ -21,8 +21,8 @@ const LATE_MS: i64 = 60 * 1000;
 const CORRECT_ZONE: &str = "correct `timezone` in the inventory: log lines are sorted by it";
 
 /// Reports an unreadable time zone in the inventory.
-pub(super) fn unreadable_zone(on: &CheckedHost) -> Option<Row> {
-    let why = zone::read(&on.var("timezone")?).err()?;
+pub(super) fn unreadable_zone(target: &CheckedHost) -> Option<Row> {
+    let why = zone::read(&target.var("timezone")?).err()?;
     Some(
         Checked::Clock
             .bad(format!("timezone: {why}"))
@@ -31,23 +31,25 @@ pub(super) fn unreadable_zone(on: &CheckedHost) -> Option<Row> {
 }
 
 /// Returns a row if the inventory is wrong. Logs in the systemd journal are not checked.
-pub(super) async fn row(on: &CheckedHost, host: &dyn Host) -> Option<Row> {
-    let path = on.var("log_file").filter(|path| path.starts_with('/'))?;
+pub(super) async fn row(target: &CheckedHost, host: &dyn Host) -> Option<Row> {
+    let path = target
+        .var("log_file")
+        .filter(|path| path.starts_with('/'))?;
     // Another row reports missing permissions.
-    let (seen, mend) = match host.stat(&path).await.ok()? {
+    let (summary, advice) = match host.stat(&path).await.ok()? {
         None => (
             format!("log_file: {path} does not exist"),
             "correct `log_file` in the inventory: the diagnosis reads it",
         ),
-        Some(found) if found.kind == FileKind::File => {
-            let zone = zone::read(&on.var("timezone")?).ok()?;
+        Some(stat) if stat.kind == FileKind::File => {
+            let zone = zone::read(&target.var("timezone")?).ok()?;
             let end = printed(host, &["tail", "-n", LINES, &path]).await.ok()?;
-            let seen = in_other_zone(&end, zone, found.modified_ms)?;
-            (format!("{path}: {seen}"), CORRECT_ZONE)
+            let summary = in_other_zone(&end, zone, stat.modified_ms)?;
+            (format!("{path}: {summary}"), CORRECT_ZONE)
         }
         Some(_) => return None,
     };
-    Some(Checked::Inventory.bad(seen).mending(mend))
+    Some(Checked::Inventory.bad(summary).mending(advice))
 }
 
 /// Compares the last line's time with the file's. Returns a text if they differ by a difference between time zones.

@@ -44,7 +44,9 @@ pub(super) fn compare(
     };
     let (mut read, mut replicas) = (Vec::new(), Vec::new());
     for name in names {
-        let replica = schedulers.get(name).and_then(|seen| seen.replica.clone());
+        let replica = schedulers
+            .get(name)
+            .and_then(|scheduler| scheduler.replica.clone());
         read.extend(replica.clone());
         // A replica that was not read is unknown.
         replicas.push(replica.unwrap_or_else(|| Replica::new(name.0.clone(), None)));
@@ -70,8 +72,8 @@ pub(super) fn compare(
         explain_difference(row, &verdict);
     }
     if let Decision::DoNotTouchSurvivor { .. } = verdict.decision {
-        let mend = format!("do not initialize or delete any log. Recover it with `{START}`");
-        rows.insert(0, Checked::Log.bad(verdict.diagnosis()).mending(mend));
+        let advice = format!("do not initialize or delete any log. Recover it with `{START}`");
+        rows.insert(0, Checked::Log.bad(verdict.diagnosis()).mending(advice));
     }
 }
 
@@ -81,10 +83,10 @@ fn explain_difference(row: &mut Row, verdict: &Verdict) {
         return;
     };
     if verdict.contrary().contains(&host) {
-        let seen = format!(
+        let summary = format!(
             "the log on {host} differs from the others: {why}. After an election it could replace them"
         );
-        *row = Checked::Log.bad(seen).on(host).mending(OLD_REMEDY);
+        *row = Checked::Log.bad(summary).on(host).mending(OLD_REMEDY);
     } else if !verdict.lets_start() {
         row.state = State::NotWell;
         row.seen = format!("the replicas have different logs: {why}");

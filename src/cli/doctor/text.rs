@@ -10,12 +10,12 @@ use ::text::words;
 /// Columns of a check's name.
 const NAME: usize = 14;
 
-pub(super) fn text(found: &CheckUp) -> String {
+pub(super) fn text(check_up: &CheckUp) -> String {
     let mut page = Page::default();
-    let (cluster, all) = (&found.cluster, found.rows.len());
+    let (cluster, all) = (&check_up.cluster, check_up.rows.len());
     let [bad, unknown, good] =
-        [State::NotWell, State::Unknown, State::Well].map(|state| found.count(state));
-    let headline = match found.state {
+        [State::NotWell, State::Unknown, State::Well].map(|state| check_up.count(state));
+    let headline = match check_up.state {
         State::Well => format!("{cluster}: healthy, all {all} checks pass"),
         State::Unknown => format!("{cluster}: {unknown} of {all} checks are unknown"),
         State::NotWell => {
@@ -28,7 +28,7 @@ pub(super) fn text(found: &CheckUp) -> String {
         (State::Unknown, '?'),
         (State::Well, '✓'),
     ] {
-        let (missed, rows): (Vec<&Row>, Vec<&Row>) = found
+        let (missed, rows): (Vec<&Row>, Vec<&Row>) = check_up
             .rows
             .iter()
             .filter(|row| row.state == state)
@@ -57,12 +57,12 @@ pub(super) fn text(found: &CheckUp) -> String {
             };
             let lead = format!("  {mark} {:<NAME$}", row.check.words());
             page.words(&lead, &format!("{hosts}{}", row.seen));
-            if let Some(mend) = &row.mend {
-                page.words(&format!("{}→ ", " ".repeat(NAME + 4)), mend);
+            if let Some(advice) = &row.mend {
+                page.words(&format!("{}→ ", " ".repeat(NAME + 4)), advice);
             }
         }
     }
-    if let Some(readiness) = &found.readiness {
+    if let Some(readiness) = &check_up.readiness {
         page.blank();
         page.words("", &cost(readiness));
         page.words("", &readiness.restores.words());
@@ -123,14 +123,14 @@ mod tests {
 
     #[test]
     fn what_has_to_be_mended_comes_first_and_equal_rows_are_one() {
-        let row = |check, host: &str, state, seen: &str, mend: Option<&str>| Row {
+        let row = |check, host: &str, state, summary: &str, advice: Option<&str>| Row {
             check,
             host: Some(host.to_owned()),
             state,
-            seen: seen.to_owned(),
-            mend: mend.map(str::to_owned),
+            seen: summary.to_owned(),
+            mend: advice.map(str::to_owned),
         };
-        let found = CheckUp::of(
+        let check_up = CheckUp::of(
             "west",
             vec![
                 row(Checked::Clock, "s1", State::Well, "as here", None),
@@ -146,7 +146,7 @@ mod tests {
             ],
         );
         assert_eq!(
-            text(&found),
+            text(&check_up),
             "west: NOT HEALTHY. To fix: 1; unknown: 1; good: 2\n\n\
              \x20 ✗ user          s2: sudo wants a password\n\
              \x20                 → let it ask for none\n\n\
