@@ -3,8 +3,6 @@
 //! Escape sequences are removed, and tabs become spaces. Other characters that control a terminal, or hide or reorder
 //! text, become visible, and so do invalid bytes.
 
-use std::fmt::Write as _;
-
 use unicode_width::UnicodeWidthChar as _;
 
 /// Columns between tab stops.
@@ -62,12 +60,11 @@ pub fn is_hidden(char: char) -> bool {
         | '\u{e0000}'..='\u{e0fff}')
 }
 
-fn trim_line_end(bytes: &[u8]) -> &[u8] {
-    let mut rest = bytes;
-    while let [before @ .., b'\n' | b'\r'] = rest {
-        rest = before;
+fn trim_line_end(mut bytes: &[u8]) -> &[u8] {
+    while let [before @ .., b'\n' | b'\r'] = bytes {
+        bytes = before;
     }
-    rest
+    bytes
 }
 
 /// A line that is being built.
@@ -110,7 +107,7 @@ impl Line {
 
     /// Adds characters that are one column wide.
     fn push_str(&mut self, text: &str) {
-        let _ = self.text.write_str(text);
+        self.text.push_str(text);
         self.columns += text.len();
     }
 }

@@ -51,15 +51,7 @@ impl Decoder {
     }
 
     fn tell(&mut self) {
-        let (form, mark) = match self.waiting.as_slice() {
-            [0xff, 0xfe, ..] => (Form::Utf16 { little: true }, 2),
-            [0xfe, 0xff, ..] => (Form::Utf16 { little: false }, 2),
-            // No mark, but ASCII letters with a zero next to each.
-            [1..=127, 0, 1..=127, 0, ..] => (Form::Utf16 { little: true }, 0),
-            [0, 1..=127, 0, 1..=127, ..] => (Form::Utf16 { little: false }, 0),
-            begin if begin.starts_with(UTF8_MARK) => (Form::Utf8, UTF8_MARK.len()),
-            _ => (Form::Utf8, 0),
-        };
+        let (form, mark) = detect(&self.waiting);
         self.form = form;
         self.waiting.drain(..mark);
     }
@@ -96,24 +88,28 @@ impl Decoder {
     }
 }
 
+/// Returns the encoding of a text that begins with these bytes, and the length of its byte order mark.
+fn detect(head: &[u8]) -> (Form, usize) {
+    match head {
+        [0xff, 0xfe, ..] => (Form::Utf16 { little: true }, 2),
+        [0xfe, 0xff, ..] => (Form::Utf16 { little: false }, 2),
+        // No mark, but ASCII letters with a zero next to each.
+        [1..=127, 0, 1..=127, 0, ..] => (Form::Utf16 { little: true }, 0),
+        [0, 1..=127, 0, 1..=127, ..] => (Form::Utf16 { little: false }, 0),
+        _ if head.starts_with(UTF8_MARK) => (Form::Utf8, UTF8_MARK.len()),
+        _ => (Form::Utf8, 0),
+    }
+}
+
 /// Converts a whole text, and removes its byte order mark.
 pub fn whole(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let mut decoder = Decoder {
-        waiting: bytes.get(..BEGIN).unwrap_or(bytes).to_vec(),
-        ..Decoder::default()
-    };
-    decoder.tell();
-    match decoder.form {
-        Form::Utf16 { .. } => {
-            let mut decoder = Decoder::default();
-            let mut text = decoder.feed(bytes).to_vec();
-            text.extend_from_slice(decoder.finish());
-            Cow::Owned(text)
-        }
-        Form::Beginning | Form::Utf8 => {
-            Cow::Borrowed(bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes))
-        }
+    if let (Form::Utf8, mark) = detect(bytes) {
+        return Cow::Borrowed(bytes.get(mark..).unwrap_or_default());
     }
+    let mut decoder = Decoder::default();
+    let mut text = decoder.feed(bytes).to_vec();
+    text.extend_from_slice(decoder.finish());
+    Cow::Owned(text)
 }
 
 #[cfg(test)]

@@ -129,9 +129,8 @@ impl Files {
     /// Creates a path without a directory.
     pub fn absent(path: impl Into<String>) -> Self {
         Self {
-            path: path.into(),
-            by_name: BTreeMap::new(),
             missing: true,
+            ..Self::new(path, BTreeMap::new())
         }
     }
 

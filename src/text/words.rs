@@ -4,17 +4,16 @@ use std::time::Duration;
 
 /// A duration in its two largest units: `450ms`, `12s`, `1m 5s`, `3h 1m`, `2d 1h`. Options accept the same format.
 pub fn duration(ms: u64) -> String {
-    let (units, of) = match ms / 1_000 {
+    let (large, large_unit, small, small_unit) = match ms / 1_000 {
         0 if ms > 0 => return format!("{ms}ms"),
         seconds @ 0..60 => return format!("{seconds}s"),
-        seconds @ 60..3_600 => (["m", "s"], (seconds / 60, seconds % 60)),
-        seconds @ 3_600..86_400 => (["h", "m"], (seconds / 3_600, seconds / 60 % 60)),
-        seconds => (["d", "h"], (seconds / 86_400, seconds / 3_600 % 24)),
+        seconds @ 60..3_600 => (seconds / 60, "m", seconds % 60, "s"),
+        seconds @ 3_600..86_400 => (seconds / 3_600, "h", seconds / 60 % 60, "m"),
+        seconds => (seconds / 86_400, "d", seconds / 3_600 % 24, "h"),
     };
-    let [large, small] = units;
-    match of {
-        (whole, 0) => format!("{whole}{large}"),
-        (whole, rest) => format!("{whole}{large} {rest}{small}"),
+    match small {
+        0 => format!("{large}{large_unit}"),
+        _ => format!("{large}{large_unit} {small}{small_unit}"),
     }
 }
 
@@ -54,14 +53,13 @@ pub fn moment(ms: i64) -> String {
 
 /// A size such as `41.1 kB`, in powers of ten like `ls --si`.
 pub fn bytes(number: u64) -> String {
-    let mut amount = number as f64;
-    for unit in ["B", "kB", "MB", "GB", "TB"] {
+    if number < 1_000 {
+        return format!("{number} B");
+    }
+    let mut amount = number as f64 / 1_000.0;
+    for unit in ["kB", "MB", "GB", "TB"] {
         if amount < 999.95 {
-            return if unit == "B" {
-                format!("{amount:.0} B")
-            } else {
-                format!("{amount:.1} {unit}")
-            };
+            return format!("{amount:.1} {unit}");
         }
         amount /= 1_000.0;
     }

@@ -1,6 +1,6 @@
 //! The state of a person's view of a table: filter, order, groups, marks, and the row under the cursor.
 
-use super::{Filter, Index, Table, index::Rows};
+use super::{Column, Filter, Index, Table, index::Rows};
 
 /// Rows with the same value in a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -170,11 +170,10 @@ impl Browse {
         let (Some(column), Some(group)) = (self.group, self.groups.get(group)) else {
             return;
         };
-        let Some(id) = table.columns().get(column).map(|column| column.id.clone()) else {
+        let Some(Column { id, .. }) = table.columns().get(column) else {
             return;
         };
-        let row = group.row;
-        let value = table.shown(row, column).replace('"', "\"\"");
+        let value = table.shown(group.row, column).replace('"', "\"\"");
         let is_plain =
             !value.is_empty() && !value.contains(|c: char| c == '"' || c.is_whitespace());
         let quote = if is_plain { "" } else { "\"" };
@@ -193,15 +192,13 @@ impl Browse {
     pub fn mark(&mut self, index: &Index) {
         match self.place(self.cursor) {
             Some(ListEntry::Row(row)) => {
-                let on = !self.marks.has(row);
-                self.marks.set(row, on);
+                self.marks.set(row, !self.marks.has(row));
                 self.last_marked = Some(row);
             }
             Some(ListEntry::Group(at)) => {
-                let Some(group) = self.groups.get(at).cloned() else {
+                let (Some(column), Some(group)) = (self.group, self.groups.get(at)) else {
                     return;
                 };
-                let Some(column) = self.group else { return };
                 let (on, rank) = (group.marked < group.shown, index.rank_of(group.row, column));
                 for row in self.shown.iter().map(|row| *row as usize) {
                     if index.rank_of(row, column) == rank {
@@ -244,8 +241,7 @@ impl Browse {
     /// Inverts the marks of the rows that are shown.
     pub fn invert_shown(&mut self, index: &Index) {
         for row in self.hits.iter() {
-            let on = !self.marks.has(row);
-            self.marks.set(row, on);
+            self.marks.set(row, !self.marks.has(row));
         }
         self.count(index);
     }

@@ -87,14 +87,11 @@ fn term(word: &str, table: &Table) -> Option<Term> {
         Some(rest) => (true, rest),
         None => (false, word),
     };
-    let split = word.find([':', '=']).and_then(|at| {
+    let in_column = word.find([':', '=']).and_then(|at| {
         let column = table.column(word.get(..at)?)?;
-        Some((column, word.get(at..=at)? == "=", word.get(at + 1..)?))
+        Some((Some(column), word.get(at..=at)? == "=", word.get(at + 1..)?))
     });
-    let (column, exact, text) = match split {
-        Some((column, exact, text)) => (Some(column), exact, text),
-        None => (None, false, word),
-    };
+    let (column, exact, text) = in_column.unwrap_or((None, false, word));
     // `column=""` finds empty cells. An incomplete term hides no rows.
     let text = text.replace(EMPTY, "");
     if text.is_empty() && !(exact && word.ends_with(EMPTY)) {

@@ -1,11 +1,14 @@
 //! Reads and writes tables as JSON lines. The first line has the title, the columns and the number of rows. Each other
 //! line is a row: `{"key": …, "cells": […], "detail": […]}`.
 
-use std::io::{BufRead, Write};
+use std::{
+    borrow::Cow,
+    io::{BufRead, Read as _, Write},
+};
 
 use serde::{Deserialize, Serialize};
 
-use super::{COLUMNS_MAX, Column, ROWS_MAX, Table, TableError};
+use super::{Column, ROWS_MAX, Table, TableError};
 
 /// The longest line, in bytes. A task with all events, resources and constraints has a few kilobytes.
 pub const LINE_BYTES_MAX: usize = 1 << 20;
@@ -33,7 +36,7 @@ struct RowOut<'a> {
 #[derive(Deserialize)]
 struct RowIn<'a> {
     #[serde(borrow)]
-    key: std::borrow::Cow<'a, str>,
+    key: Cow<'a, str>,
     #[serde(borrow)]
     cells: Vec<Piece<'a>>,
     #[serde(borrow, default)]
@@ -42,7 +45,7 @@ struct RowIn<'a> {
 
 /// A text that is borrowed if it has no escapes.
 #[derive(Deserialize)]
-struct Piece<'a>(#[serde(borrow)] std::borrow::Cow<'a, str>);
+struct Piece<'a>(#[serde(borrow)] Cow<'a, str>);
 
 impl AsRef<str> for Piece<'_> {
     fn as_ref(&self) -> &str {
@@ -91,34 +94,15 @@ pub fn read(from: &mut impl BufRead) -> Result<Table, TableError> {
             head.table
         )));
     }
-    if head.columns.len() > COLUMNS_MAX {
-        return Err(TableError::Columns(head.columns.len()));
-    }
+    let mut table = Table::new(&head.title, head.columns)?;
     if head.rows > ROWS_MAX {
         return Err(TableError::Rows);
     }
-    let mut table = Table::new(&head.title, head.columns)?;
-    let mut number = 1;
-    loop {
-        number += 1;
-        if !next_line(from, &mut buffer, number)? {
-            break;
-        }
-        let row: RowIn<'_> =
-            serde_json::from_slice(&buffer).map_err(|error| TableError::Malformed {
-                line: number,
-                why: error.to_string(),
-            })?;
-        if table.len() >= head.rows {
-            let why = format!("one row more than the {} that were promised", head.rows);
-            return Err(TableError::Malformed { line: number, why });
-        }
-        table
-            .push(&row.key, &row.cells, &row.detail)
-            .map_err(|error| TableError::Malformed {
-                line: number,
-                why: error.to_string(),
-            })?;
+    let mut line = 2;
+    while next_line(from, &mut buffer, line)? {
+        push_row(&mut table, &buffer, head.rows)
+            .map_err(|why| TableError::Malformed { line, why })?;
+        line += 1;
     }
     if table.len() < head.rows {
         return Err(TableError::Short {
@@ -129,6 +113,19 @@ pub fn read(from: &mut impl BufRead) -> Result<Table, TableError> {
     Ok(table)
 }
 
+/// Parses a line and adds its row. `announced` is the number of rows that the first line gives.
+fn push_row(table: &mut Table, json: &[u8], announced: usize) -> Result<(), String> {
+    let row: RowIn<'_> = serde_json::from_slice(json).map_err(|error| error.to_string())?;
+    if table.len() >= announced {
+        return Err(format!(
+            "one row more than the {announced} that were promised"
+        ));
+    }
+    table
+        .push(&row.key, &row.cells, &row.detail)
+        .map_err(|error| error.to_string())
+}
+
 /// Reads a line without its end; false at the end of the file.
 fn next_line(
     from: &mut impl BufRead,
@@ -136,23 +133,12 @@ fn next_line(
     number: usize,
 ) -> Result<bool, TableError> {
     buffer.clear();
-    loop {
-        let piece = from.fill_buf()?;
-        if piece.is_empty() {
-            return Ok(!buffer.is_empty());
-        }
-        let (taken, ended) = match memchr::memchr(b'\n', piece) {
-            Some(end) => (end + 1, true),
-            None => (piece.len(), false),
-        };
-        let text = piece.get(..taken - usize::from(ended)).unwrap_or_default();
-        if buffer.len() + text.len() > LINE_BYTES_MAX {
-            return Err(TableError::Line { line: number });
-        }
-        buffer.extend_from_slice(text);
-        from.consume(taken);
-        if ended {
-            return Ok(true);
-        }
+    let count = from
+        .take(LINE_BYTES_MAX as u64 + 1)
+        .read_until(b'\n', buffer)?;
+    buffer.pop_if(|last| *last == b'\n');
+    if buffer.len() > LINE_BYTES_MAX {
+        return Err(TableError::Line { line: number });
     }
+    Ok(count > 0)
 }

@@ -1,7 +1,7 @@
 //! An index that makes searches in a table fast. It has the texts in lower case, and for each column the rank of each
 //! row's cell. It needs about as much memory as the cells.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, ops::Range};
 
 use memchr::memmem::Finder;
 
@@ -182,9 +182,7 @@ impl Index {
         by_value.sort_unstable_by(|(_, one, first), (_, two, second)| {
             let numbers = match (first, second) {
                 (Some(first), Some(second)) => first.total_cmp(second),
-                (Some(_), None) => std::cmp::Ordering::Less,
-                (None, Some(_)) => std::cmp::Ordering::Greater,
-                (None, None) => std::cmp::Ordering::Equal,
+                _ => first.is_none().cmp(&second.is_none()),
             };
             numbers.then_with(|| one.cmp(two))
         });
@@ -220,20 +218,18 @@ impl Index {
 
     /// Returns a piece of a row in lower case, without its line end.
     pub(super) fn piece(&self, row: usize, column: usize) -> &str {
-        let (start, end) = self.piece_range(row, column);
+        let Range { start, end } = self.piece_range(row, column);
         self.lower
             .get(start..end.saturating_sub(1).max(start))
             .unwrap_or_default()
     }
 
-    fn piece_range(&self, row: usize, column: usize) -> (usize, usize) {
-        let range = piece_range(&self.ends, row * self.width + column);
-        (range.start, range.end)
+    fn piece_range(&self, row: usize, column: usize) -> Range<usize> {
+        piece_range(&self.ends, row * self.width + column)
     }
 
-    fn row_range(&self, row: usize) -> (usize, usize) {
-        let start = self.piece_range(row, 0).0;
-        (start, self.piece_range(row, self.width.saturating_sub(1)).1)
+    fn row_range(&self, row: usize) -> Range<usize> {
+        self.piece_range(row, 0).start..self.piece_range(row, self.width.saturating_sub(1)).end
     }
 
     /// Returns the number of rows.
@@ -262,10 +258,8 @@ impl Index {
                 Some(column) if term.exact => self.piece(row, column) == term.text,
                 Some(column) => finder.find(self.piece(row, column).as_bytes()).is_some(),
                 None => {
-                    let (start, end) = self.row_range(row);
-                    finder
-                        .find(self.lower.as_bytes().get(start..end).unwrap_or_default())
-                        .is_some()
+                    let bytes = self.lower.as_bytes().get(self.row_range(row));
+                    finder.find(bytes.unwrap_or_default()).is_some()
                 }
             };
             if found {
@@ -280,21 +274,21 @@ impl Index {
         let mut hits = Rows::none(self.row_count());
         let bytes = self.lower.as_bytes();
         let (mut at, mut row) = (0, 0);
-        let mut end = self.row_range(row).1;
+        let mut end = self.row_range(row).end;
         while let Some(found) = bytes.get(at..).and_then(|rest| finder.find(rest)) {
             let found = at + found;
             while found >= end && row < self.row_count() {
                 row += 1;
-                end = self.row_range(row).1;
+                end = self.row_range(row).end;
             }
-            let (from, to) = term
+            let range = term
                 .column
-                .map_or((found, end), |column| self.piece_range(row, column));
-            if found < from {
-                at = from;
+                .map_or(found..end, |column| self.piece_range(row, column));
+            if found < range.start {
+                at = range.start;
                 continue;
             }
-            if found < to {
+            if found < range.end {
                 hits.set(row, true);
             }
             at = end.max(found + 1);

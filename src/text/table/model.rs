@@ -74,9 +74,6 @@ impl Column {
     }
 }
 
-/// The cells of a row, from the left.
-pub type Cells<'a> = Vec<&'a str>;
-
 /// Rows of cells. Each row has a unique key, and lines with details.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Table {
@@ -216,7 +213,7 @@ impl Table {
     }
 
     /// The cells of a row as they are kept.
-    pub fn cells(&self, row: usize) -> Cells<'_> {
+    pub fn cells(&self, row: usize) -> Vec<&str> {
         (0..self.columns.len())
             .map(|column| self.cell(row, column))
             .collect()

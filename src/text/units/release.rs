@@ -45,7 +45,7 @@ pub fn read(text: &str) -> Option<Release> {
         .split('.')
         .map(|number| number.parse().ok());
     let (major, minor) = (numbers.next()??, numbers.next()??);
-    let patch = numbers.next().map_or(Some(0), |patch| patch)?;
+    let patch = numbers.next().unwrap_or(Some(0))?;
     numbers.next().is_none().then_some(Release {
         major,
         minor,

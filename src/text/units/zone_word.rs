@@ -99,29 +99,18 @@ pub enum Said {
 
 /// Parses an abbreviation; the host's time zone decides if there are several meanings. `None` if it is unknown.
 pub fn read(word: &str, own: &TimeZone) -> Option<Said> {
-    match meanings(word)? {
-        [(_, minutes)] => offset_of(*minutes).map(Said::One),
-        several => {
-            let known = several
-                .iter()
-                .filter_map(|(_, minutes)| offset_of(*minutes))
-                .find(|one| calls(own, word, *one));
-            let usual = several
-                .first()
-                .filter(|_| USUAL.contains(&word))
-                .and_then(|(_, minutes)| offset_of(*minutes));
-            Some(
-                known
-                    .map(Said::Own)
-                    .or(usual.map(Said::One))
-                    .unwrap_or(Said::Unclear),
-            )
-        }
+    let meanings = meanings(word)?;
+    let mut offsets = meanings
+        .iter()
+        .filter_map(|(_, minutes)| Offset::from_seconds(minutes * 60).ok());
+    if meanings.len() == 1 {
+        return offsets.next().map(Said::One);
     }
-}
-
-fn offset_of(minutes: i32) -> Option<Offset> {
-    Offset::from_seconds(minutes * 60).ok()
+    if let Some(offset) = offsets.clone().find(|offset| calls(own, word, *offset)) {
+        return Some(Said::Own(offset));
+    }
+    let usual = offsets.next().filter(|_| USUAL.contains(&word));
+    Some(usual.map_or(Said::Unclear, Said::One))
 }
 
 /// Lists all meanings, for example `America/Chicago (-06:00), Asia/Shanghai (+08:00)`.
