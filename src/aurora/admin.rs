@@ -186,18 +186,14 @@ fn result_line(lines: &[&str]) -> Option<(usize, Response)> {
         text.push_str(lines.get(last)?);
     }
     text.pop();
-    let response = Response {
+    let mut response = Response {
         code,
         ..Response::default()
     };
-    Some((
-        last,
-        if text.is_empty() {
-            response
-        } else {
-            response.with_detail(&text)
-        },
-    ))
+    if !text.is_empty() {
+        response = response.with_detail(&text);
+    }
+    Some((last, response))
 }
 
 fn response_code(name: &str) -> Option<ResponseCode> {
@@ -298,8 +294,7 @@ fn environment_of<'a>(id: &'a str, role: &str, job: &str, instance: i32) -> Opti
 fn failure(code: i32, lines: &[&str]) -> AdminError {
     let last = lines
         .iter()
-        .rev()
-        .find(|line| !line.trim().is_empty())
+        .rfind(|line| !line.trim().is_empty())
         .map_or_else(String::new, |line| quoted(line));
     if matches!(code, 126 | 127)
         || last_line_with(lines, "Unknown command").is_some()
@@ -345,7 +340,7 @@ fn failure(code: i32, lines: &[&str]) -> AdminError {
 }
 
 fn last_line_with(lines: &[&str], part: &str) -> Option<String> {
-    let line = lines.iter().rev().find(|line| line.contains(part))?;
+    let line = lines.iter().rfind(|line| line.contains(part))?;
     Some(quoted(line))
 }
 

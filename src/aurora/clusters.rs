@@ -183,17 +183,12 @@ fn entry(name: String, keys: &Map<String, Value>) -> Result<ClusterEntry, Cluste
         .collect();
     let path = text_of(keys, "scheduler_zk_path", &name)?.map(|path| node_path(&path));
     let uri = text_of(keys, "scheduler_uri", &name)?;
-    if let Some(uri) = uri
-        .as_ref()
-        .filter(|uri| !uri.starts_with("http://") && !uri.starts_with("https://"))
+    if let Some(uri) = uri.as_deref()
+        && !uri.starts_with("http://")
+        && !uri.starts_with("https://")
     {
         let why = "an address must begin with http:// or https://";
-        return Err(wrong(
-            &name,
-            "scheduler_uri",
-            &Value::from(uri.as_str()),
-            why,
-        ));
+        return Err(wrong(&name, "scheduler_uri", &uri.into(), why));
     }
     let auth_mechanism =
         text_of(keys, "auth_mechanism", &name)?.filter(|mechanism| mechanism != UNAUTHENTICATED);

@@ -88,10 +88,7 @@ impl FromStr for Ensemble {
         if let Some((scheme, _)) = text.split_once("://") {
             return Err(EnsembleAddressError::Scheme(format!("{scheme}://")));
         }
-        let (servers, path) = match text.find('/') {
-            Some(at) => text.split_at(at),
-            None => (text, ""),
-        };
+        let (servers, path) = text.split_at(text.find('/').unwrap_or(text.len()));
         let servers = servers
             .split(',')
             .enumerate()
@@ -119,18 +116,14 @@ fn server(number: usize, part: &str) -> Result<HostPort, EnsembleAddressError> {
         .chars()
         .all(|char| char.is_ascii_alphanumeric() || ".-_:%".contains(char));
     let behind = part.rsplit_once(']').map_or("", |(_, behind)| behind);
-    if !plain
-        || (part.starts_with('[')
-            && !(is_ipv6(host) && (behind.is_empty() || behind.starts_with(':'))))
-    {
+    let has_valid_brackets = is_ipv6(host) && (behind.is_empty() || behind.starts_with(':'));
+    if !plain || part.starts_with('[') && !has_valid_brackets {
         return Err(EnsembleAddressError::BadName(part.to_owned()));
     }
-    let port = match port {
+    let port = match port.map(str::parse) {
         None => PORT,
-        Some(port) => match port.parse() {
-            Ok(port) if port > 0 => port,
-            _ => return Err(EnsembleAddressError::BadPort(part.to_owned())),
-        },
+        Some(Ok(port @ 1..)) => port,
+        Some(_) => return Err(EnsembleAddressError::BadPort(part.to_owned())),
     };
     Ok(HostPort {
         host: host.to_owned(),

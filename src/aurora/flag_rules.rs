@@ -252,17 +252,14 @@ pub fn check(version: &AuroraVersion, flags: &Flags) -> Vec<BadFlag> {
         .filter(|name| !(lists_may_repeat && LISTS.contains(name)));
     let mut found: Vec<BadFlag> = twice.map(|name| BadFlag::Twice(name.to_owned())).collect();
     for flag in &flags.flags {
+        let value = flag.value.as_deref();
         if knows(version, &flag.name) == FlagSupport::No {
             found.push(BadFlag::UnknownName {
                 name: flag.name.clone(),
                 version: version.to_string(),
             });
-        } else if !flag
-            .value
-            .as_deref()
-            .is_some_and(|value| value.contains('$'))
-        {
-            found.extend(check_value(version, &flag.name, flag.value.as_deref()).err());
+        } else if !value.is_some_and(|value| value.contains('$')) {
+            found.extend(check_value(version, &flag.name, value).err());
         }
     }
     found

@@ -90,8 +90,7 @@ impl Flags {
     pub fn get(&self, name: &str) -> Option<&str> {
         self.flags
             .iter()
-            .rev()
-            .find(|flag| flag.name == name)
+            .rfind(|flag| flag.name == name)
             .map(|flag| flag.value.as_deref().unwrap_or_default())
     }
 

@@ -100,6 +100,13 @@ pub struct Span {
     pub to: Stamp,
 }
 
+impl Span {
+    /// Uses the monotonic clock, because someone may set the wall clock.
+    fn duration_ms(&self) -> u64 {
+        self.to.mono_ms.saturating_sub(self.from.mono_ms)
+    }
+}
+
 /// The readings, oldest first.
 #[derive(Clone, Debug, Default)]
 pub struct History {
@@ -255,9 +262,7 @@ impl History {
     /// Returns how long ZooKeeper did not answer, in milliseconds.
     pub fn blind_ms(&self) -> u64 {
         let blind = self.spans.iter().filter(|span| span.standing.is_unknown());
-        blind
-            .map(|span| span.to.mono_ms.saturating_sub(span.from.mono_ms))
-            .sum()
+        blind.map(Span::duration_ms).sum()
     }
 
     /// Returns a line for each span, the oldest first: when, who, how long.
@@ -283,9 +288,7 @@ fn told(span: &Span) -> String {
         |_| "at an unknown time".to_owned(),
         |at| at.strftime("%H:%M:%S%.3f UTC").to_string(),
     );
-    // Use the monotonic clock, because someone may set the wall clock.
-    let lasted =
-        std::time::Duration::from_millis(span.to.mono_ms.saturating_sub(span.from.mono_ms));
+
     let before = if span.began { "" } else { "already " };
     let node = span
         .leading
@@ -295,7 +298,7 @@ fn told(span: &Span) -> String {
     format!(
         "{at} {before}{}{node}, for {}",
         span.standing.words(),
-        text::words::span(lasted)
+        text::words::duration(span.duration_ms())
     )
 }
 

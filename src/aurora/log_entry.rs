@@ -196,11 +196,7 @@ impl Op {
     /// Takes the declared fields. If one of them has another type, all fields stay unchanged.
     fn typed(id: i16, fields: &mut Struct) -> Option<Self> {
         fn field<T: Thrift>(fields: &mut Struct, id: i16) -> Option<T> {
-            let (_, slot) = fields
-                .fields
-                .iter_mut()
-                .rev()
-                .find(|(known, _)| *known == id)?;
+            let (_, slot) = fields.fields.iter_mut().rfind(|(known, _)| *known == id)?;
             let taken = T::from_value(std::mem::replace(slot, Value::Bool(false)));
             taken.map_err(|value| *slot = value).ok()
         }

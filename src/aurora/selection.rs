@@ -94,11 +94,10 @@ impl Selection {
                 .filter(|id| !id.is_empty())
                 .map(str::to_owned)
                 .collect();
-            return if ids.is_empty() {
-                Err(SelectionError::Empty)
-            } else {
-                Ok(Self::Ids(ids))
-            };
+            if ids.is_empty() {
+                return Err(SelectionError::Empty);
+            }
+            return Ok(Self::Ids(ids));
         }
         if let Some(id) = ids.first() {
             return Err(SelectionError::Mixed((*id).to_owned()));

@@ -308,7 +308,7 @@ pub fn encode_message(message: &Message) -> Vec<u8> {
 }
 
 /// Appends a struct with its closing byte.
-pub fn put_struct(out: &mut Vec<u8>, fields: &Struct) {
+fn put_struct(out: &mut Vec<u8>, fields: &Struct) {
     for (id, value) in &fields.fields {
         out.push(value.ttype().code());
         out.extend(id.to_be_bytes());

@@ -225,10 +225,7 @@ struct ScalarVisitor {
 impl ScalarVisitor {
     fn integer<E: de::Error>(&self, number: i64) -> Result<Value, E> {
         let value = match self.ttype {
-            TType::Bool => match number {
-                0 | 1 => Some(Value::Bool(number == 1)),
-                _ => None,
-            },
+            TType::Bool => matches!(number, 0 | 1).then_some(Value::Bool(number == 1)),
             TType::Byte => i8::try_from(number).ok().map(Value::Byte),
             TType::I16 => i16::try_from(number).ok().map(Value::I16),
             TType::I32 => i32::try_from(number).ok().map(Value::I32),

@@ -287,8 +287,7 @@ impl Struct {
     pub fn get(&self, id: i16) -> Option<&Value> {
         self.fields
             .iter()
-            .rev()
-            .find(|(field, _)| *field == id)
+            .rfind(|(field, _)| *field == id)
             .map(|(_, value)| value)
     }
 
@@ -305,15 +304,9 @@ impl Struct {
     /// Removes the struct in the field and returns it; the last one if the field is repeated. For data that is too
     /// large to copy.
     pub fn take_rec(self, id: i16) -> Option<Self> {
-        let last = self
-            .fields
-            .into_iter()
-            .rev()
-            .find(|(field, _)| *field == id);
-        if let Some((_, Value::Struct(fields))) = last {
-            Some(fields)
-        } else {
-            None
+        match self.fields.into_iter().rfind(|(field, _)| *field == id)? {
+            (_, Value::Struct(fields)) => Some(fields),
+            _ => None,
         }
     }
 

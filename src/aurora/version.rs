@@ -135,10 +135,12 @@ impl AuroraVersion {
             to = to.min(*releases.end());
             by.push(*sign);
         }
-        match by.is_empty() {
-            true => Self::Unknown,
-            false if from > to => Self::Contradictory { by },
-            false => Self::Between { from, to, by },
+        if by.is_empty() {
+            Self::Unknown
+        } else if from > to {
+            Self::Contradictory { by }
+        } else {
+            Self::Between { from, to, by }
         }
     }
 

@@ -192,13 +192,11 @@ impl BackupList {
             let place = backup.place();
             if let Some(sha256) = backup.sha256.clone() {
                 backup.same_file_as = by_bytes.get(&sha256).cloned();
-                by_bytes.entry(sha256).or_insert_with(|| place.clone());
+                by_bytes.entry(sha256).or_insert(place.clone());
             }
             if backup.fit {
-                let first = by_content
-                    .entry(backup.likeness)
-                    .or_insert_with(|| place.clone());
-                backup.same_content_as = Some(first.clone()).filter(|first| *first != place);
+                let first = by_content.entry(backup.likeness).or_insert(place.clone());
+                backup.same_content_as = (*first != place).then(|| first.clone());
             }
             if backup.same_file_as.is_some() {
                 backup.same_content_as = None;

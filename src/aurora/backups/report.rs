@@ -226,6 +226,22 @@ impl BackupReport {
             .chain(&self.warnings)
             .any(|said| said.code == code)
     }
+
+    /// Changes the report for a scheduler that stages the file itself: it cannot read a compressed one.
+    #[must_use]
+    pub fn to_be_staged(mut self) -> Self {
+        let compressed = Code::Inside(ProblemCode::Compressed);
+        if let Some(at) = self
+            .warnings
+            .iter()
+            .position(|said| said.code == compressed)
+        {
+            self.problems.insert(0, self.warnings.remove(at));
+            self.fit = false;
+            self.verdict = self.verdict.max(Verdict::Unfit);
+        }
+        self
+    }
 }
 
 impl Counts {
@@ -299,24 +315,6 @@ fn warnings(
     warnings
 }
 
-impl BackupReport {
-    /// Changes the report for a scheduler that stages the file itself: it cannot read a compressed one.
-    #[must_use]
-    pub fn to_be_staged(mut self) -> Self {
-        if let Some(at) = self
-            .warnings
-            .iter()
-            .position(|said| said.code == Code::Inside(ProblemCode::Compressed))
-        {
-            let said = self.warnings.remove(at);
-            self.problems.insert(0, said);
-            self.fit = false;
-            self.verdict = self.verdict.max(Verdict::Unfit);
-        }
-        self
-    }
-}
-
 fn inside(problem: &Problem) -> Said {
     Said {
         code: Code::Inside(problem.code),
@@ -329,10 +327,8 @@ fn other_time(claimed: &Claimed) -> Option<Said> {
     if claimed.zone_minutes.is_some() {
         return None;
     }
-    let (by, than) = (
-        apart(later.unsigned_abs()),
-        if later < 0 { "before" } else { "after" },
-    );
+    let by = apart(later.unsigned_abs());
+    let than = if later < 0 { "before" } else { "after" };
     let message = format!(
         "its name says {}, {by} {than} the time inside (UTC). No time zone explains that: it was renamed, or copied \
          over another file",

@@ -24,14 +24,12 @@ fn reads(text: &str, settings: Option<(&str, &str)>, known: &mut BTreeSet<String
         .map(str::trim)
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
         .all(|line| {
-            let Some(words) =
-                shlex::split(line).filter(|_| !line.contains(|char| OPEN.contains(char)))
-            else {
-                return false;
-            };
-            if !uses_only_known(line, known) {
+            if line.contains(|char| OPEN.contains(char)) || !uses_only_known(line, known) {
                 return false;
             }
+            let Some(words) = shlex::split(line) else {
+                return false;
+            };
             match words.split_first() {
                 Some((word, rest)) if word == "set" => rest
                     .iter()
@@ -45,18 +43,13 @@ fn reads(text: &str, settings: Option<(&str, &str)>, known: &mut BTreeSet<String
         })
 }
 
-/// Adds the variables that these words set. Returns false if one of the words sets none.
+/// Adds the variables in words of the form `NAME` or `NAME=value`. Returns false for any other word.
 fn learn(words: &[String], known: &mut BTreeSet<String>) -> bool {
-    let names: Option<Vec<String>> = words.iter().map(|word| name_of(word)).collect();
-    let all = names.is_some();
-    known.extend(names.into_iter().flatten());
-    all
-}
-
-/// Returns the variable in `NAME` or `NAME=value`.
-fn name_of(word: &str) -> Option<String> {
-    let name = word.split('=').next().unwrap_or_default();
-    is_name(name).then(|| name.to_owned())
+    words.iter().all(|word| {
+        let name = word.split('=').next().unwrap_or_default();
+        known.insert(name.to_owned());
+        is_name(name)
+    })
 }
 
 /// Returns whether a line only uses variables that were set before.

@@ -261,10 +261,9 @@ impl FlagsFile {
             .map_or(0, |at| at + 1);
         let indent = part(&self.text, line_start..last.span.start);
         let own_line = is_blank(indent) && line_start >= region.inner.start;
-        let many_lines =
-            inner.trim().contains('\n') || listed.len() == 1 && region.quote == Quote::File;
+        let is_only_word_of_file = region.quote == Quote::File && listed.len() == 1;
         let end = last.span.end;
-        if own_line && many_lines || region.quote == Quote::File && listed.len() == 1 {
+        if own_line && inner.trim().contains('\n') || is_only_word_of_file {
             let rest = part(&self.text, end..region.inner.end);
             let after = rest.find('\n').map_or(region.inner.end, |at| end + at);
             let continues = part(&self.text, ..after).ends_with('\\');
@@ -286,11 +285,10 @@ impl FlagsFile {
             };
             return self.with_replaced(span, "");
         }
-        match self
-            .variable_region(flag)
-            .map(|region| region.statement.clone())
-        {
-            Some(statement) => self.with_replaced(statement, "")?.without(flag),
+        match self.variable_region(flag) {
+            Some(region) => self
+                .with_replaced(region.statement.clone(), "")?
+                .without(flag),
             None => self.check_not_elsewhere(flag).map(|()| self),
         }
     }
@@ -303,8 +301,7 @@ impl FlagsFile {
     ) -> Result<Range<usize>, FlagsFileError> {
         let before = words(&self.text, region)
             .into_iter()
-            .rev()
-            .find(|word| word.span.end <= span.start);
+            .rfind(|word| word.span.end <= span.start);
         let start = before.map_or(region.inner.start, |word| word.span.end);
         let gap = part(&self.text, start..span.start);
         if gap.chars().all(|c| c.is_whitespace() || c == '\\') {
@@ -313,12 +310,11 @@ impl FlagsFile {
         // There is a comment after it. It stays, so the line before it must still have a continuation.
         let after = part(&self.text, span.end..region.inner.end);
         let line = gap.rfind('\n').map(|at| start + at + 1);
-        match (
-            line,
-            after
-                .strip_prefix(" \\\n")
-                .or_else(|| after.strip_prefix("\\\n")),
-        ) {
+        let rest = after
+            .strip_prefix(' ')
+            .unwrap_or(after)
+            .strip_prefix("\\\n");
+        match (line, rest) {
             (Some(line), Some(rest)) => Ok(line..region.inner.end - rest.len()),
             _ => Err(cannot_edit("a comment comes before the last flag")),
         }

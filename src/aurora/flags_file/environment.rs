@@ -39,8 +39,8 @@ fn variable(text: &str, start: usize, end: usize) -> Option<Region> {
     }
     let after_sign = start + name.len() + 1;
     let from = after_sign + value.len() - value.trim_start().len();
-    let span = from..from + value.trim().len();
     let raw = value.trim();
+    let span = from..from + raw.len();
     let quoted = ['"', '\'']
         .into_iter()
         .find_map(|quote| raw.strip_prefix(quote)?.strip_suffix(quote));

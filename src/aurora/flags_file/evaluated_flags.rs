@@ -104,12 +104,9 @@ impl Setting {
     }
 
     fn order(&self) -> (usize, bool, bool, &str) {
-        (self.words.len(), self.is_known(), self.is_array, &self.name)
-    }
-
-    /// Returns true for the variables that the packages' start scripts read for any flag.
-    fn is_known(&self) -> bool {
-        self.name == ARRAY || self.name == EXTRA
+        // The packages' start scripts read these two for any flag.
+        let is_standard = self.name == ARRAY || self.name == EXTRA;
+        (self.words.len(), is_standard, self.is_array, &self.name)
     }
 }
 
@@ -328,22 +325,15 @@ impl FlagsFile {
     pub fn handed(&self, said: &[u8], complaints: &[u8]) -> Result<Handed, FlagsFileError> {
         self.refuse_windows_text()?;
         let complaints = String::from_utf8_lossy(complaints);
-        let Answer {
-            started,
-            settings,
-            unknown,
-            foreign,
-            unset,
-            ended,
-        } = Answer::read(said);
-        if let Some(what) = foreign {
+        let answer = Answer::read(said);
+        if let Some(what) = answer.foreign {
             let what = shown(&what);
             let why = format!(
                 "/bin/sh reads it, which is not bash on this host, and reads this differently: `{what}`"
             );
             return Err(FlagsFileError::Untold(why));
         }
-        if let Some(command) = unknown {
+        if let Some(command) = answer.unknown {
             let command = shown(&command);
             let why = if command.starts_with('-') {
                 format!(
@@ -363,12 +353,12 @@ impl FlagsFile {
                 why.trim_start_matches(INPUT)
             )));
         }
-        let found = match (started, self.form.has_command()) {
+        let found = match (answer.started, self.form.has_command()) {
             (Some(line), true) => from_command(&line),
-            (None, true) if ended => Err(FlagsFileError::NotHere(
+            (None, true) if answer.ended => Err(FlagsFileError::NotHere(
                 "it does not start a program".to_owned(),
             )),
-            (None, false) if ended => self.evaluate_settings(&settings),
+            (None, false) if answer.ended => self.evaluate_settings(&answer.settings),
             _ => {
                 if let Some((variable, words)) = complaints
                     .lines()
@@ -387,7 +377,10 @@ impl FlagsFile {
                 )))
             }
         };
-        let found = Handed { unset, ..found? };
+        let found = Handed {
+            unset: answer.unset,
+            ..found?
+        };
         if let Some(word) = found.words.iter().find(|word| word.starts_with('@')) {
             let why = format!(
                 "the scheduler reads more flags from {}",
@@ -613,12 +606,8 @@ fn quoted(word: &str) -> Result<String, FlagsFileError> {
 
 fn from_command(line: &[String]) -> Result<Handed, FlagsFileError> {
     let texts: Vec<&str> = line.iter().map(String::as_str).collect();
-    let from = first_argument(&texts);
-    let words: Vec<String> = line
-        .iter()
-        .skip(from.unwrap_or(line.len()))
-        .cloned()
-        .collect();
+    let from = first_argument(&texts).unwrap_or(line.len());
+    let words = line.get(from..).unwrap_or_default().to_vec();
     let flags = Flags::of_words(&words);
     if flags.flags.is_empty() {
         return Err(FlagsFileError::NotHere(runs_without_flags(&texts)));

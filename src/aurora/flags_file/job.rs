@@ -136,7 +136,7 @@ fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
         if let Some(region) =
             assignment(text, at).filter(|region| region.statement.end <= lines.end)
         {
-            at = region.statement.end.max(end.min(at + 1));
+            at = region.statement.end;
             found.push(region);
             continue;
         }

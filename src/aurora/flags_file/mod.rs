@@ -327,10 +327,6 @@ impl FlagsFile {
         value
     }
 
-    fn variable_value(&self, name: &str) -> Option<&str> {
-        self.text.get(self.assignment(name)?.inner.clone())
-    }
-
     fn expanded_once(&self, value: &str) -> String {
         let mut out = String::with_capacity(value.len());
         let mut rest = value;
@@ -340,12 +336,12 @@ impl FlagsFile {
                 .strip_prefix('{')
                 .and_then(|inner| inner.split_once('}'));
             let (name, then) = braced.unwrap_or_else(|| split_name(after));
-            match self
-                .variable_value(name)
-                .filter(|_| out.len() <= EXPANDED_BYTES_MAX)
-            {
-                Some(with) => {
-                    out.push_str(with);
+            let value = self
+                .assignment(name)
+                .and_then(|region| self.text.get(region.inner.clone()));
+            match value.filter(|_| out.len() <= EXPANDED_BYTES_MAX) {
+                Some(value) => {
+                    out.push_str(value);
                     rest = then;
                 }
                 None => {

@@ -344,8 +344,8 @@ fn unit_unquoted(raw: &str) -> String {
                 Some(other) => out.extend(['\\', other]),
                 None => out.push('\\'),
             },
-            (_, '%' | '$') if rest.peek() == Some(&c) => {
-                rest.next();
+            (_, '%' | '$') => {
+                rest.next_if_eq(&c);
                 out.push(c);
             }
             (_, c) => out.push(c),
@@ -359,13 +359,12 @@ pub(super) fn assignments(text: &str) -> Vec<Region> {
     let mut found = Vec::new();
     let mut at = 0;
     while at < text.len() {
-        let line_end = next_line(text, at);
         match assignment(text, at) {
             Some(region) => {
-                at = region.statement.end.max(line_end.min(at + 1));
+                at = region.statement.end;
                 found.push(region);
             }
-            None => at = line_end,
+            None => at = next_line(text, at),
         }
     }
     found
@@ -391,15 +390,12 @@ pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
         let end = array_end(bytes, from + 1)?;
         (from..end + 1, from + 1..end, Quote::Array)
     } else {
-        let end = shell_word_end(bytes, from, text.len());
         // `shell_word_end` never returns an empty word at a separator.
-        let end = if bytes
-            .get(from)
-            .is_none_or(|byte| byte.is_ascii_whitespace() || *byte == b';')
-        {
-            from
-        } else {
-            end
+        let end = match bytes.get(from) {
+            Some(byte) if !byte.is_ascii_whitespace() && *byte != b';' => {
+                shell_word_end(bytes, from, text.len())
+            }
+            _ => from,
         };
         let (inner, quote) = quoting(bytes, from, end);
         (from..end, inner, quote)

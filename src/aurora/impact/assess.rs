@@ -162,11 +162,7 @@ fn believed(status: ScheduleStatus) -> Truth {
 pub(super) fn instance_in(id: &str, job: &str) -> Option<i32> {
     let rest = without_job(id, job).or_else(|| {
         let (millis, rest) = id.split_once('-')?;
-        millis
-            .bytes()
-            .all(|byte| byte.is_ascii_digit())
-            .then(|| without_job(rest, job))
-            .flatten()
+        without_job(rest, job).filter(|_| millis.bytes().all(|byte| byte.is_ascii_digit()))
     })?;
     rest.split_once('-')?
         .0
@@ -268,12 +264,12 @@ fn fates(backup: &TaskTable, truth: Source<'_>) -> (Vec<Option<Fate>>, Vec<Optio
             || truth.truth_of_absent(task.agent_id),
             |at| truth.truth_at(at),
         );
-        let fate = fate(Some(task.state), known).map(|fate| match (fate, truth) {
-            (Fate::History, _) => fate,
-            (_, Source::Refused) => Fate::Stuck,
-            _ => fate,
+        of_backup.push(match fate(Some(task.state), known) {
+            Some(fate) if fate != Fate::History && matches!(truth, Source::Refused) => {
+                Some(Fate::Stuck)
+            }
+            fate => fate,
         });
-        of_backup.push(fate);
     }
     let of_live = met.iter().enumerate().map(|(at, met)| {
         if *met {

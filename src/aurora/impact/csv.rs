@@ -51,15 +51,10 @@ impl Impact {
         for task in self.tasks.iter() {
             let (role, environment, name) = job_parts(&task.job);
             // The owner of a task that only the master has is unknown, so the owners of its job or role are used.
-            let job = jobs.get(&*task.job).filter(|_| task.owner.is_empty());
-            let (owner, of) = match job {
-                None if task.owner.is_empty() => (String::new(), ""),
-                None => (task.owner.to_string(), "task"),
-                Some(job) if job.owners.is_empty() => (String::new(), ""),
-                Some(job) => (
-                    job.owners.join(" "),
-                    if job.owners_by_role { "role" } else { "job" },
-                ),
+            let (owner, of) = match jobs.get(&*task.job) {
+                _ if !task.owner.is_empty() => (task.owner.to_string(), "task"),
+                Some(job) if !job.owners.is_empty() => (job.owners.join(" "), owners_source(job)),
+                _ => (String::new(), ""),
             };
             writer.write_record([
                 &*csv_cell(&task.id),
@@ -100,7 +95,7 @@ impl Impact {
             let mut row = [role, environment, name, &owners]
                 .map(|text| csv_cell(text).into_owned())
                 .to_vec();
-            row.push(if job.owners_by_role { "role" } else { "job" }.into());
+            row.push(owners_source(job).into());
             // A range is not a number for a spreadsheet, and `1-2` could become a date.
             row.push(if killed.is_empty() {
                 killed
@@ -113,6 +108,10 @@ impl Impact {
         }
         Ok(())
     }
+}
+
+fn owners_source(job: &JobGroup) -> &'static str {
+    if job.owners_by_role { "role" } else { "job" }
 }
 
 fn number(known: Option<impl ToString>) -> String {

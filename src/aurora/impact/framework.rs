@@ -83,19 +83,18 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
              task, and starts every job again. The running tasks continue without a scheduler"
                 .to_owned(),
         ),
-        (Some(id), Master::Silent(why)) => {
-            (FrameworkFate::Unknown, format!("it is unknown whether the master still knows framework {id}: {why}"))
-        }
-        (Some(id), Master::Answered(state)) => match (known.map_or_else(|| absent(id, state), listed), state.hides()) {
+        (Some(id), Master::Silent(why)) => (
+            FrameworkFate::Unknown,
+            format!("it is unknown whether the master still knows framework {id}: {why}"),
+        ),
+        (Some(id), Master::Answered(state)) => match (known, state.hides()) {
+            (None, _) => absent(id, state),
             // Otherwise its tasks would count as gone.
-            ((FrameworkFate::Active | FrameworkFate::Disconnected | FrameworkFate::Recovered, _), Some(hidden)) => (
+            (Some(framework), Some(hidden)) if framework.standing != Standing::Removed => (
                 FrameworkFate::Unknown,
-                format!(
-                    "the master knows framework {id}, but its running tasks are \
-                                                  unknown: {hidden}"
-                ),
+                format!("the master knows framework {id}, but its running tasks are unknown: {hidden}"),
             ),
-            (judged, _) => judged,
+            (Some(framework), _) => listed(framework),
         },
     };
     let others = state

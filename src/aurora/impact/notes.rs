@@ -11,8 +11,7 @@ use super::{
 
 /// From this age on, a backup causes a warning: most tasks that were rescheduled since then are killed and
 /// replaced.
-const OLD_MS: i64 = 6 * 3600 * 1000;
-/// Milliseconds of an hour.
+const OLD_MS: i64 = 6 * HOUR_MS;
 const HOUR_MS: i64 = 3600 * 1000;
 
 pub(super) fn add_notes(

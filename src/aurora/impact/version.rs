@@ -133,7 +133,7 @@ fn loss(wrote: u32, reads: u32, by: &str) -> Option<String> {
         Some(format!(
             ": releases from 0.20 on, such as {by}, are not made to read it"
         ))
-    } else if reads < wrote && wrote >= SQL_BEGINS && reads < SQL_BEGINS {
+    } else if wrote >= SQL_BEGINS && reads < SQL_BEGINS {
         Some(format!(
             ": {by} reads only what is not in SQL, if it reads it at all"
         ))

@@ -22,10 +22,10 @@ impl ProblemList {
 
 /// `bits` are those that are set in any byte of the file.
 pub(super) fn fit(walked: &Walked, tally: &Tally, bits: u8) -> Fit {
-    let mut found = ProblemList::default();
     if let Some(error) = &walked.error {
         return unreadable(walked, error);
     }
+    let mut found = ProblemList::default();
     if walked.starts_with_end {
         found.add(
             ProblemCode::EmptySnapshot,
@@ -105,19 +105,15 @@ fn of_the_whole(found: &mut ProblemList, walked: &Walked) {
         );
     }
     if !walked.strange_fields.is_empty() || walked.mistyped.total > 0 {
-        let message = format!(
+        let mut message = format!(
             "top-level fields {:?} and {} inner fields have a form that no release writes",
             walked.strange_fields, walked.mistyped.total
         );
         let places = walked.mistyped.words();
-        found.add(
-            ProblemCode::StrangeFields,
-            if places.is_empty() {
-                message
-            } else {
-                format!("{message}: {places}")
-            },
-        );
+        if !places.is_empty() {
+            message.extend([": ", &places]);
+        }
+        found.add(ProblemCode::StrangeFields, message);
     }
 }
 
@@ -157,15 +153,13 @@ pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
         found.add(ProblemCode::Compressed, message);
     }
     if walked.framework_id().is_none() {
-        let message = "it has no framework id; running tasks would be orphans of the old framework";
-        found.add(
-            ProblemCode::NoFrameworkId,
-            if in_sql {
-                format!("{message}, unless its SQL statements contain one")
-            } else {
-                message.to_owned()
-            },
-        );
+        let mut message =
+            "it has no framework id; running tasks would be orphans of the old framework"
+                .to_owned();
+        if in_sql {
+            message.push_str(", unless its SQL statements contain one");
+        }
+        found.add(ProblemCode::NoFrameworkId, message);
     }
     if tally.tasks == 0 {
         found.add(ProblemCode::NoTasks, "it holds no task");

@@ -38,9 +38,7 @@ pub fn told_by_begin(begin: &[u8]) -> Option<&'static str> {
     } else if is_record && record.starts_with(b"\x01\x1aleveldb.") {
         Some(said!("a manifest"))
     } else if is_record
-        && record
-            .get(12..14)
-            .is_some_and(|put| matches!(put, [0 | 1, key] if usize::from(*key) == KEY))
+        && matches!(record.get(12..14), Some([0 | 1, key]) if usize::from(*key) == KEY)
     {
         // A batch begins with its number and a count.
         record

@@ -135,13 +135,8 @@ impl<R: Read> Read for Unpack<R> {
                     return Err(io::Error::other(why));
                 }
                 *given += count as u64;
-                if *given
-                    > decoder
-                        .get_ref()
-                        .1
-                        .saturating_mul(RATIO_MAX)
-                        .max(RATIO_FLOOR)
-                {
+                let Counted(_, compressed_bytes) = decoder.get_ref();
+                if *given > compressed_bytes.saturating_mul(RATIO_MAX).max(RATIO_FLOOR) {
                     return Err(io::Error::other("no backup is compressed so well"));
                 }
                 Ok(count)

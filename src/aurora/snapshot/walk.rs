@@ -179,15 +179,12 @@ impl<'s> Walk<'s> {
         (walked.size, walked.error) = match (drained, error) {
             (Ok(size), error) => (size, error),
             // Known damage counts more than a later read error.
-            (Err(_), Some(error)) => (source.offset(), Some(error)),
-            (Err(failed), None) => (source.offset(), Some(failed)),
+            (Err(failed), error) => (source.offset(), error.or(Some(failed))),
         };
         walked.packed = source.is_packed();
-        walked.trailing = if walked.error.is_none() {
-            walked.size - walked.end
-        } else {
-            0
-        };
+        if walked.error.is_none() {
+            walked.trailing = walked.size - walked.end;
+        }
         walked.unknown = odd.unknown.into();
         walked.mistyped = odd.mistyped.into();
         walked

@@ -378,26 +378,20 @@ impl TaskQuery {
     /// Returns whether the task matches the query, by the rules of 0.9 and later: an empty set or a blank role does
     /// not count as a term.
     pub fn matches(&self, task: &ScheduledTask) -> bool {
-        let key = task.job_key();
-        let job = key.as_ref();
-        let host = task.assigned_task.slave_host.as_deref();
-        text_fits(
-            self.role.as_deref().or(self.owner_role()),
-            job.map(|job| job.role.as_str()),
-        ) && text_fits(
-            self.environment.as_deref(),
-            job.map(|job| job.environment.as_str()),
-        ) && text_fits(self.job_name.as_deref(), job.map(|job| job.name.as_str()))
+        let job = task.job_key();
+        let job = job.as_ref();
+        let role = self.role.as_deref().or(self.owner_role());
+        let assigned = &task.assigned_task;
+        let host = assigned.slave_host.as_ref();
+        text_fits(role, job.map(|job| &job.role))
+            && text_fits(self.environment.as_deref(), job.map(|job| &job.environment))
+            && text_fits(self.job_name.as_deref(), job.map(|job| &job.name))
             && text_fits(self.slave_host.as_deref(), host)
-            && fits(self.task_ids.as_ref(), |id| id == task.id())
-            && fits(self.statuses.as_ref(), |status| *status == task.status)
-            && fits(self.instance_ids.as_ref(), |id| {
-                *id == task.assigned_task.instance_id
-            })
-            && fits(self.slave_hosts.as_ref(), |wanted| {
-                Some(wanted.as_str()) == host
-            })
-            && fits(self.job_keys.as_ref(), |wanted| Some(wanted) == job)
+            && fits(self.task_ids.as_ref(), Some(&assigned.task_id))
+            && fits(self.statuses.as_ref(), Some(&task.status))
+            && fits(self.instance_ids.as_ref(), Some(&assigned.instance_id))
+            && fits(self.slave_hosts.as_ref(), host)
+            && fits(self.job_keys.as_ref(), job)
     }
 }
 
@@ -409,10 +403,10 @@ fn has_items<T>(set: Option<&SetOf<T>>) -> Option<bool> {
     Some(!set?.is_empty())
 }
 
-fn fits<T>(set: Option<&SetOf<T>>, one: impl Fn(&T) -> bool) -> bool {
-    set.is_none_or(|set| set.is_empty() || set.iter().any(one))
+fn fits<T: PartialEq>(term: Option<&SetOf<T>>, value: Option<&T>) -> bool {
+    term.is_none_or(|set| set.is_empty() || value.is_some_and(|value| set.contains(value)))
 }
 
-fn text_fits(wanted: Option<&str>, found: Option<&str>) -> bool {
-    wanted.is_none_or(|wanted| wanted.trim().is_empty() || Some(wanted) == found)
+fn text_fits(term: Option<&str>, value: Option<&String>) -> bool {
+    term.is_none_or(|text| text.trim().is_empty() || value.is_some_and(|value| value == text))
 }

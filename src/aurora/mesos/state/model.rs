@@ -95,13 +95,16 @@ pub struct Removal {
 impl Framework {
     /// Returns whether it is Aurora's, by its name or its task names; `None` if both are unclear.
     pub fn is_aurora(&self) -> Option<bool> {
-        if AURORA_NAMES.contains(&self.name.as_str()) || self.completed_of_aurora {
+        if AURORA_NAMES.contains(&self.name.as_str())
+            || self.completed_of_aurora
+            || self
+                .tasks
+                .iter()
+                .any(|task| is_named_by_aurora(task.id, task.name))
+        {
             return Some(true);
         }
-        let mut tasks = self.tasks.iter();
-        if tasks.any(|task| is_named_by_aurora(task.id, task.name)) {
-            return Some(true);
-        }
+
         let other = OTHER_NAMES
             .iter()
             .any(|name| self.name.to_lowercase().starts_with(name));

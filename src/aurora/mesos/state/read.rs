@@ -54,6 +54,7 @@ impl MasterState {
     }
 }
 
+/// Not generic, so that the parser is compiled only once.
 fn read(reader: &mut dyn Read) -> Result<MasterState, StateError> {
     // The JSON parser reads single bytes.
     let reader = BufReader::with_capacity(BUFFER_BYTES, reader);
