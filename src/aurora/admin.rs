@@ -26,7 +26,7 @@ const RESULT: &str = "Response from scheduler: ";
 /// Longest text that an error quotes.
 const QUOTED_MAX: usize = 600;
 
-/// A call that the command has.
+/// A subcommand of `aurora_admin`, with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdminCall {
     /// Names in the backup directory.
@@ -90,18 +90,16 @@ pub fn clusters_json(uri: &str, auth_mechanism: Option<&str>) -> String {
         .to_string()
 }
 
-/// The result of a command.
+/// The exit code and output of a command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AdminRan {
     /// Exit code; none if it was ended.
     pub code: Option<i32>,
-    /// Standard output.
     pub out: String,
-    /// Standard error.
     pub err: String,
 }
 
-/// The output of a command.
+/// The parsed output of a command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AdminReply {
     /// Its result line.
@@ -125,7 +123,7 @@ pub enum AdminError {
     #[error("the scheduler answered aurora_admin with status {status}: {text}")]
     Status {
         status: u16,
-        /// Its words.
+        /// The line with the status.
         text: String,
     },
     /// It could not be run, or does not know the subcommand.
@@ -137,14 +135,14 @@ pub enum AdminError {
 }
 
 /// Interprets the output of a command.
-pub fn read(call: &AdminCall, ran: &AdminRan) -> Result<AdminReply, AdminError> {
-    let Some(code) = ran.code else {
+pub fn read(call: &AdminCall, output: &AdminRan) -> Result<AdminReply, AdminError> {
+    let Some(code) = output.code else {
         return Err(AdminError::NoResult(
             "it was stopped before it answered".to_owned(),
         ));
     };
-    let lines: Vec<&str> = ran.out.lines().chain(ran.err.lines()).collect();
-    let Some((at, response)) = result_line(&lines) else {
+    let lines: Vec<&str> = output.out.lines().chain(output.err.lines()).collect();
+    let Some((index, response)) = result_line(&lines) else {
         return Err(failure(code, &lines));
     };
     // The exit code is 1 unless the result is OK. Any other combination does not come from `aurora_admin`.
@@ -162,23 +160,23 @@ pub fn read(call: &AdminCall, ran: &AdminRan) -> Result<AdminReply, AdminError> 
     match call {
         // A refusal has no list below it.
         _ if code != 0 => {}
-        AdminCall::ListBackups => reply.names = names(&ran.out)?,
-        AdminCall::PrintTasks => reply.tasks = tasks(lines.get(at + 1..).unwrap_or_default())?,
+        AdminCall::ListBackups => reply.names = names(&output.out)?,
+        AdminCall::PrintTasks => reply.tasks = tasks(lines.get(index + 1..).unwrap_or_default())?,
         _ => {}
     }
     Ok(reply)
 }
 
-/// The result line and where it ends.
+/// Parses the result, and returns it with the index of its last line.
 fn result_line(lines: &[&str]) -> Option<(usize, Response)> {
-    let (at, rest) = lines
+    let (index, rest) = lines
         .iter()
         .enumerate()
-        .find_map(|(at, line)| Some((at, line.split_once(RESULT)?.1)))?;
+        .find_map(|(index, line)| Some((index, line.split_once(RESULT)?.1)))?;
     let (code, text) = rest.split_once(" (message: ")?;
     let code = response_code(code)?;
     let mut text = text.to_owned();
-    let mut last = at;
+    let mut last = index;
     // A text may have several lines.
     while !text.ends_with(')') {
         last += 1;
@@ -206,9 +204,9 @@ fn response_code(name: &str) -> Option<ResponseCode> {
         .find(|code| code.name() == name)
 }
 
-/// `<n> available backups:` and as many names, all on standard output.
-fn names(out: &str) -> Result<Vec<String>, AdminError> {
-    let mut lines = out
+/// Parses `<n> available backups:` and that many names.
+fn names(stdout: &str) -> Result<Vec<String>, AdminError> {
+    let mut lines = stdout
         .lines()
         .skip_while(|line| !line.trim_end().ends_with("available backups:"));
     let count = lines
@@ -282,9 +280,9 @@ fn task(row: &str) -> Option<ScheduledTask> {
 
 /// A task's id is `role-environment-job-instance-uuid`.
 fn environment_of<'a>(id: &'a str, role: &str, job: &str, instance: i32) -> Option<&'a str> {
-    let uuid_at = id.len().checked_sub(UUID_LEN)?;
+    let uuid_start = id.len().checked_sub(UUID_LEN)?;
     let end = format!("-{job}-{instance}-");
-    let head = id.get(..uuid_at)?.strip_suffix(&end)?;
+    let head = id.get(..uuid_start)?.strip_suffix(&end)?;
     head.strip_prefix(role)?
         .strip_prefix('-')
         .filter(|environment| !environment.is_empty())
@@ -325,7 +323,7 @@ fn failure(code: i32, lines: &[&str]) -> AdminError {
     }
     for line in lines.iter().rev() {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let status = words.windows(3).find_map(|three| match three {
+        let status = words.windows(3).find_map(|window| match window {
             [status, "Server" | "Client", "Error:"] => status.parse::<u16>().ok(),
             _ => None,
         });

@@ -40,13 +40,13 @@ pub enum Method {
     GetRoleSummary,
     /// Tasks without the data of their executors.
     GetTasksWithoutConfigs,
-    /// Tasks, whole.
+    /// Tasks with their complete configurations.
     GetTasksStatus,
     /// Jobs as they would be created.
     GetJobs,
     /// Quota of a role and what of it is used.
     GetQuota,
-    /// Updates of jobs in short. From 0.6.
+    /// Summaries of job updates. From 0.6.
     GetJobUpdateSummaries,
     /// Maintenance of hosts.
     MaintenanceStatus,
@@ -145,7 +145,7 @@ fn session() -> Struct {
         .with(5, Value::Binary(b"UNAUTHENTICATED".to_vec()))
 }
 
-/// Argument 1 as a query.
+/// Returns the arguments of a call that takes only a query.
 pub fn query_arg(query: &TaskQuery) -> Struct {
     Struct::new().with(1, query.to_struct())
 }
@@ -178,13 +178,13 @@ pub enum Commit {
     Committed,
     /// The log has not changed.
     NotCommitted {
-        /// The reason, in the words of the scheduler or the connection.
+        /// The error message of the scheduler or the connection.
         text: String,
     },
     /// It may have been committed, and usually it was. Check before any other step. A second commit would only answer
     /// that there is no staged backup.
     Unknown {
-        /// The event instead of an answer.
+        /// What happened instead of a clear answer.
         why: String,
     },
 }

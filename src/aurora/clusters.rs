@@ -67,7 +67,7 @@ pub struct ClusterEntry {
     pub auth_mechanism: Option<String>,
 }
 
-/// The way to a cluster's schedulers.
+/// How to find a cluster's schedulers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Way<'a> {
     /// Through the serverset in ZooKeeper.
@@ -79,12 +79,12 @@ pub enum Way<'a> {
     },
     /// To one address.
     Direct(&'a str),
-    /// The entry names no way, or half of one.
+    /// The entry is incomplete, for this reason.
     Missing(&'static str),
 }
 
 impl ClusterEntry {
-    /// The way that Aurora's commands take: ZooKeeper where the entry has it, else the address.
+    /// Returns the route that Aurora's commands use: ZooKeeper if the entry has it, otherwise the address.
     pub fn way(&self) -> Way<'_> {
         match (
             self.zk.as_slice(),
@@ -114,14 +114,14 @@ pub struct ClustersFile {
     pub nameless: usize,
 }
 
-/// Files that are read, in this order; of two entries with one name the one in the later file counts. `config_root` is
-/// the environment's `AURORA_CONFIG_ROOT`, `home` its `HOME`.
+/// Returns the files to read, in order. If two entries have the same name, the one in the later file counts.
+/// `config_root` and `home` are the environment variables `AURORA_CONFIG_ROOT` and `HOME`.
 pub fn search_paths(config_root: Option<OsString>, home: Option<OsString>) -> Vec<PathBuf> {
     let site = directory(config_root)
         .unwrap_or_else(|| PathBuf::from(CONFIG_ROOT))
         .join(FILE_NAME);
-    let own = directory(home).map(|home| home.join(".aurora").join(FILE_NAME));
-    std::iter::once(site).chain(own).collect()
+    let user = directory(home).map(|home| home.join(".aurora").join(FILE_NAME));
+    std::iter::once(site).chain(user).collect()
 }
 
 /// Returns the directory in an environment variable, unless it is empty.
@@ -147,7 +147,7 @@ pub fn parse(text: &[u8]) -> Result<ClustersFile, ClustersError> {
     }
     let mut file = ClustersFile::default();
     for value in entries {
-        // An object by name needs the name inside as well: without one Aurora's reader leaves the entry out.
+        // An entry of an object needs the key `name` too. Aurora's reader ignores it otherwise.
         let keys = value.as_object();
         let Some((keys, Ok(Some(name)))) = keys.map(|keys| (keys, text_of(keys, "name", "")))
         else {
@@ -157,7 +157,7 @@ pub fn parse(text: &[u8]) -> Result<ClustersFile, ClustersError> {
         file.clusters.remove(&name);
         file.odd.remove(&name);
         match entry(name.clone(), keys) {
-            Ok(found) => drop(file.clusters.insert(name, found)),
+            Ok(cluster) => drop(file.clusters.insert(name, cluster)),
             Err(why) => drop(file.odd.insert(name, why)),
         }
     }
@@ -201,7 +201,7 @@ fn entry(name: String, keys: &Map<String, Value>) -> Result<ClusterEntry, Cluste
     })
 }
 
-/// The path of a node. Aurora's client takes it apart at its slashes and leaves out what is empty.
+/// Normalizes slashes like Aurora's client, which splits the path and skips empty parts.
 fn node_path(path: &str) -> String {
     path.split('/')
         .filter(|part| !part.is_empty())
@@ -209,7 +209,7 @@ fn node_path(path: &str) -> String {
         .collect()
 }
 
-/// Text of a key; none if it is missing, null or empty.
+/// Returns the text of a key; `None` if it is missing, null or empty.
 fn text_of(
     keys: &Map<String, Value>,
     key: &'static str,
@@ -266,58 +266,61 @@ mod tests {
         let object = br#"{"west": {"name": "west", "zk": "a,b", "zk_port": "2182", "scheduler_zk_path": "/aurora/scheduler"},
             "nameless": {"zk": "c", "scheduler_zk_path": "/x"}, "other": {"name": "east", "scheduler_uri": "http://east:8081",
             "auth_mechanism": "KERBEROS"}}"#;
-        let (one, other) = (parse(list).unwrap(), parse(object).unwrap());
-        assert_eq!(one, other);
-        assert_eq!(one.nameless, 1);
-        let way = one.clusters["west"].way();
+        let (from_list, other) = (parse(list).unwrap(), parse(object).unwrap());
+        assert_eq!(from_list, other);
+        assert_eq!(from_list.nameless, 1);
+        let route = from_list.clusters["west"].way();
         assert_eq!(
-            way,
+            route,
             Way::ZooKeeper {
                 connect: "a:2182,b:2182".to_owned(),
                 path: "/aurora/scheduler"
             }
         );
-        assert_eq!(one.clusters["east"].way(), Way::Direct("http://east:8081"));
         assert_eq!(
-            one.clusters["east"].auth_mechanism.as_deref(),
+            from_list.clusters["east"].way(),
+            Way::Direct("http://east:8081")
+        );
+        assert_eq!(
+            from_list.clusters["east"].auth_mechanism.as_deref(),
             Some("KERBEROS")
         );
     }
 
     #[test]
-    fn zookeeper_wins_over_an_address_and_half_a_way_is_said() {
+    fn zookeeper_wins_over_an_address_and_incomplete_entries_are_reported() {
         let text = br#"[{"name": "both", "zk": "a", "scheduler_zk_path": "/s", "scheduler_uri": "http://x:1"},
             {"name": "half", "zk": "a", "scheduler_uri": "http://x:1"}, {"name": "none"},
             {"name": "quiet", "zk": "", "auth_mechanism": "UNAUTHENTICATED", "scheduler_uri": "https://x"}]"#;
-        let found = parse(text).unwrap().clusters;
+        let parsed = parse(text).unwrap().clusters;
         assert_eq!(
-            found["both"].way(),
+            parsed["both"].way(),
             Way::ZooKeeper {
                 connect: "a:2181".to_owned(),
                 path: "/s"
             }
         );
         assert!(
-            matches!(found["half"].way(), Way::Missing(why) if why.contains("scheduler_zk_path"))
+            matches!(parsed["half"].way(), Way::Missing(why) if why.contains("scheduler_zk_path"))
         );
-        assert!(matches!(found["none"].way(), Way::Missing(_)));
-        assert_eq!(found["quiet"].way(), Way::Direct("https://x"));
-        assert_eq!(found["quiet"].auth_mechanism, None);
+        assert!(matches!(parsed["none"].way(), Way::Missing(_)));
+        assert_eq!(parsed["quiet"].way(), Way::Direct("https://x"));
+        assert_eq!(parsed["quiet"].auth_mechanism, None);
     }
 
     #[test]
-    fn what_cannot_be_meant_is_said_of_its_cluster_alone() {
-        for (text, said) in [("", "not JSON"), ("7", "neither a list")] {
+    fn an_invalid_entry_affects_only_its_cluster() {
+        for (text, expected) in [("", "not JSON"), ("7", "neither a list")] {
             assert!(
                 parse(text.as_bytes())
                     .unwrap_err()
                     .to_string()
-                    .contains(said),
+                    .contains(expected),
                 "{text}"
             );
         }
         let east = r#"{"name": "east", "scheduler_uri": "http://east:8081"}"#;
-        for (odd, said) in [
+        for (invalid, expected) in [
             (r#"{"name": "w", "zk_port": 0}"#, "w: zk_port is 0; a port"),
             (
                 r#"{"name": "w", "zk_port": "many"}"#,
@@ -332,27 +335,31 @@ mod tests {
                 "must begin with http://",
             ),
         ] {
-            let found = parse(format!("[{odd}, {east}]").as_bytes()).unwrap();
+            let parsed = parse(format!("[{invalid}, {east}]").as_bytes()).unwrap();
             assert!(
-                found.odd["w"].to_string().contains(said),
-                "{odd}: {found:?}"
+                parsed.odd["w"].to_string().contains(expected),
+                "{invalid}: {parsed:?}"
             );
             assert_eq!(
-                found.clusters["east"].way(),
+                parsed.clusters["east"].way(),
                 Way::Direct("http://east:8081"),
-                "{odd}"
+                "{invalid}"
             );
             // The later entry counts.
-            let mended =
-                parse(format!(r#"[{odd}, {{"name": "w", "zk": "a"}}]"#).as_bytes()).unwrap();
+            let fixed =
+                parse(format!(r#"[{invalid},  {{"name": "w", "zk": "a"}}]"#).as_bytes()).unwrap();
             assert!(
-                mended.odd.is_empty() && mended.clusters.contains_key("w"),
-                "{odd}"
+                fixed.odd.is_empty() && fixed.clusters.contains_key("w"),
+                "{invalid}"
             );
         }
         for nameless in ["7", "[]", r#"{"name": 7}"#, "{}"] {
-            let found = parse(format!("[{nameless}, {east}]").as_bytes()).unwrap();
-            assert_eq!((found.nameless, found.clusters.len()), (1, 1), "{nameless}");
+            let parsed = parse(format!("[{nameless}, {east}]").as_bytes()).unwrap();
+            assert_eq!(
+                (parsed.nameless, parsed.clusters.len()),
+                (1, 1),
+                "{nameless}"
+            );
         }
     }
 
@@ -367,13 +374,13 @@ mod tests {
             let text = format!(
                 r#"[{{"name": "w", "zk": "a", "zk_port": "", "scheduler_zk_path": "{path}"}}]"#
             );
-            let way = Way::ZooKeeper {
+            let route = Way::ZooKeeper {
                 connect: "a:2181".to_owned(),
                 path: "/aurora/scheduler",
             };
             assert_eq!(
                 parse(text.as_bytes()).unwrap().clusters["w"].way(),
-                way,
+                route,
                 "{path}"
             );
         }
@@ -382,8 +389,8 @@ mod tests {
     #[test]
     fn the_files_are_the_ones_that_aurora_reads_in_its_order() {
         let paths = |root: Option<&str>, home: Option<&str>| -> Vec<String> {
-            let found = search_paths(root.map(OsString::from), home.map(OsString::from));
-            found
+            let parsed = search_paths(root.map(OsString::from), home.map(OsString::from));
+            parsed
                 .iter()
                 .map(|path| path.display().to_string())
                 .collect()

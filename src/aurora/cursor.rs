@@ -1,7 +1,7 @@
 //! Reads `TBinary` from the start of a slice: scalars, texts and heads of containers. Everything else is skipped
 //! without building it.
 //!
-//! Missing bytes are not an error here, but [`Stop::More`]: the reader of a stream makes its window larger and reads
+//! Missing bytes are not an error here, but [`CursorError::NeedsMore`]: the reader of a stream makes its window larger and reads
 //! the element again. If all bytes are already there, the data is cut off. A length is only trusted as far as there
 //! are bytes, and values are read only down to [`DEPTH_MAX`]. All texts that are not UTF-8 are counted, also skipped
 //! ones: no release writes them, so the file is damaged.

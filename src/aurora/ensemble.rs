@@ -8,7 +8,6 @@ use thiserror::Error;
 
 pub use text::units::host::HostPort;
 
-/// ZooKeeper's own port.
 const PORT: u16 = 2181;
 /// The largest number of servers. Real ensembles have three to nine, observers included.
 const SERVERS_MAX: usize = 16;
@@ -26,8 +25,8 @@ pub struct Ensemble {
 
 impl fmt::Display for Ensemble {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (at, server) in self.servers.iter().enumerate() {
-            write!(f, "{}{server}", if at > 0 { "," } else { "" })?;
+        for (index, server) in self.servers.iter().enumerate() {
+            write!(f, "{}{server}", if index > 0 { "," } else { "" })?;
         }
         f.write_str(self.chroot.as_deref().unwrap_or_default())
     }
@@ -92,7 +91,7 @@ impl FromStr for Ensemble {
         let servers = servers
             .split(',')
             .enumerate()
-            .map(|(at, part)| server(at + 1, part.trim()));
+            .map(|(index, part)| server(index + 1, part.trim()));
         let servers = servers.collect::<Result<Vec<_>, _>>()?;
         if servers.len() > SERVERS_MAX {
             return Err(EnsembleAddressError::TooLong);
@@ -112,12 +111,15 @@ fn server(number: usize, part: &str) -> Result<HostPort, EnsembleAddressError> {
     if host.is_empty() {
         return Err(EnsembleAddressError::NoName(number));
     }
-    let plain = host
+    let has_valid_chars = host
         .chars()
         .all(|char| char.is_ascii_alphanumeric() || ".-_:%".contains(char));
-    let behind = part.rsplit_once(']').map_or("", |(_, behind)| behind);
-    let has_valid_brackets = is_ipv6(host) && (behind.is_empty() || behind.starts_with(':'));
-    if !plain || part.starts_with('[') && !has_valid_brackets {
+    let after_bracket = part
+        .rsplit_once(']')
+        .map_or("", |(_, after_bracket)| after_bracket);
+    let has_valid_brackets =
+        is_ipv6(host) && (after_bracket.is_empty() || after_bracket.starts_with(':'));
+    if !has_valid_chars || part.starts_with('[') && !has_valid_brackets {
         return Err(EnsembleAddressError::BadName(part.to_owned()));
     }
     let port = match port.map(str::parse) {
@@ -141,11 +143,11 @@ fn chroot(path: &str) -> Result<Option<String>, EnsembleAddressError> {
     if path.is_empty() || path == "/" {
         return Ok(None);
     }
-    let fault = path
+    let problem = path
         .contains(',')
         .then_some("write it only once, after the last server")
         .or_else(|| path_fault(path));
-    match fault {
+    match problem {
         None => Ok(Some(path.to_owned())),
         Some(why) => Err(EnsembleAddressError::BadChroot {
             path: path.to_owned(),
@@ -183,7 +185,7 @@ mod tests {
 
     #[test]
     fn addresses_are_read_and_written() {
-        for (text, servers, chroot, again) in [
+        for (text, servers, chroot, formatted) in [
             ("zk1", vec![("zk1", 2181)], None, "zk1:2181"),
             (
                 " zk1:2182 , zk2 ",
@@ -210,8 +212,8 @@ mod tests {
                 "[::1]:2181,[fe80::1%eth0]:2181",
             ),
         ] {
-            let found: Ensemble = text.parse().unwrap();
-            let wanted: Vec<HostPort> = servers
+            let parsed: Ensemble = text.parse().unwrap();
+            let expected: Vec<HostPort> = servers
                 .into_iter()
                 .map(|(host, port)| HostPort {
                     host: host.to_owned(),
@@ -219,18 +221,18 @@ mod tests {
                 })
                 .collect();
             assert_eq!(
-                (&found.servers, found.chroot.as_deref()),
-                (&wanted, chroot),
+                (&parsed.servers, parsed.chroot.as_deref()),
+                (&expected, chroot),
                 "{text}"
             );
-            assert_eq!(found.to_string(), again);
-            assert_eq!(again.parse(), Ok(found));
+            assert_eq!(parsed.to_string(), formatted);
+            assert_eq!(formatted.parse(), Ok(parsed));
         }
     }
 
     #[test]
-    fn what_is_no_address_is_told() {
-        for (text, said) in [
+    fn invalid_addresses_are_refused() {
+        for (text, message) in [
             ("  ", "is empty"),
             ("zk://a:2181/x", "begins with zk://"),
             ("me:secret@a:2181", "cluster.zookeeper_auth"),
@@ -253,7 +255,7 @@ mod tests {
         ] {
             let error = text.parse::<Ensemble>().unwrap_err().to_string();
             assert!(
-                error.contains(said) && !error.contains("secret"),
+                error.contains(message) && !error.contains("secret"),
                 "{text}: {error}"
             );
         }

@@ -178,7 +178,7 @@ pub fn check_value(
     let why = match (kind, value) {
         (ValueKind::Time, Some(_)) => TimeAmount::parse(text).err().map(|why| why.to_string()),
         (ValueKind::Master, Some(_)) => MasterAddress::parse(text).err().map(|why| why.to_string()),
-        _ => takes_instead(version, kind, value).map(|takes| format!("it takes {takes}")),
+        _ => takes_instead(version, kind, value).map(|expected| format!("it takes {expected}")),
     };
     let Some(why) = why else { return Ok(()) };
     let value = match (kind, text.rsplit_once('@')) {
@@ -193,7 +193,7 @@ pub fn check_value(
     })
 }
 
-/// Returns what a flag of this kind takes, if that does not include this value.
+/// Describes the values that a flag of this kind accepts, if this value is not one of them.
 fn takes_instead(
     version: &AuroraVersion,
     kind: ValueKind,
@@ -207,7 +207,7 @@ fn takes_instead(
             _ => Some("a value"),
         };
     };
-    let (fits, takes) = match kind {
+    let (is_valid, expected) = match kind {
         ValueKind::Data => (parse_data_bytes(text).is_some(), "an amount such as 512KB"),
         ValueKind::Number => (text.parse::<i64>().is_ok(), "a whole number"),
         ValueKind::Boolean => (
@@ -231,7 +231,7 @@ fn takes_instead(
         ),
         ValueKind::Time | ValueKind::Master | ValueKind::Text => return None,
     };
-    (!fits).then_some(takes)
+    (!is_valid).then_some(expected)
 }
 
 fn is_boolean(text: &str) -> bool {
@@ -246,23 +246,25 @@ fn is_endpoint(text: &str) -> bool {
 /// Checks a whole command line: names, repetitions, values. It skips values with an unresolved variable.
 pub fn check(version: &AuroraVersion, flags: &Flags) -> Vec<BadFlag> {
     let lists_may_repeat = version.is_among(JCOMMANDER).may();
-    let twice = flags
+    let duplicates = flags
         .duplicates()
         .into_iter()
         .filter(|name| !(lists_may_repeat && LISTS.contains(name)));
-    let mut found: Vec<BadFlag> = twice.map(|name| BadFlag::Twice(name.to_owned())).collect();
+    let mut errors: Vec<BadFlag> = duplicates
+        .map(|name| BadFlag::Twice(name.to_owned()))
+        .collect();
     for flag in &flags.flags {
         let value = flag.value.as_deref();
         if knows(version, &flag.name) == FlagSupport::No {
-            found.push(BadFlag::UnknownName {
+            errors.push(BadFlag::UnknownName {
                 name: flag.name.clone(),
                 version: version.to_string(),
             });
         } else if !value.is_some_and(|value| value.contains('$')) {
-            found.extend(check_value(version, &flag.name, value).err());
+            errors.extend(check_value(version, &flag.name, value).err());
         }
     }
-    found
+    errors
 }
 
 #[cfg(test)]
@@ -275,7 +277,7 @@ mod tests {
 
     #[test]
     fn names_follow_the_release() {
-        for (name, release, wanted) in [
+        for (name, release, expected) in [
             ("gc_executor_path", "0.8.0", FlagSupport::Yes),
             ("gc_executor_path", "0.9.0", FlagSupport::No),
             ("reconciliation_initial_delay", "0.8.0", FlagSupport::No),
@@ -289,7 +291,7 @@ mod tests {
             ("zk_use_curator", "0.19.0", FlagSupport::No),
             ("of_a_build_of_ones_own", "0.19.0", FlagSupport::Unknown),
         ] {
-            assert_eq!(knows(&version(release), name), wanted, "{name} {release}");
+            assert_eq!(knows(&version(release), name), expected, "{name} {release}");
         }
         let between = AuroraVersion::Between {
             from: 7,
@@ -301,7 +303,7 @@ mod tests {
 
     #[test]
     fn values_are_what_the_parser_takes() {
-        // Flag, value, release, and words of the refusal. Without these words, the value is accepted.
+        // Flag, value, release, and a part of the error; `None` if the value is accepted.
         for (name, value, release, refused) in [
             ("max_registration_delay", Some("360mins"), "0.22.0", None),
             (
@@ -392,25 +394,28 @@ mod tests {
             ),
             ("of_a_build_of_ones_own", Some("360min"), "0.22.0", None),
         ] {
-            let found = check_value(&version(release), name, value)
+            let message = check_value(&version(release), name, value)
                 .err()
                 .map(|error| error.to_string());
-            match (&found, refused) {
+            match (&message, refused) {
                 (None, None) => {}
-                (Some(found), Some(words)) => {
-                    assert!(found.contains(words), "{name} {value:?} {release}: {found}");
+                (Some(message), Some(words)) => {
                     assert!(
-                        !found.contains("secret") && !found.contains("hunter2"),
-                        "{found}"
+                        message.contains(words),
+                        "{name} {value:?} {release}: {message}"
+                    );
+                    assert!(
+                        !message.contains("secret") && !message.contains("hunter2"),
+                        "{message}"
                     );
                 }
-                _ => panic!("{name} {value:?} {release}: {found:?}, {refused:?}"),
+                _ => panic!("{name} {value:?} {release}: {message:?}, {refused:?}"),
             }
         }
     }
 
     #[test]
-    fn a_command_line_is_judged_whole() {
+    fn checks_a_complete_command_line() {
         let line = "-cluster_name=w -zk_use_curator=true -http_port=$PORT -backup_dir=/b -backup_dir=/c -gc_executor_path=/x";
         let wrong = |release: &str| {
             let all = check(&version(release), &Flags::parse_line(line));

@@ -60,7 +60,7 @@ impl Flags {
     /// Reads separate arguments.
     pub fn parse_args<'a>(args: impl IntoIterator<Item = &'a str>) -> Self {
         let mut flags: Vec<Flag> = Vec::new();
-        let mut open = false;
+        let mut awaits_value = false;
         for arg in args {
             let name = arg.trim_start_matches('-');
             let dashes = arg.len() - name.len();
@@ -69,17 +69,17 @@ impl Flags {
                 let (name, value) = name
                     .split_once('=')
                     .map_or((name, None), |(name, value)| (name, Some(value.to_owned())));
-                open = value.is_none();
+                awaits_value = value.is_none();
                 flags.push(Flag {
                     name: name.to_owned(),
                     value,
                     dashes: u8::try_from(dashes).unwrap_or(u8::MAX),
                 });
             } else {
-                if open && let Some(last) = flags.last_mut() {
+                if awaits_value && let Some(last) = flags.last_mut() {
                     last.value = Some(arg.to_owned());
                 }
-                open = false;
+                awaits_value = false;
             }
         }
         Self { flags }
@@ -214,8 +214,8 @@ pub enum TimeAmountError {
     },
 }
 
-fn suggestion(meant: Option<TimeUnit>, value: u64) -> String {
-    meant.map_or_else(
+fn suggestion(guess: Option<TimeUnit>, value: u64) -> String {
+    guess.map_or_else(
         || "it knows ns, us, ms, secs, mins, hrs and days".to_owned(),
         |unit| format!("write {value}{}", unit.name()),
     )

@@ -68,7 +68,7 @@ impl Roster {
     }
 }
 
-/// The answer of one source.
+/// The leader according to one source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Sight {
     /// This scheduler, by its inventory name.
@@ -120,33 +120,37 @@ pub enum Agreement {
     Unknown(String),
 }
 
-/// Answer of one scheduler's `/vars`.
+/// The result of reading one scheduler's `/vars`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum VarsSight {
     Answered(Result<Lifecycle, LifecycleUnknown>),
     /// No process listens there: it certainly does not lead through this port. A scheduler that is shutting down closes
     /// it early.
     Refused,
-    /// No answer.
+    /// It did not answer, for this reason.
     Silent(String),
 }
 
 /// Finds the leader by life cycle gauges.
-pub fn by_vars(seen: &[(String, VarsSight)]) -> Sight {
-    let leading: Vec<_> = seen
+pub fn by_vars(observations: &[(String, VarsSight)]) -> Sight {
+    let leading: Vec<_> = observations
         .iter()
-        .filter(|(_, sight)| matches!(sight, VarsSight::Answered(Ok(state)) if state.leads()))
+        .filter(|(_, observation)| matches!(observation, VarsSight::Answered(Ok(state)) if state.leads()))
         .map(|(host, _)| host.clone())
         .collect();
-    let unseen = seen.iter().find_map(|(host, sight)| match sight {
-        VarsSight::Answered(Ok(_)) | VarsSight::Refused => None,
-        VarsSight::Answered(Err(why)) => Some(format!("{host}: {why}")),
-        VarsSight::Silent(why) => Some(format!("{host}: {why}")),
-    });
-    match (leading.as_slice(), unseen) {
+    let first_unknown = observations
+        .iter()
+        .find_map(|(host, observation)| match observation {
+            VarsSight::Answered(Ok(_)) | VarsSight::Refused => None,
+            VarsSight::Answered(Err(why)) => Some(format!("{host}: {why}")),
+            VarsSight::Silent(why) => Some(format!("{host}: {why}")),
+        });
+    match (leading.as_slice(), first_unknown) {
         ([host], _) => Sight::Leader(host.clone()),
         ([], Some(why)) => Sight::Unknown(why),
-        ([], None) if seen.is_empty() => Sight::Unknown("no scheduler was asked".to_owned()),
+        ([], None) if observations.is_empty() => {
+            Sight::Unknown("no scheduler was asked".to_owned())
+        }
         ([], None) => Sight::Nobody,
         _ => Sight::Several(leading),
     }
@@ -170,7 +174,6 @@ impl Znode {
             .ok()
     }
 
-    /// Creates a node whose data were not read.
     pub fn named(name: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -199,7 +202,6 @@ impl Znode {
         self.library().is_some()
     }
 
-    /// A ballot or an advertisement.
     pub fn has_part(&self) -> bool {
         self.is_ballot() || self.is_member()
     }
@@ -282,7 +284,7 @@ fn by_ballot(node: &Znode, roster: &Roster) -> Sight {
         Ok(Sight::Stranger(name)) => Sight::Unknown(format!(
             "the leading election node names {name}, which is not a scheduler in the inventory"
         )),
-        Ok(known) => known,
+        Ok(observation) => observation,
     }
 }
 
@@ -381,51 +383,56 @@ pub struct LogSight {
 }
 
 /// Finds the leader by logs: the scheduler with the newest election, unless a later line ended it.
-pub fn by_logs(seen: &[(String, Option<LogSight>)]) -> Sight {
-    let newest = seen
+pub fn by_logs(observations: &[(String, Option<LogSight>)]) -> Sight {
+    let newest = observations
         .iter()
-        .filter_map(|(host, sight)| {
-            sight.and_then(|sight| sight.elected.map(|at| (at, host, sight.ended)))
+        .filter_map(|(host, observation)| {
+            observation
+                .and_then(|observation| observation.elected.map(|at| (at, host, observation.ended)))
         })
         .max_by_key(|(at, ..)| *at);
-    let unread = seen.iter().find(|(_, sight)| sight.is_none());
+    let unread = observations
+        .iter()
+        .find(|(_, observation)| observation.is_none());
     match (newest, unread) {
         (Some((at, host, ended)), _) if ended.is_none_or(|ended| ended < at) => {
             Sight::Leader(host.clone())
         }
         (_, Some((host, _))) => Sight::Unknown(format!("the log of {host} could not be read")),
-        _ if seen.is_empty() => Sight::Unknown("no log was read".to_owned()),
+        _ if observations.is_empty() => Sight::Unknown("no log was read".to_owned()),
         _ => Sight::Nobody,
     }
 }
 
 /// Combines the answers of all sources.
-pub fn agreement(sights: &[(Source, Sight)]) -> Agreement {
-    if sights
+pub fn agreement(observations: &[(Source, Sight)]) -> Agreement {
+    if observations
         .iter()
-        .any(|(_, sight)| matches!(sight, Sight::Several(_) | Sight::Stranger(_)))
+        .any(|(_, observation)| matches!(observation, Sight::Several(_) | Sight::Stranger(_)))
     {
-        return disagreement(sights);
+        return disagreement(observations);
     }
-    let mut named = sights.iter().filter_map(|(_, sight)| match sight {
-        Sight::Leader(host) => Some(host),
-        _ => None,
-    });
+    let mut named = observations
+        .iter()
+        .filter_map(|(_, observation)| match observation {
+            Sight::Leader(host) => Some(host),
+            _ => None,
+        });
     if let Some(first) = named.next() {
         // Only a registered leader is advertised, and a log may already be deleted by the rotation.
-        let denied = sights.iter().any(|(source, sight)| {
-            *sight == Sight::Nobody && matches!(source, Source::Vars | Source::Ballots)
+        let denied = observations.iter().any(|(source, observation)| {
+            *observation == Sight::Nobody && matches!(source, Source::Vars | Source::Ballots)
         });
         let differ = named.any(|other| other != first);
         return if differ || denied {
-            disagreement(sights)
+            disagreement(observations)
         } else {
             Agreement::Agree(first.clone())
         };
     }
     match (
-        answer_of(Source::Vars, sights),
-        answer_of(Source::Ballots, sights),
+        answer_of(Source::Vars, observations),
+        answer_of(Source::Ballots, observations),
     ) {
         (Some(Sight::Unknown(why)), _) | (_, Some(Sight::Unknown(why))) => {
             Agreement::Unknown(why.clone())
@@ -437,14 +444,16 @@ pub fn agreement(sights: &[(Source, Sight)]) -> Agreement {
     }
 }
 
-fn disagreement(sights: &[(Source, Sight)]) -> Agreement {
-    let answers = sights
+fn disagreement(observations: &[(Source, Sight)]) -> Agreement {
+    let answers = observations
         .iter()
-        .filter(|(_, sight)| !matches!(sight, Sight::Unknown(_)));
+        .filter(|(_, observation)| !matches!(observation, Sight::Unknown(_)));
     Agreement::Disagree(answers.cloned().collect())
 }
 
-fn answer_of(source: Source, sights: &[(Source, Sight)]) -> Option<&Sight> {
-    let (_, sight) = sights.iter().find(|(found, _)| *found == source)?;
-    Some(sight)
+fn answer_of(source: Source, observations: &[(Source, Sight)]) -> Option<&Sight> {
+    let (_, observation) = observations
+        .iter()
+        .find(|(candidate, _)| *candidate == source)?;
+    Some(observation)
 }

@@ -59,7 +59,7 @@ impl LeaderStanding {
         matches!(self, Self::Unknown(_))
     }
 
-    /// Describes the state for a story.
+    /// Describes the state for the timeline.
     pub fn words(&self) -> String {
         match self {
             Self::Advertised(name) => format!("{name} leads and is advertised"),
@@ -85,10 +85,9 @@ impl LeaderStanding {
     }
 }
 
-/// A time without changes.
+/// A period in which the leadership did not change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// The state.
     pub standing: LeaderStanding,
     /// The node that leads the election, if there is one.
     pub leading: Option<String>,
@@ -133,8 +132,8 @@ impl History {
     }
 
     /// Adds a reading.
-    pub fn take(&mut self, sighting: &Sighting, at: Stamp) {
-        match sighting {
+    pub fn take(&mut self, reading: &Sighting, at: Stamp) {
+        match reading {
             Sighting::Same => {
                 if let Some(span) = self.spans.back_mut() {
                     span.to = at;
@@ -172,14 +171,14 @@ impl History {
             .chain(members(nodes))
             .next()
             .map(|node| node.name.clone());
-        let first = self.spans.iter().all(|span| span.standing.is_unknown());
+        let is_first = self.spans.iter().all(|span| span.standing.is_unknown());
         if node.is_some() && node != self.leading {
-            if !first {
+            if !is_first {
                 self.elections = self.elections.saturating_add(1);
             }
             self.leading.clone_from(&node);
         }
-        let began = !(first || self.blind);
+        let began = !(is_first || self.blind);
         self.blind = false;
         self.push(Span {
             standing: standing(nodes, &self.roster, &self.endpoint),
@@ -192,8 +191,8 @@ impl History {
 
     fn push(&mut self, new: Span) {
         if let Some(last) = self.spans.back_mut() {
-            let both_blind = last.standing.is_unknown() && new.standing.is_unknown();
-            if both_blind || (last.standing == new.standing && last.leading == new.leading) {
+            let both_unknown = last.standing.is_unknown() && new.standing.is_unknown();
+            if both_unknown || (last.standing == new.standing && last.leading == new.leading) {
                 last.standing = new.standing;
                 last.to = new.to;
                 return;
@@ -213,16 +212,16 @@ impl History {
 
     /// Counts created and deleted nodes that no reading saw. If the path was created again, the time before is
     /// unknown.
-    fn count(&mut self, nodes: &[Znode], born: i64, changes: i32) {
+    fn count(&mut self, nodes: &[Znode], created: i64, changes: i32) {
         let names: BTreeSet<String> = nodes.iter().map(|node| node.name.clone()).collect();
-        if let Some((before, counted, old)) = &self.last
-            && *before == born
+        if let Some((old_created, old_changes, old_names)) = &self.last
+            && *old_created == created
         {
-            let seen = names.symmetric_difference(old).count() as u64;
-            let all = u64::try_from(changes.wrapping_sub(*counted)).unwrap_or(0);
-            self.unseen = self.unseen.saturating_add(all.saturating_sub(seen));
+            let observed = names.symmetric_difference(old_names).count() as u64;
+            let total = u64::try_from(changes.wrapping_sub(*old_changes)).unwrap_or(0);
+            self.unseen = self.unseen.saturating_add(total.saturating_sub(observed));
         }
-        self.last = Some((born, changes, names));
+        self.last = Some((created, changes, names));
     }
 
     /// The newest span.
@@ -254,15 +253,15 @@ impl History {
         self.elections
     }
 
-    /// Returns how many nodes were created or deleted between two readings.
+    /// Returns how many creations and deletions of nodes no reading showed.
     pub fn unseen(&self) -> u64 {
         self.unseen
     }
 
     /// Returns how long ZooKeeper did not answer, in milliseconds.
     pub fn blind_ms(&self) -> u64 {
-        let blind = self.spans.iter().filter(|span| span.standing.is_unknown());
-        blind.map(Span::duration_ms).sum()
+        let gaps = self.spans.iter().filter(|span| span.standing.is_unknown());
+        gaps.map(Span::duration_ms).sum()
     }
 
     /// Returns a line for each span, the oldest first: when, who, how long.
@@ -283,20 +282,20 @@ impl History {
 }
 
 fn told(span: &Span) -> String {
-    let at = jiff::Timestamp::from_millisecond(span.from.utc_ms);
-    let at = at.map_or_else(
+    let time = jiff::Timestamp::from_millisecond(span.from.utc_ms);
+    let time = time.map_or_else(
         |_| "at an unknown time".to_owned(),
-        |at| at.strftime("%H:%M:%S%.3f UTC").to_string(),
+        |time| time.strftime("%H:%M:%S%.3f UTC").to_string(),
     );
 
-    let before = if span.began { "" } else { "already " };
+    let prefix = if span.began { "" } else { "already " };
     let node = span
         .leading
         .as_ref()
         .map(|name| format!(" ({})", short(name)))
         .unwrap_or_default();
     format!(
-        "{at} {before}{}{node}, for {}",
+        "{time} {prefix}{}{node}, for {}",
         span.standing.words(),
         text::words::duration(span.duration_ms())
     )
@@ -386,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_say_how_things_stand() {
+    fn nodes_determine_the_leader_status() {
         let lock = |number: u32, data: &str| {
             node(&format!("_c_{:x}-lock-{number:010}", 999 - number), data)
         };
@@ -394,7 +393,7 @@ mod tests {
         let old =
             |number: u32, data: &str| node(&format!("singleton_candidate_{number:010}"), data);
         let name = |name: &str| name.to_owned();
-        for (nodes, wanted) in [
+        for (nodes, expected) in [
             (vec![], LeaderStanding::Nobody),
             (
                 vec![node("log", "x"), node("_c_1-lock-x", "s1")],
@@ -448,7 +447,7 @@ mod tests {
                 LeaderStanding::Several(vec![name("s1:8081"), name("s2:8081")]),
             ),
         ] {
-            assert_eq!(standing(&nodes, &roster(), "http"), wanted, "{nodes:?}");
+            assert_eq!(standing(&nodes, &roster(), "http"), expected, "{nodes:?}");
         }
         for unclear in [
             member(8, "s1", 8081, "STOPPING"),
@@ -477,27 +476,27 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_told_with_their_times_and_gaps_stay_gaps() {
+    fn the_timeline_has_changes_and_gaps() {
         let mut history = History::new(roster(), "http");
         let blind = |why: &str| Sighting::Blind(why.to_owned());
-        let one = node("_c_f-lock-0000000001", "s1");
-        let two = node("_c_a-lock-0000000003", "s2");
-        for (sighting, second) in [
-            (nodes(vec![one.clone()], 1), 0),
+        let first = node("_c_f-lock-0000000001", "s1");
+        let second_node = node("_c_a-lock-0000000003", "s2");
+        for (reading, second) in [
+            (nodes(vec![first.clone()], 1), 0),
             (Sighting::Same, 2),
             (
-                nodes(vec![one.clone(), member(2, "s1", 8081, "ALIVE")], 2),
+                nodes(vec![first.clone(), member(2, "s1", 8081, "ALIVE")], 2),
                 3,
             ),
             (Sighting::Same, 5),
-            (nodes(vec![two.clone()], 5), 6),
+            (nodes(vec![second_node.clone()], 5), 6),
             (Sighting::Same, 8),
             (blind("lost"), 9),
             (blind("refused"), 12),
-            (nodes(vec![two], 9), 13),
+            (nodes(vec![second_node], 9), 13),
             (Sighting::Missing, 20),
         ] {
-            history.take(&sighting, at(second));
+            history.take(&reading, at(second));
         }
         let spans: Vec<_> = history
             .spans()
@@ -546,15 +545,15 @@ mod tests {
             (history.elections(), history.unseen(), history.blind_ms()),
             (1, 4, 4_000)
         );
-        let story = history.story();
+        let timeline = history.story();
         assert_eq!(
-            story[1],
+            timeline[1],
             "22:13:23.000 UTC s1 leads and is advertised (_c_f-lock-0000000001), for 3s"
         );
-        assert!(story[4].contains("already s2 leads"), "{story:?}");
+        assert!(timeline[4].contains("already s2 leads"), "{timeline:?}");
         assert!(
-            story[6].contains("4 times a node was created or deleted"),
-            "{story:?}"
+            timeline[6].contains("4 times a node was created or deleted"),
+            "{timeline:?}"
         );
     }
 

@@ -193,12 +193,15 @@ impl Op {
         Some(Self::typed(id, &mut fields).unwrap_or(Self::Other { id, fields }))
     }
 
-    /// Takes the declared fields. If one of them has another type, all fields stay unchanged.
+    /// Moves the declared fields out of the struct. If one of them has another type, all fields stay unchanged.
     fn typed(id: i16, fields: &mut Struct) -> Option<Self> {
         fn field<T: Thrift>(fields: &mut Struct, id: i16) -> Option<T> {
-            let (_, slot) = fields.fields.iter_mut().rfind(|(known, _)| *known == id)?;
-            let taken = T::from_value(std::mem::replace(slot, Value::Bool(false)));
-            taken.map_err(|value| *slot = value).ok()
+            let (_, slot) = fields
+                .fields
+                .iter_mut()
+                .rfind(|(field_id, _)| *field_id == id)?;
+            let converted = T::from_value(std::mem::replace(slot, Value::Bool(false)));
+            converted.map_err(|value| *slot = value).ok()
         }
         Some(match id {
             1 => Self::SaveFrameworkId(field(fields, 1)?),
@@ -243,7 +246,6 @@ impl Op {
 }
 
 impl Transaction {
-    /// A transaction of these operations.
     pub fn of(ops: &[Op]) -> Self {
         Self {
             ops: ops.iter().map(Op::to_struct).collect(),
@@ -403,13 +405,13 @@ fn inflate(data: &[u8]) -> Result<Vec<u8>, LogEntryError> {
 /// Moves the configurations out of the tasks. Each is stored once, in the order of first use.
 pub fn deduplicate(snapshot: &Snapshot) -> DeduplicatedSnapshot {
     let mut configs: Vec<TaskConfig> = Vec::new();
-    let mut known = std::collections::BTreeMap::new();
+    let mut config_ids = std::collections::BTreeMap::new();
     let mut partial_tasks = Vec::new();
     for task in snapshot.tasks.iter().flat_map(|tasks| tasks.iter()) {
         let mut partial = task.clone();
         let config = partial.assigned_task.task.take().unwrap_or_default();
         let key = tbinary::encode_struct(&config.to_struct().canonical());
-        let id = *known.entry(key).or_insert_with(|| {
+        let id = *config_ids.entry(key).or_insert_with(|| {
             configs.push(config);
             configs.len() - 1
         });

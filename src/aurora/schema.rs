@@ -153,13 +153,13 @@ fn items<T: Thrift>(seq: Seq) -> Result<Vec<T>, Seq> {
     if seq.elem != T::TTYPE {
         return Err(seq);
     }
-    let mut done: Vec<T> = Vec::with_capacity(seq.items.len());
+    let mut converted: Vec<T> = Vec::with_capacity(seq.items.len());
     let mut rest = seq.items.into_iter();
     while let Some(item) = rest.next() {
         match T::from_value(item) {
-            Ok(item) => done.push(item),
+            Ok(item) => converted.push(item),
             Err(item) => {
-                let items = done
+                let items = converted
                     .iter()
                     .map(T::to_value)
                     .chain([item])
@@ -172,7 +172,7 @@ fn items<T: Thrift>(seq: Seq) -> Result<Vec<T>, Seq> {
             }
         }
     }
-    Ok(done)
+    Ok(converted)
 }
 
 impl<K: Thrift + Ord, V: Thrift> Thrift for BTreeMap<K, V> {

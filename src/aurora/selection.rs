@@ -120,7 +120,7 @@ impl Selection {
 
 fn term(word: &str) -> Result<Term, SelectionError> {
     let (name, value) = word.split_once('=').unwrap_or((word, ""));
-    let values = value.split(',').filter(|one| !one.is_empty());
+    let values = value.split(',').filter(|item| !item.is_empty());
     let patterns: Vec<String> = values.clone().map(str::to_owned).collect();
     if patterns.is_empty() {
         return Err(SelectionError::NoValue(name.to_owned()));
@@ -147,8 +147,8 @@ fn range(value: &str) -> Result<(i32, i32), SelectionError> {
 
 fn status(value: &str) -> Result<ScheduleStatus, SelectionError> {
     let mut all = ScheduleStatus::ALL.iter().copied();
-    let found = all.find(|status| status.name().eq_ignore_ascii_case(value));
-    found.ok_or_else(|| SelectionError::NoSuchStatus(value.to_owned()))
+    let selected = all.find(|status| status.name().eq_ignore_ascii_case(value));
+    selected.ok_or_else(|| SelectionError::NoSuchStatus(value.to_owned()))
 }
 
 impl Term {
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_and_queries_select_what_they_say() {
+    fn ids_and_queries_select_matching_tasks() {
         let cases = [
             ("a", "a"),
             ("a,c d", "acd"),
@@ -266,19 +266,19 @@ mod tests {
             ("id=a,b env=prod", "ab"),
             ("role=nobody", ""),
         ];
-        for (text, wanted) in cases {
+        for (text, expected) in cases {
             let selection = Selection::parse(text).unwrap();
-            let found: String = tasks()
+            let selected: String = tasks()
                 .iter()
                 .filter(|task| selection.fits(task))
                 .map(|task| task.id().to_owned())
                 .collect();
-            assert_eq!(found, wanted, "{text}");
+            assert_eq!(selected, expected, "{text}");
         }
     }
 
     #[test]
-    fn what_selects_nothing_that_could_be_acted_on_is_an_error() {
+    fn empty_and_invalid_selections_are_errors() {
         use SelectionError as E;
         let cases = [
             ("", E::Empty),
@@ -291,8 +291,8 @@ mod tests {
             ("instance=9-0", E::BadInstance("9-0".to_owned())),
             ("instance=-1", E::BadInstance("-1".to_owned())),
         ];
-        for (text, wanted) in cases {
-            assert_eq!(Selection::parse(text), Err(wanted), "{text}");
+        for (text, expected) in cases {
+            assert_eq!(Selection::parse(text), Err(expected), "{text}");
         }
     }
 }

@@ -222,9 +222,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks a length or count that was just read: no more bytes will come.
-    fn must_fit(&self, count: usize, each_min: usize) -> Skimmed<()> {
+    fn must_fit(&self, count: usize, item_size_min: usize) -> Skimmed<()> {
         let left = self.cursor.left();
-        if count.saturating_mul(each_min) <= left {
+        if count.saturating_mul(item_size_min) <= left {
             return Ok(());
         }
         let at = self.offset().saturating_sub(size_of::<i32>());
@@ -319,7 +319,7 @@ fn put_struct(out: &mut Vec<u8>, fields: &Struct) {
 
 fn put_value(out: &mut Vec<u8>, value: &Value) {
     match value {
-        Value::Bool(yes) => out.push(u8::from(*yes)),
+        Value::Bool(flag) => out.push(u8::from(*flag)),
         Value::Byte(number) => out.extend(number.to_be_bytes()),
         Value::Double(number) => out.extend(number.to_be_bytes()),
         Value::I16(number) => out.extend(number.to_be_bytes()),

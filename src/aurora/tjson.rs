@@ -392,9 +392,9 @@ pub fn encode_message(message: &Message) -> Result<Vec<u8>, TJsonEncodeError> {
     Ok(out)
 }
 
-fn put(out: &mut Vec<u8>, what: impl fmt::Display) {
+fn put(out: &mut Vec<u8>, value: impl fmt::Display) {
     // Writing to memory cannot fail.
-    let _ = write!(out, "{what}");
+    let _ = write!(out, "{value}");
 }
 
 fn put_struct(out: &mut Vec<u8>, fields: &Struct) -> Result<(), TJsonEncodeError> {
@@ -413,7 +413,7 @@ fn put_struct(out: &mut Vec<u8>, fields: &Struct) -> Result<(), TJsonEncodeError
 
 fn put_value(out: &mut Vec<u8>, value: &Value) -> Result<(), TJsonEncodeError> {
     match value {
-        Value::Bool(yes) => put(out, u8::from(*yes)),
+        Value::Bool(flag) => put(out, u8::from(*flag)),
         Value::Byte(number) => put(out, number),
         Value::I16(number) => put(out, number),
         Value::I32(number) => put(out, number),

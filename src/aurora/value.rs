@@ -291,12 +291,12 @@ impl Struct {
             .map(|(_, value)| value)
     }
 
-    /// Text of the field, if it is there and text.
+    /// Returns the field if it is a text.
     pub fn str(&self, id: i16) -> Option<&str> {
         self.get(id).and_then(Value::as_str)
     }
 
-    /// Struct in the field, if it is there and a struct.
+    /// Returns the field if it is a struct.
     pub fn rec(&self, id: i16) -> Option<&Struct> {
         self.get(id).and_then(Value::as_struct)
     }
@@ -370,7 +370,7 @@ pub enum MessageKind {
     Call = 1,
     /// The answer to a request.
     Reply = 2,
-    /// A [`ApplicationException`] in place of the answer.
+    /// An [`ApplicationException`] in place of the answer.
     Exception = 3,
     /// A request that gets no answer. Aurora has none.
     Oneway = 4,

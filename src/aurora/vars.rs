@@ -180,12 +180,12 @@ impl Vars {
             }
             let (name, value) = line.split_once(' ').unwrap_or((line, ""));
             // A later line may continue a value with a line break, so only the first line shows what page it is.
-            let odd = if values.is_empty() {
+            let is_invalid = if values.is_empty() {
                 !is_name(name)
             } else {
                 name.contains(['<', '>', '{', '}'])
             };
-            if odd || name.is_empty() {
+            if is_invalid || name.is_empty() {
                 return Err(VarsError::Line { line: index + 1 });
             }
             if values.len() >= VARS_MAX {

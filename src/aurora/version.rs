@@ -1,8 +1,8 @@
 //! Finds out the release of a scheduler, and its features.
 //!
 //! The input is `/vars`. If it has a version, that counts. Otherwise, metrics and flags that were added or removed in
-//! some release limit the possible versions. Without such a sign the version is unknown, and so are its features; calls
-//! then use the form that every release accepts. Contradictory signs are reported, and make the version unknown.
+//! some release limit the possible versions. Without such a hint the version is unknown, and so are its features; calls
+//! then use the form that every release accepts. Contradictory hints are reported, and make the version unknown.
 //!
 //! Other code reads `/vars`, and decides what a call does with a feature.
 
@@ -29,21 +29,17 @@ pub enum AuroraVersion {
         /// The build's text, with patch level and suffix.
         text: String,
     },
-    /// Signs limit it. Both ends are included.
+    /// Hints limit it. Both ends are included.
     Between {
         /// The oldest possible release.
         from: u16,
         /// The newest possible release.
         to: u16,
-        /// The signs.
         by: Vec<&'static str>,
     },
-    /// The signs contradict each other. It may be a private build.
-    Contradictory {
-        /// The signs.
-        by: Vec<&'static str>,
-    },
-    /// There is no sign.
+    /// The hints contradict each other. It may be a private build.
+    Contradictory { by: Vec<&'static str> },
+    /// There is no hint.
     #[default]
     Unknown,
 }
@@ -93,7 +89,7 @@ impl Feature {
     }
 }
 
-/// Flags on the command line and exported statistics, with the releases that show them. A missing sign has no meaning:
+/// Flags on the command line and exported statistics, with the releases that show them. A missing hint has no meaning:
 /// a flag can be left out, and a statistic may not be exported yet.
 const SIGNS: &[(&str, RangeInclusive<u16>)] = &[
     ("flag gc_executor_path", 0..=8),
@@ -117,11 +113,11 @@ pub(crate) const fn since(minor: u16) -> RangeInclusive<u16> {
 impl AuroraVersion {
     /// Finds the release from everything that a scheduler exports.
     pub fn of(vars: &Vars) -> Self {
-        if let Some(found) = vars.build_version().and_then(|text| Self::parse(&text)) {
-            return found;
+        if let Some(version) = vars.build_version().and_then(|text| Self::parse(&text)) {
+            return version;
         }
         let flags = vars.flags().unwrap_or_default();
-        let shown = SIGNS
+        let present = SIGNS
             .iter()
             .filter(|(sign, _)| match sign.strip_prefix("flag ") {
                 Some(name) => flags.has(name),
@@ -130,7 +126,7 @@ impl AuroraVersion {
                     .contains_key(sign.trim_start_matches("statistic ")),
             });
         let (mut from, mut to, mut by) = (0, u16::MAX, Vec::new());
-        for (sign, releases) in shown {
+        for (sign, releases) in present {
             from = from.max(*releases.start());
             to = to.min(*releases.end());
             by.push(*sign);
@@ -185,14 +181,14 @@ impl AuroraVersion {
     }
 
     /// Returns whether it is one of these releases.
-    pub(crate) fn is_among(&self, needed: RangeInclusive<u16>) -> Support {
+    pub(crate) fn is_among(&self, releases: RangeInclusive<u16>) -> Support {
         if self.is_unknown() {
             return Support::Unknown;
         }
-        let own = self.range();
-        if needed.contains(own.start()) && needed.contains(own.end()) {
+        let possible = self.range();
+        if releases.contains(possible.start()) && releases.contains(possible.end()) {
             Support::Yes
-        } else if own.end() < needed.start() || own.start() > needed.end() {
+        } else if possible.end() < releases.start() || possible.start() > releases.end() {
             Support::No
         } else {
             Support::Unknown
@@ -204,8 +200,8 @@ impl AuroraVersion {
     /// everything.
     #[must_use]
     pub fn query(&self, mut query: TaskQuery) -> TaskQuery {
-        let owned = query.owner_role().map(str::to_owned);
-        let Some(role) = query.role.take().or(owned) else {
+        let owner_role = query.owner_role().map(str::to_owned);
+        let Some(role) = query.role.take().or(owner_role) else {
             return query;
         };
         if self.has(Feature::QueryByRole) != Support::Yes {
@@ -280,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_build_says_its_version_or_nothing() {
+    fn parses_build_versions() {
         for (text, minor) in [
             ("0.23.0-SNAPSHOT", 23),
             ("0.5.1-incubating", 5),
@@ -290,7 +286,7 @@ mod tests {
             ("1:0.20.0-1", 20),
         ] {
             assert!(
-                matches!(AuroraVersion::parse(text), Some(AuroraVersion::Built { minor: found, .. }) if found == minor)
+                matches!(AuroraVersion::parse(text), Some(AuroraVersion::Built { minor: parsed, .. }) if parsed == minor)
             );
         }
         for text in [
@@ -308,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn signs_bound_a_version_and_contradictions_are_said() {
+    fn hints_limit_the_version_and_contradictions_are_reported() {
         let vars = |text: &str| AuroraVersion::of(&Vars::parse_lines(text).unwrap());
         let old =
             vars("jvm_prop_sun.java.command Main -cluster_name=w -gc_executor_path=/x -hostname=h");
@@ -320,11 +316,12 @@ mod tests {
         assert_eq!(old.has(F::BypassHeader), No);
         let new = vars("mem_storage_attribute_size 6\nzk_connection_state_CONNECTED 1");
         assert_eq!(new.range(), 19..=u16::MAX);
-        let odd =
+        let contradictory =
             vars("task_store_PARTITIONED 0\njvm_prop_sun.java.command Main -gc_executor_path=/x");
         assert!(
-            odd.is_unknown() && odd.to_string().contains("contradict each other"),
-            "{odd}"
+            contradictory.is_unknown()
+                && contradictory.to_string().contains("contradict each other"),
+            "{contradictory}"
         );
         assert_eq!(vars("jvm_uptime_secs 7"), AuroraVersion::Unknown);
         assert_eq!(

@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthChar as _;
 /// Columns between tab stops.
 const TAB: usize = 8;
 
-/// A text as one line. Line ends inside it become spaces.
+/// Sanitizes a text as one line. Line ends inside it become spaces.
 pub fn line(text: impl AsRef<[u8]>) -> String {
     let bytes = trim_line_end(text.as_ref());
     let mut out = Line {
@@ -24,27 +24,31 @@ pub fn line(text: impl AsRef<[u8]>) -> String {
     out.text
 }
 
-/// A text with several lines. Line ends and tabs stay.
+/// Sanitizes a text with several lines. Line ends and tabs stay.
 pub fn text(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for whole in text.split_inclusive('\n') {
-        for (at, part) in whole.trim_end_matches(['\n', '\r']).split('\t').enumerate() {
-            out.extend((at > 0).then_some('\t'));
+    for raw_line in text.split_inclusive('\n') {
+        for (index, part) in raw_line
+            .trim_end_matches(['\n', '\r'])
+            .split('\t')
+            .enumerate()
+        {
+            out.extend((index > 0).then_some('\t'));
             out.push_str(&line(part));
         }
-        out.extend(whole.ends_with('\n').then_some('\n'));
+        out.extend(raw_line.ends_with('\n').then_some('\n'));
     }
     out
 }
 
-/// A text as separate lines, at most `limit`.
+/// Sanitizes a text and splits it into lines, at most `limit`.
 pub fn lines(text: impl AsRef<[u8]>, limit: usize) -> Vec<String> {
     let bytes = text.as_ref();
     if bytes.is_empty() {
         return Vec::new();
     }
-    let whole = bytes.strip_suffix(b"\n").unwrap_or(bytes);
-    whole
+    let trimmed = bytes.strip_suffix(b"\n").unwrap_or(bytes);
+    trimmed
         .split(|byte| *byte == b'\n')
         .take(limit)
         .map(line)
@@ -67,7 +71,7 @@ fn trim_line_end(mut bytes: &[u8]) -> &[u8] {
     bytes
 }
 
-/// A line that is being built.
+/// Builds a line, and counts its columns for the tab stops.
 struct Line {
     text: String,
     columns: usize,
@@ -112,7 +116,7 @@ impl Line {
     }
 }
 
-/// The text after the escape sequence at its start. An unfinished sequence does not count, because it would hide the
+/// Returns the text after the escape sequence at its start. An unfinished sequence does not count, because it would hide the
 /// text after it.
 fn after_sequence(text: &str) -> Option<&str> {
     let mut rest = text.chars();
@@ -144,8 +148,8 @@ fn after_control(text: &str) -> Option<&str> {
     )
 }
 
-fn one_of(text: &str, wanted: std::ops::RangeInclusive<char>) -> Option<&str> {
-    text.strip_prefix(|char| wanted.contains(&char))
+fn one_of(text: &str, range: std::ops::RangeInclusive<char>) -> Option<&str> {
+    text.strip_prefix(|char| range.contains(&char))
 }
 
 /// Ends with BEL or the string terminator. Another escape character ends it too, and starts a new sequence.
@@ -192,16 +196,16 @@ mod tests {
             (b"\x1b]0;all is lost", "^[]0;all is lost"),
             ("\u{9d}all is lost".as_bytes(), "<009d>all is lost"),
         ];
-        for (bytes, wanted) in cases {
-            assert_eq!(&line(bytes), wanted, "{bytes:?}");
+        for (bytes, expected) in cases {
+            assert_eq!(&line(bytes), expected, "{bytes:?}");
         }
-        for (several, wanted) in [
+        for (input, expected) in [
             ("", ""),
             ("a\n\n  b\tc\n", "a\n\n  b\tc\n"),
             ("no end", "no end"),
             ("we\u{1b}[31mst\u{202e}\r\nb\u{7}\r", "west<202e>\nb^G"),
         ] {
-            assert_eq!(text(several), wanted);
+            assert_eq!(text(input), expected);
         }
         assert_eq!(lines("a\u{1b}[1m\n\nb\r\n", 9), ["a", "", "b"]);
         assert_eq!(lines("a\nb", 1), ["a"]);
@@ -210,12 +214,12 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn nothing_that_controls_is_left(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..200)) {
+        fn no_control_character_is_left(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..200)) {
             proptest::prop_assert!(!line(&bytes).chars().any(|char| char.is_control() || is_hidden(char)));
         }
 
         #[test]
-        fn nor_of_what_means_to(text in "[\u{1b}\u{9b}\u{9d}\u{9c}\u{7}\\\\\\[\\]0-9;mA \u{202e}\u{feff}]{0,60}") {
+        fn no_part_of_an_escape_sequence_is_left(text in "[\u{1b}\u{9b}\u{9d}\u{9c}\u{7}\\\\\\[\\]0-9;mA \u{202e}\u{feff}]{0,60}") {
             let clean = line(&text);
             proptest::prop_assert!(!clean.chars().any(|char| char.is_control() || is_hidden(char)));
             proptest::prop_assert_eq!(line(&clean), clean.clone());

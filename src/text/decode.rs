@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-/// The byte order mark of UTF-8.
 const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
 /// This many bytes are enough to recognize the encoding.
 const BEGIN: usize = 4;
@@ -51,13 +50,13 @@ impl Decoder {
     }
 
     fn tell(&mut self) {
-        let (form, mark) = detect(&self.waiting);
+        let (form, bom_len) = detect(&self.waiting);
         self.form = form;
-        self.waiting.drain(..mark);
+        self.waiting.drain(..bom_len);
     }
 
-    /// Converts the waiting bytes, without half a character at the end.
-    fn decoded(&mut self, over: bool) -> &[u8] {
+    /// Converts the pending bytes, without half a character at the end.
+    fn decoded(&mut self, is_last: bool) -> &[u8] {
         self.out.clear();
         let Form::Utf16 { little } = self.form else {
             std::mem::swap(&mut self.out, &mut self.waiting);
@@ -71,7 +70,7 @@ impl Decoder {
         };
         let mut units: Vec<u16> = pairs.iter().map(|pair| to_unit(*pair)).collect();
         // Keep the first half of a character beyond the first 65,536 for the next call.
-        if !over
+        if !is_last
             && units
                 .last()
                 .is_some_and(|last| (0xd800..0xdc00).contains(last))
@@ -103,8 +102,8 @@ fn detect(head: &[u8]) -> (Form, usize) {
 
 /// Converts a whole text, and removes its byte order mark.
 pub fn whole(bytes: &[u8]) -> Cow<'_, [u8]> {
-    if let (Form::Utf8, mark) = detect(bytes) {
-        return Cow::Borrowed(bytes.get(mark..).unwrap_or_default());
+    if let (Form::Utf8, bom_len) = detect(bytes) {
+        return Cow::Borrowed(bytes.get(bom_len..).unwrap_or_default());
     }
     let mut decoder = Decoder::default();
     let mut text = decoder.feed(bytes).to_vec();
@@ -117,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_the_same_however_it_was_saved() {
+    fn every_encoding_decodes_to_the_same_text() {
         let text = "I1122 Grüße \u{1f980}\r\n";
         let utf16 = |little: bool| -> Vec<u8> {
             text.encode_utf16()

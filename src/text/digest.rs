@@ -66,7 +66,7 @@ mod tests {
 
     /// The examples of FIPS 180.
     #[test]
-    fn digests_are_those_of_the_standard_however_the_bytes_come() {
+    fn digests_match_the_standard_in_pieces_of_any_size() {
         let text = b"abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq";
         for (bytes, digest) in [
             (

@@ -1,6 +1,6 @@
 //! Interface to the bytes of a directory, for parsers that do no I/O themselves.
 //!
-//! The caller provides a [`Source`] for a local directory, a copy or another host. If a program writes to the
+//! The caller provides a [`DirSource`] for a local directory, a copy or another host. If a program writes to the
 //! directory, two reads may give different results.
 
 use std::collections::BTreeMap;
@@ -57,7 +57,7 @@ pub enum SourceError {
 impl SourceError {
     /// Returns the text of the system error that the real program would get.
     pub fn reason(&self) -> String {
-        let words = match self {
+        let message = match self {
             Self::NotFound | Self::NoParent => "No such file or directory",
             Self::Denied => "Permission denied",
             Self::NotADirectory => "Not a directory",
@@ -65,9 +65,9 @@ impl SourceError {
             Self::TooLarge { .. } | Self::Changed => "Input/output error",
             Self::Io(text) => text
                 .split_once(" (os error")
-                .map_or(text.as_str(), |(words, _)| words),
+                .map_or(text.as_str(), |(message, _)| message),
         };
-        words.to_owned()
+        message.to_owned()
     }
 }
 
@@ -75,20 +75,20 @@ impl SourceError {
 pub trait Source {
     /// The directory, as the real program would print it in errors.
     fn path(&self) -> &str;
-    /// Returns all names in the directory. If it does not exist: [`SourceError::NotFound`].
+    /// Returns all names in the directory. If it does not exist: [`DirError::NotFound`].
     fn list(&self) -> Result<Vec<FileEntry>, SourceError>;
     /// Reads `len` bytes of a file from `offset`, or fewer at its end. Never allocates more than the file has.
     fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError>;
-    /// Reads the same into an existing buffer, whose content is replaced even after an error.
+    /// Like [`Self::read_at`], but reads into an existing buffer, whose content is replaced even after an error.
     fn read_into(
         &self,
         name: &str,
         offset: u64,
         len: u64,
-        into: &mut Vec<u8>,
+        buffer: &mut Vec<u8>,
     ) -> Result<(), SourceError> {
-        into.clear();
-        *into = self.read_at(name, offset, len)?;
+        buffer.clear();
+        *buffer = self.read_at(name, offset, len)?;
         Ok(())
     }
     /// Returns the next offset from `offset` on that is not in a hole. Returns `offset` if the source cannot
@@ -126,7 +126,7 @@ impl Files {
         }
     }
 
-    /// Creates a path without a directory.
+    /// Creates a directory that does not exist.
     pub fn absent(path: impl Into<String>) -> Self {
         Self {
             missing: true,

@@ -1,15 +1,15 @@
 //! The basics of all other packages: texts for people, units, tables, digests, and the bytes of a directory.
 
+mod archive_format;
 pub mod clean;
 pub mod decode;
 pub mod digest;
 pub mod directory;
-mod packed;
 pub mod phrase;
 pub mod table;
 pub mod units;
 pub mod words;
 mod wrap;
 
-pub use packed::Packed;
+pub use archive_format::Packed;
 pub use wrap::{cut, cut_front, hang, wrap};

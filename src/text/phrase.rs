@@ -22,10 +22,10 @@ fn keyboard_char(char: char) -> Option<char> {
     }
 }
 
-/// The first character that [`typed`] changes, such as U+00A0, and its position, counted from 1.
+/// Returns the first character that [`normalize`] changes, such as U+00A0, and its position, counted from 1.
 pub fn odd(text: &str) -> Option<(String, usize)> {
-    let (at, char) = text.chars().enumerate().find(|(_, char)| is_odd(*char))?;
-    Some((format!("U+{:04X}", u32::from(char)), at + 1))
+    let (index, char) = text.chars().enumerate().find(|(_, char)| is_odd(*char))?;
+    Some((format!("U+{:04X}", u32::from(char)), index + 1))
 }
 
 const NO_BREAK_HYPHEN: char = '\u{2011}';
@@ -36,8 +36,8 @@ fn is_odd(char: char) -> bool {
 
 /// Returns whether two phrases look the same. All kinds of spaces are equal, and invisible characters are ignored.
 /// Upper and lower case are different.
-pub fn is_same(typed: &str, asked: &str) -> bool {
-    seen(typed) == seen(asked)
+pub fn is_same(typed: &str, expected: &str) -> bool {
+    seen(typed) == seen(expected)
 }
 
 fn seen(text: &str) -> String {
@@ -49,14 +49,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pasted_text_is_what_was_meant() {
+    fn pasted_text_is_normalized() {
         assert_eq!(typed("go\u{a0}on\u{200b}\n\tü"), "go on\n\tü");
         assert_eq!(odd("ü go\u{a0}on"), Some(("U+00A0".to_owned(), 5)));
         assert_eq!(odd("ü go on"), None);
     }
 
     #[test]
-    fn what_looks_the_same_is_the_same() {
+    fn phrases_that_look_the_same_are_equal() {
         for (typed, same) in [
             ("stop west-1", true),
             ("stop\u{a0}west-1", true),

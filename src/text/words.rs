@@ -17,7 +17,7 @@ pub fn duration(ms: u64) -> String {
     }
 }
 
-/// The same for a `Duration`.
+/// Like [`duration`], for a `Duration`.
 pub fn span(time: Duration) -> String {
     duration(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
 }
@@ -44,10 +44,10 @@ pub fn clock(ms: u64) -> String {
 
 /// A time in UTC, without milliseconds.
 pub fn moment(ms: i64) -> String {
-    let at = jiff::Timestamp::from_millisecond(ms);
-    at.map_or_else(
+    let time = jiff::Timestamp::from_millisecond(ms);
+    time.map_or_else(
         |_| "a time beyond any calendar".to_owned(),
-        |at| at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string(),
+        |time| time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string(),
     )
 }
 
@@ -70,8 +70,8 @@ pub fn bytes(number: u64) -> String {
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             out.push(',');
         }
         out.push(digit);
@@ -80,9 +80,9 @@ pub fn grouped(number: u64) -> String {
 }
 
 /// A count such as `1 task` or `2,000 tasks`.
-pub fn count(number: u64, one: &str) -> String {
+pub fn count(number: u64, noun: &str) -> String {
     format!(
-        "{} {one}{}",
+        "{} {noun}{}",
         grouped(number),
         if number == 1 { "" } else { "s" }
     )
@@ -103,8 +103,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_read_well() {
-        for (ms, words) in [
+    fn formats_times() {
+        for (ms, expected) in [
             (0, "0s"),
             (450, "450ms"),
             (12_999, "12s"),
@@ -114,7 +114,7 @@ mod tests {
             (176_400_000, "2d 1h"),
             (3_456_000_000, "40d"),
         ] {
-            assert_eq!(duration(ms), words);
+            assert_eq!(duration(ms), expected);
         }
         assert_eq!(
             (age(Some(61_000)), age(Some(-1)), age(None)),
@@ -128,18 +128,18 @@ mod tests {
     }
 
     #[test]
-    fn numbers_read_well() {
-        for (number, words) in [
+    fn formats_numbers() {
+        for (number, expected) in [
             (0, "0 B"),
             (999, "999 B"),
             (41_144, "41.1 kB"),
             (999_960, "1.0 MB"),
             (917_920_653, "917.9 MB"),
         ] {
-            assert_eq!(bytes(number), words);
+            assert_eq!(bytes(number), expected);
         }
-        for (number, words) in [(7, "7"), (41_144, "41,144"), (1_000_000, "1,000,000")] {
-            assert_eq!(grouped(number), words);
+        for (number, expected) in [(7, "7"), (41_144, "41,144"), (1_000_000, "1,000,000")] {
+            assert_eq!(grouped(number), expected);
         }
         assert_eq!(
             (count(1, "task"), count(0, "task")),

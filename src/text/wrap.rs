@@ -12,27 +12,34 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
         .collect()
 }
 
-/// The same, with `lead` before the first line and `below` before the others.
-pub fn hang(lead: &str, below: &str, text: &str, width: usize) -> Vec<String> {
+/// Like [`wrap`], with one prefix for the first line and another for the others. White space is collapsed.
+pub fn hang(first_prefix: &str, other_prefix: &str, text: &str, width: usize) -> Vec<String> {
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let first = width.saturating_sub(lead.width());
-    let others = width.saturating_sub(below.width());
-    let mut lines = fill(&words, first, others);
-    for (at, line) in lines.iter_mut().enumerate() {
-        line.insert_str(0, if at == 0 { lead } else { below });
+    let first_width = width.saturating_sub(first_prefix.width());
+    let other_width = width.saturating_sub(other_prefix.width());
+    let mut lines = fill(&words, first_width, other_width);
+    for (index, line) in lines.iter_mut().enumerate() {
+        line.insert_str(
+            0,
+            if index == 0 {
+                first_prefix
+            } else {
+                other_prefix
+            },
+        );
         line.truncate(line.trim_end().len());
     }
     lines
 }
 
 /// Breaks one paragraph, with different widths for the first line and the others.
-fn fill(text: &str, first: usize, others: usize) -> Vec<String> {
+fn fill(text: &str, first_width: usize, other_width: usize) -> Vec<String> {
     let mut paragraph = Paragraph {
         lines: Vec::new(),
         line: String::new(),
         used: 0,
-        width: first.max(1),
-        others: others.max(1),
+        width: first_width.max(1),
+        others: other_width.max(1),
     };
     for part in text.split_inclusive(' ') {
         let word = part.trim_end_matches(' ');
@@ -83,8 +90,8 @@ impl Paragraph {
     }
 }
 
-/// The start of a clean text that fits, with `mark` if it was cut.
-pub fn cut(text: &str, width: usize, mark: char) -> String {
+/// Returns the start of a clean text that fits into `width`, with `ellipsis` if it was cut.
+pub fn cut(text: &str, width: usize, ellipsis: char) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
@@ -93,28 +100,31 @@ pub fn cut(text: &str, width: usize, mark: char) -> String {
     let in_word = !text
         .get(out.len()..)
         .is_some_and(|rest| rest.starts_with(' '));
-    let whole = out
-        .rfind(' ')
-        .filter(|at| in_word && out.get(..*at).is_some_and(|kept| kept.width() * 2 >= width));
-    out.truncate(whole.unwrap_or(out.len()));
-    out.extend((width > 0).then_some(mark));
+    let word_end = out.rfind(' ').filter(|end| {
+        in_word
+            && out
+                .get(..*end)
+                .is_some_and(|kept| kept.width() * 2 >= width)
+    });
+    out.truncate(word_end.unwrap_or(out.len()));
+    out.extend((width > 0).then_some(ellipsis));
     out
 }
 
-/// The end of a clean text that fits, after `mark`. For a path, the name at the end matters most.
-pub fn cut_front(text: &str, width: usize, mark: char) -> String {
+/// Returns the end of a clean text that fits, after `ellipsis`. For a path, the name at the end matters most.
+pub fn cut_front(text: &str, width: usize, ellipsis: char) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
     let kept = fitting(text.chars().rev(), width);
     (width > 0)
-        .then_some(mark)
+        .then_some(ellipsis)
         .into_iter()
         .chain(kept.into_iter().rev())
         .collect()
 }
 
-/// The first characters that leave a column for the mark.
+/// Returns the first characters that fit and leave a column for the ellipsis.
 fn fitting(chars: impl Iterator<Item = char>, width: usize) -> Vec<char> {
     let mut used = 1;
     chars
@@ -159,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_says_so() {
+    fn truncated_text_has_an_ellipsis() {
         for (text, width, front, back) in [
             ("abcdef", 4, "abc…", "…def"),
             ("abcd", 4, "abcd", "abcd"),

@@ -1,6 +1,6 @@
 //! Compares two backups.
 //!
-//! The first is read into tables. The second is only walked: of its tasks, only those that are missing in the
+//! The first is read into tables. The second is only streamed: of its tasks, only those that are missing in the
 //! first are kept, up to the limits. Two backups of one state can have different bytes, because sets have no
 //! order, so tasks are compared by id and everything else by name. A million tasks of the first backup need
 //! about 150 MB.
@@ -15,7 +15,7 @@ use super::report::FORMAT;
 use crate::{
     brief::{TaskBrief, job_parts},
     snapshot::{GROUPS_MAX, walk_from},
-    tasks::{Task, TaskTable},
+    task_table::{Task, TaskTable},
     types::ScheduleStatus,
 };
 use text::words::grouped;
@@ -207,39 +207,39 @@ impl BackupDiff {
             (ItemKind::Host, "hosts"),
             (ItemKind::MaintenanceRequest, "maintenance"),
         ];
-        let items = kinds.map(|(kind, what)| {
+        let items = kinds.map(|(kind, label)| {
             let items = self.items(kind);
-            signed([items.added, items.removed, items.changed], what)
+            signed([items.added, items.removed, items.changed], label)
         });
         let changed = [tasks.added.count, tasks.removed.count, tasks.status_changed];
-        let mut words: Vec<String> = signed(changed, "tasks")
+        let mut parts: Vec<String> = signed(changed, "tasks")
             .into_iter()
             .chain(signed([self.jobs.added, self.jobs.removed, 0], "jobs"))
             .chain(items.into_iter().flatten())
             .collect();
         if self.framework_changed {
-            words.push("another framework".to_owned());
+            parts.push("another framework".to_owned());
         }
-        if words.is_empty() {
+        if parts.is_empty() {
             "details changed".to_owned()
         } else {
-            words.join(", ")
+            parts.join(", ")
         }
     }
 }
 
 /// Formats the numbers of added, removed and changed things, for example `+3 -1 tasks`. `None` if all are 0.
-fn signed(counts: [u64; 3], what: &str) -> Option<String> {
+fn signed(counts: [u64; 3], label: &str) -> Option<String> {
     let parts: Vec<String> = ['+', '-', '~']
         .iter()
         .zip(counts)
         .filter(|(_, count)| *count > 0)
         .map(|(sign, count)| format!("{sign}{}", grouped(count)))
         .collect();
-    (!parts.is_empty()).then(|| format!("{} {what}", parts.join(" ")))
+    (!parts.is_empty()).then(|| format!("{} {label}", parts.join(" ")))
 }
 
-/// A backup to compare another one with.
+/// The first backup of a comparison, in memory.
 pub struct Before {
     side: Side,
     tasks: TaskTable,
@@ -273,22 +273,22 @@ fn read(
             on_task(task);
         },
     };
-    let walked = walk_from(file, &mut collector);
+    let info = walk_from(file, &mut collector);
     let items = collector.items;
-    if let Some(error) = walked.error {
+    if let Some(error) = info.error {
         return Err(DiffError::Unreadable(error.to_string()));
     }
     if items.too_many {
         return Err(DiffError::TooMany("entries of one kind"));
     }
     let side = Side {
-        timestamp_ms: walked.timestamp_ms,
-        framework_id: walked.framework_id(),
-        version: walked.build_version(),
-        size: walked.size,
+        timestamp_ms: info.timestamp_ms,
+        framework_id: info.framework_id(),
+        version: info.build_version(),
+        size: info.size,
         tasks,
         active_tasks,
-        sql_statements: walked.db_statements,
+        sql_statements: info.db_statements,
     };
     Ok((side, items))
 }
@@ -314,54 +314,54 @@ impl Comparison {
     }
 
     /// Compares a task that is in both, and returns whether it changed.
-    fn compare(&mut self, was: Task<'_, ScheduleStatus>, brief: &TaskBrief<'_>) -> bool {
-        let is = Task::of(brief, "");
-        let status = was.state != is.state;
-        if status {
+    fn compare(&mut self, old: Task<'_, ScheduleStatus>, brief: &TaskBrief<'_>) -> bool {
+        let new = Task::of(brief, "");
+        let status_changed = old.state != new.state;
+        if status_changed {
             self.tasks.status_changed += 1;
-            *self.transitions.entry((was.state, is.state)).or_default() += 1;
+            *self.transitions.entry((old.state, new.state)).or_default() += 1;
         }
-        let moved = was.host != is.host || was.agent_id != is.agent_id;
+        let moved = old.host != new.host || old.agent_id != new.agent_id;
         self.tasks.moved += u64::from(moved);
-        let same = job_parts(was.name) == (brief.role, brief.environment, brief.name)
-            && was.instance == is.instance
-            && was.is_service == is.is_service
-            && was.amount == is.amount
-            && was.owner == is.owner;
-        self.tasks.otherwise += u64::from(!same);
-        status || moved || !same
+        let is_same_config = job_parts(old.name) == (brief.role, brief.environment, brief.name)
+            && old.instance == new.instance
+            && old.is_service == new.is_service
+            && old.amount == new.amount
+            && old.owner == new.owner;
+        self.tasks.otherwise += u64::from(!is_same_config);
+        status_changed || moved || !is_same_config
     }
 
     /// Adds a task of the second backup.
     fn add_after(&mut self, before: &TaskTable, task: &TaskBrief<'_>) {
         let active = task.status.is_active();
-        let at = before.position(task.id);
-        let changed = at
-            .and_then(|at| before.at(at))
-            .is_some_and(|was| self.compare(was, task));
-        match at.and_then(|at| self.seen.get_mut(at)) {
+        let position = before.position(task.id);
+        let changed = position
+            .and_then(|position| before.at(position))
+            .is_some_and(|old| self.compare(old, task));
+        match position.and_then(|position| self.seen.get_mut(position)) {
             Some(seen) => *seen = true,
             None => self.tasks.added.add(task.id, active),
         }
         if let Some(job) = self.job(task.job()) {
             job.tasks_after += 1;
             job.active_after += u64::from(active);
-            job.added += u64::from(at.is_none());
+            job.added += u64::from(position.is_none());
             job.changed += u64::from(changed);
         }
     }
 
     /// Adds the tasks of the first backup, after all of the second.
     fn finish(mut self, before: &TaskTable) -> Result<(TaskChanges, JobChanges), DiffError> {
-        for (was, seen) in before.iter().zip(std::mem::take(&mut self.seen)) {
-            let active = was.state.is_active();
-            if !seen {
-                self.tasks.removed.add(was.id, active);
+        for (old, is_in_both) in before.iter().zip(std::mem::take(&mut self.seen)) {
+            let active = old.state.is_active();
+            if !is_in_both {
+                self.tasks.removed.add(old.id, active);
             }
-            if let Some(job) = self.job(was.name.to_owned()) {
+            if let Some(job) = self.job(old.name.to_owned()) {
                 job.tasks_before += 1;
                 job.active_before += u64::from(active);
-                job.removed += u64::from(!seen);
+                job.removed += u64::from(!is_in_both);
             }
         }
         if self.too_many_jobs {
@@ -436,9 +436,9 @@ pub fn diff(before: &Before, mut after: impl Read) -> Result<BackupDiff, DiffErr
     })
 }
 
-fn jobs(found: BTreeMap<String, JobChange>) -> JobChanges {
+fn jobs(by_name: BTreeMap<String, JobChange>) -> JobChanges {
     let mut changes = JobChanges::default();
-    for (name, job) in found {
+    for (name, job) in by_name {
         match (job.tasks_before, job.tasks_after) {
             (0, _) => changes.added += 1,
             (_, 0) => changes.removed += 1,

@@ -1,4 +1,4 @@
-//! Entries of a backup besides tasks, by name, to compare two backups.
+//! Entries of a backup other than tasks, by name, to compare two backups.
 //!
 //! Only a digest and a short description of each entry are kept, so that even an update with thousands of
 //! events needs little memory.
@@ -111,20 +111,20 @@ pub(super) struct Items {
 }
 
 impl Items {
-    fn add(&mut self, kind: ItemKind, name: String, words: String, whole: Struct) {
-        let of_kind = self.by_kind.entry(kind).or_default();
-        let (name, digest) = (cut(name), digest(whole));
-        if let Some(other) = of_kind.get_mut(&name) {
+    fn add(&mut self, kind: ItemKind, name: String, description: String, fields: Struct) {
+        let entries = self.by_kind.entry(kind).or_default();
+        let (name, digest) = (cut(name), digest(fields));
+        if let Some(other) = entries.get_mut(&name) {
             // Sets have no order, so the digests of entries with the same name are combined in a way that does
             // not depend on the order.
             other.digest = other.digest.wrapping_add(digest);
             "several entries with this name".clone_into(&mut other.words);
-        } else if of_kind.len() < ITEMS_MAX {
-            of_kind.insert(
+        } else if entries.len() < ITEMS_MAX {
+            entries.insert(
                 name,
                 Item {
                     digest,
-                    words: cut(words),
+                    words: cut(description),
                 },
             );
         } else {
@@ -134,9 +134,9 @@ impl Items {
 
     /// Compares the entries of one kind.
     pub(super) fn against(&self, after: &Self, kind: ItemKind) -> ItemChanges {
-        let nothing = BTreeMap::new();
-        let before = self.by_kind.get(&kind).unwrap_or(&nothing);
-        let after = after.by_kind.get(&kind).unwrap_or(&nothing);
+        let empty = BTreeMap::new();
+        let before = self.by_kind.get(&kind).unwrap_or(&empty);
+        let after = after.by_kind.get(&kind).unwrap_or(&empty);
         let mut changes = ItemChanges {
             compared: true,
             before: before.len() as u64,
@@ -145,9 +145,9 @@ impl Items {
         };
         let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
         for name in names {
-            let (was, is) = (before.get(name), after.get(name));
-            match (was, is) {
-                (Some(was), Some(is)) if was.digest == is.digest => continue,
+            let (old, new) = (before.get(name), after.get(name));
+            match (old, new) {
+                (Some(old), Some(new)) if old.digest == new.digest => continue,
                 (Some(_), Some(_)) => changes.changed += 1,
                 (Some(_), None) => changes.removed += 1,
                 (None, _) => changes.added += 1,
@@ -158,8 +158,8 @@ impl Items {
             }
             changes.list.push(ItemChange {
                 name: name.clone(),
-                before: was.map(|item| item.words.clone()),
-                after: is.map(|item| item.words.clone()),
+                before: old.map(|item| item.words.clone()),
+                after: new.map(|item| item.words.clone()),
             });
         }
         changes
@@ -178,67 +178,74 @@ impl BriefSink for Collector<'_> {
     }
 
     fn cron_job(&mut self, job: StoredCronJob) {
-        let whole = job.to_struct();
+        let fields = job.to_struct();
         let config = job.job_configuration.unwrap_or_default();
         let schedule = match config.schedule() {
             "" => "no schedule",
             schedule => schedule,
         };
-        let words = format!("{schedule}, {}", count(config.instance_count, "instance"));
+        let description = format!("{schedule}, {}", count(config.instance_count, "instance"));
         self.items
-            .add(ItemKind::CronJob, config.name(), words, whole);
+            .add(ItemKind::CronJob, config.name(), description, fields);
     }
 
     fn quota(&mut self, quota: QuotaConfiguration) {
-        let whole = quota.to_struct();
+        let fields = quota.to_struct();
         let amounts = quota.quota.unwrap_or_default();
         let (cpus, ram, disk) = amounts.resources_flat();
-        let words = format!(
+        let description = format!(
             "{} CPU, {} MiB RAM, {} MiB disk",
             known(cpus),
             known(ram),
             known(disk)
         );
-        self.items.add(ItemKind::Quota, quota.role, words, whole);
+        self.items
+            .add(ItemKind::Quota, quota.role, description, fields);
     }
 
     fn job_update(&mut self, update: StoredJobUpdateDetails) {
-        let whole = update.to_struct();
-        let words = update
+        let fields = update.to_struct();
+        let description = update
             .status()
             .map_or("state unknown".to_owned(), |status| status.to_string());
         let name = update.summary().cloned().unwrap_or_default().name();
-        self.items.add(ItemKind::JobUpdate, name, words, whole);
+        self.items
+            .add(ItemKind::JobUpdate, name, description, fields);
     }
 
     fn host(&mut self, host: HostAttributes) {
-        let whole = host.to_struct();
-        let words = match host.mode {
+        let fields = host.to_struct();
+        let description = match host.mode {
             None | Some(MaintenanceMode::None) => "in service".to_owned(),
             Some(mode) => mode.to_string(),
         };
-        self.items.add(ItemKind::Host, host.host, words, whole);
+        self.items
+            .add(ItemKind::Host, host.host, description, fields);
     }
 
     fn lock(&mut self, lock: Struct) {
         let job = locked_job(&lock);
-        let words = format!("by {}", lock.str(3).unwrap_or("?"));
+        let description = format!("by {}", lock.str(3).unwrap_or("?"));
         self.items
-            .add(ItemKind::Lock, job.unwrap_or_default(), words, lock);
+            .add(ItemKind::Lock, job.unwrap_or_default(), description, lock);
     }
 
     fn maintenance_request(&mut self, request: HostMaintenanceRequest) {
-        let whole = request.to_struct();
-        let words = format!("within {}", count(request.timeout_secs, "second"));
-        self.items
-            .add(ItemKind::MaintenanceRequest, request.host, words, whole);
+        let fields = request.to_struct();
+        let description = format!("within {}", count(request.timeout_secs, "second"));
+        self.items.add(
+            ItemKind::MaintenanceRequest,
+            request.host,
+            description,
+            fields,
+        );
     }
 }
 
 /// Returns a digest that ignores what Thrift leaves open, such as the order of a set.
-fn digest(whole: Struct) -> u64 {
+fn digest(fields: Struct) -> u64 {
     let mut hasher = DefaultHasher::new();
-    hasher.write(&encode_struct(&whole.canonical()));
+    hasher.write(&encode_struct(&fields.canonical()));
     hasher.finish()
 }
 
@@ -246,9 +253,9 @@ fn known(amount: Option<impl ToString>) -> String {
     amount.map_or_else(|| "?".to_owned(), |amount| amount.to_string())
 }
 
-fn count(number: impl Into<i64>, word: &str) -> String {
+fn count(number: impl Into<i64>, noun: &str) -> String {
     let number = number.into();
-    format!("{number} {word}{}", if number == 1 { "" } else { "s" })
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 fn cut(mut text: String) -> String {

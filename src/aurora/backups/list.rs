@@ -160,7 +160,6 @@ pub struct Gap {
 }
 
 impl Gap {
-    /// Describes the gap.
     pub fn words(&self) -> String {
         match self.to_ms {
             Some(_) => format!(
@@ -189,14 +188,16 @@ impl BackupList {
         backups.sort_by_key(|backup| (Reverse(backup.timestamp_ms), backup.place()));
         let (mut by_bytes, mut by_content) = (BTreeMap::new(), BTreeMap::new());
         for backup in &mut backups {
-            let place = backup.place();
+            let location = backup.place();
             if let Some(sha256) = backup.sha256.clone() {
                 backup.same_file_as = by_bytes.get(&sha256).cloned();
-                by_bytes.entry(sha256).or_insert(place.clone());
+                by_bytes.entry(sha256).or_insert(location.clone());
             }
             if backup.fit {
-                let first = by_content.entry(backup.likeness).or_insert(place.clone());
-                backup.same_content_as = (*first != place).then(|| first.clone());
+                let first = by_content
+                    .entry(backup.likeness)
+                    .or_insert(location.clone());
+                backup.same_content_as = (*first != location).then(|| first.clone());
             }
             if backup.same_file_as.is_some() {
                 backup.same_content_as = None;
@@ -231,22 +232,22 @@ fn gaps(backups: &[ListedBackup], now_ms: i64, interval_ms: u64) -> Vec<Gap> {
         .filter(|backup| backup.fit)
         .filter_map(|backup| backup.timestamp_ms)
         .collect();
-    let least = interval_ms.saturating_mul(INTERVALS_MISSED);
+    let min_ms = interval_ms.saturating_mul(INTERVALS_MISSED);
     let last = times
         .first()
-        .and_then(|newest| gap(*newest, None, now_ms, least));
+        .and_then(|newest| gap(*newest, None, now_ms, min_ms));
     let pairs = times.iter().skip(1).zip(&times);
-    let inner = pairs.filter_map(|(from, to)| gap(*from, Some(*to), now_ms, least));
+    let inner = pairs.filter_map(|(from, to)| gap(*from, Some(*to), now_ms, min_ms));
     let mut inner: Vec<Gap> = inner.collect();
     inner.sort_by_key(|gap| Reverse(gap.ms));
     inner.truncate(GAPS_MAX);
     last.into_iter().chain(inner).collect()
 }
 
-/// Returns the time between two backups, or after the last one, if it is longer than `least`.
-fn gap(from_ms: i64, to_ms: Option<i64>, now_ms: i64, least: u64) -> Option<Gap> {
+/// Returns the time between two backups, or after the last one, if it is longer than `min_ms`.
+fn gap(from_ms: i64, to_ms: Option<i64>, now_ms: i64, min_ms: u64) -> Option<Gap> {
     let ms = u64::try_from(to_ms.unwrap_or(now_ms).saturating_sub(from_ms)).ok()?;
-    (ms > least).then_some(Gap { from_ms, to_ms, ms })
+    (ms > min_ms).then_some(Gap { from_ms, to_ms, ms })
 }
 
 /// Returns a number that is equal for files with the same content in another order of bytes.

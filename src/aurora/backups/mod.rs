@@ -1,7 +1,7 @@
 //! Reports about backup files: one file, a list, or a comparison of two.
 //!
 //! [`crate::snapshot`] reads a snapshot and decides whether it can be restored. This code adds what only the
-//! file's name and place show: the time and time zone in the name, unfinished files, and the age. Callers open
+//! file's name and location show: the time and time zone in the name, unfinished files, and the age. Callers open
 //! the files and pass their bytes, their digest and the current time.
 
 mod diff;

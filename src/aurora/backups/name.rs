@@ -90,9 +90,9 @@ fn number(text: &str) -> Option<i16> {
 }
 
 fn later_by(minute: DateTime, timestamp_ms: i64) -> Option<i64> {
-    let named = Offset::UTC.to_timestamp(minute).ok()?.as_second();
-    let inside = Timestamp::from_millisecond(timestamp_ms).ok()?.as_second();
-    Some(named.div_euclid(60) - inside.div_euclid(60))
+    let name_secs = Offset::UTC.to_timestamp(minute).ok()?.as_second();
+    let snapshot_secs = Timestamp::from_millisecond(timestamp_ms).ok()?.as_second();
+    Some(name_secs.div_euclid(60) - snapshot_secs.div_euclid(60))
 }
 
 fn zone_of(later_by_minutes: i64) -> Option<i64> {
@@ -109,7 +109,7 @@ mod tests {
     const INSIDE: i64 = 1_795_363_493_636;
 
     #[test]
-    fn a_name_tells_the_zone_or_that_it_is_another_files() {
+    fn a_name_shows_the_zone_or_a_renamed_file() {
         let table = [
             ("scheduler-backup-2026-11-22-16-04", Some(0), Some("UTC")),
             ("scheduler-backup-2026-11-22-16-07", Some(0), Some("UTC")),
@@ -137,11 +137,11 @@ mod tests {
             ("scheduler-backup-2026-11-22-16-03", None, None),
             ("scheduler-backup-2026-11-24-16-04", None, None),
         ];
-        for (name, zone, words) in table {
+        for (name, zone, expected) in table {
             let claimed = claimed(name, Some(INSIDE)).unwrap();
             assert_eq!(
                 (claimed.zone_minutes, claimed.zone().as_deref()),
-                (zone, words),
+                (zone, expected),
                 "{name}"
             );
         }
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn another_name_claims_nothing() {
+    fn other_names_have_no_time() {
         for name in [
             "",
             "notes.txt",

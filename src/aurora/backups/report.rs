@@ -165,21 +165,21 @@ pub struct Seen<'a> {
 
 impl BackupReport {
     /// Creates the report for a file that was read.
-    pub fn of(seen: Seen<'_>, summary: BackupSummary) -> Self {
-        let problems = problems(seen.path, &summary);
+    pub fn of(file: Seen<'_>, summary: BackupSummary) -> Self {
+        let problems = problems(file.path, &summary);
         let verdict = verdict(&problems);
-        let name = claimed(file_name(seen.path), summary.timestamp_ms);
+        let name = claimed(file_name(file.path), summary.timestamp_ms);
         let age_ms = summary
             .timestamp_ms
-            .map(|at| seen.now_ms.saturating_sub(at));
+            .map(|timestamp_ms| file.now_ms.saturating_sub(timestamp_ms));
         let warnings = warnings(&summary, verdict, name.as_ref(), age_ms);
         // Numbers from before the damage say nothing about the whole file.
-        let whole = verdict != Verdict::Unreadable;
+        let is_complete = verdict != Verdict::Unreadable;
         Self {
             format: FORMAT,
-            path: seen.path.to_owned(),
+            path: file.path.to_owned(),
             size: Some(summary.size),
-            sha256: seen.sha256.map(str::to_owned),
+            sha256: file.sha256.map(str::to_owned),
             verdict,
             fit: verdict == Verdict::Fit,
             problems,
@@ -188,22 +188,22 @@ impl BackupReport {
             timestamp: summary.timestamp_ms.and_then(utc),
             age_ms,
             name,
-            counts: if whole {
+            counts: if is_complete {
                 Counts::of(&summary)
             } else {
                 Counts::default()
             },
-            counted_before_the_damage: (!whole).then_some(summary.counts),
+            counted_before_the_damage: (!is_complete).then_some(summary.counts),
             framework_id: summary.framework_id,
             written_by: Some(summary.writer).filter(|writer| *writer != Writer::default()),
-            lists: if whole {
+            lists: if is_complete {
                 summary.lists
             } else {
                 BackupLists::default()
             },
-            newest_event_ms: summary.newest_event_ms.filter(|_| whole),
+            newest_event_ms: summary.newest_event_ms.filter(|_| is_complete),
             sql_statements: summary.sql_statements,
-            tasks_in_sql: whole && summary.tasks_in_sql,
+            tasks_in_sql: is_complete && summary.tasks_in_sql,
             unknown_fields: summary.unknown_fields,
             mistyped_fields: summary.mistyped_fields,
         }
@@ -224,19 +224,19 @@ impl BackupReport {
         self.problems
             .iter()
             .chain(&self.warnings)
-            .any(|said| said.code == code)
+            .any(|problem| problem.code == code)
     }
 
     /// Changes the report for a scheduler that stages the file itself: it cannot read a compressed one.
     #[must_use]
     pub fn to_be_staged(mut self) -> Self {
         let compressed = Code::Inside(ProblemCode::Compressed);
-        if let Some(at) = self
+        if let Some(index) = self
             .warnings
             .iter()
-            .position(|said| said.code == compressed)
+            .position(|problem| problem.code == compressed)
         {
-            self.problems.insert(0, self.warnings.remove(at));
+            self.problems.insert(0, self.warnings.remove(index));
             self.fit = false;
             self.verdict = self.verdict.max(Verdict::Unfit);
         }
@@ -278,7 +278,7 @@ fn problems(path: &str, summary: &BackupSummary) -> Vec<Said> {
 fn verdict(problems: &[Said]) -> Verdict {
     let unreadable = problems
         .iter()
-        .any(|said| matches!(said.code, Code::Inside(code) if UNREADABLE.contains(&code)));
+        .any(|problem| matches!(problem.code, Code::Inside(code) if UNREADABLE.contains(&code)));
     if unreadable {
         Verdict::Unreadable
     } else if problems.is_empty() {
@@ -302,7 +302,11 @@ fn warnings(
             ProblemCode::NoTasks,
             ProblemCode::NothingInIt,
         ];
-        warnings.retain(|said| !missing.iter().any(|code| said.code == Code::Inside(*code)));
+        warnings.retain(|problem| {
+            !missing
+                .iter()
+                .any(|code| problem.code == Code::Inside(*code))
+        });
     }
     warnings.extend(name.and_then(other_time));
     if age_ms.is_some_and(|age| age < 0) {
@@ -322,17 +326,17 @@ fn inside(problem: &Problem) -> Said {
     }
 }
 
-fn other_time(claimed: &Claimed) -> Option<Said> {
-    let later = claimed.later_by_minutes?;
-    if claimed.zone_minutes.is_some() {
+fn other_time(name_time: &Claimed) -> Option<Said> {
+    let later = name_time.later_by_minutes?;
+    if name_time.zone_minutes.is_some() {
         return None;
     }
-    let by = apart(later.unsigned_abs());
-    let than = if later < 0 { "before" } else { "after" };
+    let difference = apart(later.unsigned_abs());
+    let direction = if later < 0 { "before" } else { "after" };
     let message = format!(
-        "its name says {}, {by} {than} the time inside (UTC). No time zone explains that: it was renamed, or copied \
+        "its name says {}, {difference} {direction} the time inside (UTC). No time zone explains that: it was renamed, or copied \
          over another file",
-        claimed.minute
+        name_time.minute
     );
     Some(Said {
         code: Code::File(FileCode::NameOfAnotherTime),
@@ -347,7 +351,7 @@ fn apart(minutes: u64) -> String {
     } else {
         minutes / 60 * 60
     };
-    let words =
+    let text =
         humantime::format_duration(Duration::from_secs(minutes.saturating_mul(60))).to_string();
     let short = [
         ("days", "d"),
@@ -359,10 +363,10 @@ fn apart(minutes: u64) -> String {
     ];
     short
         .iter()
-        .fold(words, |words, (long, short)| words.replace(long, short))
+        .fold(text, |text, (long, short)| text.replace(long, short))
 }
 
 fn utc(ms: i64) -> Option<String> {
-    let at = jiff::Timestamp::from_millisecond(ms).ok()?;
-    Some(at.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string())
+    let time = jiff::Timestamp::from_millisecond(ms).ok()?;
+    Some(time.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string())
 }

@@ -17,14 +17,14 @@ pub(super) fn is_deterministic(text: &str, settings: Option<(&str, &str)>) -> bo
     reads(text, settings, &mut BTreeSet::new())
 }
 
-fn reads(text: &str, settings: Option<(&str, &str)>, known: &mut BTreeSet<String>) -> bool {
-    let whole = text.replace("\\\n", " ");
-    whole
+fn reads(text: &str, settings: Option<(&str, &str)>, defined: &mut BTreeSet<String>) -> bool {
+    let joined = text.replace("\\\n", " ");
+    joined
         .lines()
         .map(str::trim)
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
         .all(|line| {
-            if line.contains(|char| OPEN.contains(char)) || !uses_only_known(line, known) {
+            if line.contains(|char| OPEN.contains(char)) || !uses_only_known(line, defined) {
                 return false;
             }
             let Some(words) = shlex::split(line) else {
@@ -34,30 +34,33 @@ fn reads(text: &str, settings: Option<(&str, &str)>, known: &mut BTreeSet<String
                 Some((word, rest)) if word == "set" => rest
                     .iter()
                     .all(|option| ["-e", "-a", "+e", "+a"].contains(&&**option)),
-                Some((word, rest)) if word == "export" => learn(rest, known),
-                Some((word, [path])) if word == "." || word == "source" => settings
-                    .is_some_and(|(at, settings)| path == at && reads(settings, None, known)),
+                Some((word, rest)) if word == "export" => learn(rest, defined),
+                Some((word, [path])) if word == "." || word == "source" => {
+                    settings.is_some_and(|(settings_path, settings)| {
+                        path == settings_path && reads(settings, None, defined)
+                    })
+                }
                 Some((word, [_, ..])) if word == "exec" => true,
-                _ => words.iter().all(|word| word.contains('=')) && learn(&words, known),
+                _ => words.iter().all(|word| word.contains('=')) && learn(&words, defined),
             }
         })
 }
 
 /// Adds the variables in words of the form `NAME` or `NAME=value`. Returns false for any other word.
-fn learn(words: &[String], known: &mut BTreeSet<String>) -> bool {
+fn learn(words: &[String], defined: &mut BTreeSet<String>) -> bool {
     words.iter().all(|word| {
         let name = word.split('=').next().unwrap_or_default();
-        known.insert(name.to_owned());
+        defined.insert(name.to_owned());
         is_name(name)
     })
 }
 
 /// Returns whether a line only uses variables that were set before.
-fn uses_only_known(line: &str, known: &BTreeSet<String>) -> bool {
+fn uses_only_known(line: &str, defined: &BTreeSet<String>) -> bool {
     line.split('$').skip(1).all(|rest| {
         let braced = rest.strip_prefix('{');
         let (name, after) = split_name(braced.unwrap_or(rest));
-        known.contains(name) && (braced.is_none() || after.starts_with('}'))
+        defined.contains(name) && (braced.is_none() || after.starts_with('}'))
     })
 }
 
@@ -66,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_asks_for_nothing_else_stands_alone() {
+    fn only_plain_assignments_are_deterministic() {
         let settings =
             "# of [this] host\nHTTP_PORT=\"8081\"\nexport ZK=a:1,b:2\nARGS=\"-x=${ZK} -y='z'\"\n";
         let script =
@@ -77,7 +80,7 @@ mod tests {
             script,
             Some(("/etc/default/other", settings))
         ));
-        for open in [
+        for line in [
             "A=$(hostname)",
             "A=`hostname`",
             "A=\"-ip=$HOSTNAME\"",
@@ -94,7 +97,7 @@ mod tests {
             "hostname",
             "A+=b",
         ] {
-            assert!(!is_deterministic(open, None), "{open}");
+            assert!(!is_deterministic(line, None), "{line}");
         }
     }
 }

@@ -37,7 +37,7 @@ impl FlagsFile {
         let all_set = set
             .iter()
             .all(|(flag, value)| match file.values(flag).as_slice() {
-                [found] => file.unescaped(found) == file.unescaped(value.as_ref()),
+                [actual] => file.unescaped(actual) == file.unescaped(value.as_ref()),
                 _ => false,
             });
         if !all_set || unset.iter().any(|flag| !file.values(flag).is_empty()) {
@@ -77,9 +77,9 @@ impl FlagsFile {
             .collect()
     }
 
-    fn with_replaced(&self, span: Range<usize>, with: &str) -> Result<Self, FlagsFileError> {
+    fn with_replaced(&self, span: Range<usize>, replacement: &str) -> Result<Self, FlagsFileError> {
         let mut text = self.text.clone();
-        text.replace_range(span, with);
+        text.replace_range(span, replacement);
         let regions = self.form.regions(&text)?;
         Ok(Self {
             text,
@@ -88,8 +88,8 @@ impl FlagsFile {
         })
     }
 
-    fn with_inserted(&self, at: usize, new: &str) -> Result<Self, FlagsFileError> {
-        self.with_replaced(at..at, new)
+    fn with_inserted(&self, offset: usize, new: &str) -> Result<Self, FlagsFileError> {
+        self.with_replaced(offset..offset, new)
     }
 
     /// Adds an assignment at the end of the file.
@@ -99,12 +99,12 @@ impl FlagsFile {
     }
 
     fn single_flag(&self, flag: &str) -> Result<Option<(&Region, WrittenFlag)>, FlagsFileError> {
-        let mut found = self
+        let mut matches = self
             .given()
             .into_iter()
-            .filter(|(_, given)| given.name == flag);
-        let first = found.next();
-        if found.next().is_some() || first.is_some() && self.variable_region(flag).is_some() {
+            .filter(|(_, written)| written.name == flag);
+        let first = matches.next();
+        if matches.next().is_some() || first.is_some() && self.variable_region(flag).is_some() {
             return Err(FlagsFileError::Twice(flag.to_owned()));
         }
         match first {
@@ -132,12 +132,12 @@ impl FlagsFile {
             value.to_owned()
         };
         let word = format!("-{flag}={value}");
-        if let Some((_, given)) = self.single_flag(flag)? {
-            let same = self.text.get(given.span.clone()) == Some(word.as_str());
-            return if same {
+        if let Some((_, written)) = self.single_flag(flag)? {
+            let is_unchanged = self.text.get(written.span.clone()) == Some(word.as_str());
+            return if is_unchanged {
                 Ok(self)
             } else {
-                self.with_replaced(given.span, &word)
+                self.with_replaced(written.span, &word)
             };
         }
         if let Some(variable) = variable_for(flag)
@@ -167,11 +167,11 @@ impl FlagsFile {
         if self.text.get(region.inner.clone()) == Some(value) {
             return Ok(self);
         }
-        let (span, with) = match region.quote {
+        let (span, replacement) = match region.quote {
             Quote::Whole => (region.inner.clone(), value.to_owned()),
             _ => (region.value.clone(), format!("\"{value}\"")),
         };
-        self.with_replaced(span, &with)
+        self.with_replaced(span, &replacement)
     }
 
     pub(super) fn line_end(&self) -> &'static str {
@@ -245,9 +245,9 @@ impl FlagsFile {
 
     /// Adds a flag to a list of words: on a new line if each word has its own line, otherwise after the last word.
     fn with_word_in_list(self, region: &Region, word: &str) -> Result<Self, FlagsFileError> {
-        let listed = words(&self.text, region);
+        let list_words = words(&self.text, region);
         let inner = region.content(&self.text);
-        let Some(last) = listed.last() else {
+        let Some(last) = list_words.last() else {
             let start = region.inner.start;
             let rest = if region.quote == Quote::File {
                 "\n"
@@ -261,7 +261,7 @@ impl FlagsFile {
             .map_or(0, |at| at + 1);
         let indent = part(&self.text, line_start..last.span.start);
         let own_line = is_blank(indent) && line_start >= region.inner.start;
-        let is_only_word_of_file = region.quote == Quote::File && listed.len() == 1;
+        let is_only_word_of_file = region.quote == Quote::File && list_words.len() == 1;
         let end = last.span.end;
         if own_line && inner.trim().contains('\n') || is_only_word_of_file {
             let rest = part(&self.text, end..region.inner.end);
@@ -277,11 +277,11 @@ impl FlagsFile {
     }
 
     fn without(self, flag: &str) -> Result<Self, FlagsFileError> {
-        if let Some((region, given)) = self.single_flag(flag)? {
+        if let Some((region, written)) = self.single_flag(flag)? {
             let span = if region.quote.is_command() {
-                self.command_word_with_space(region, &given.span)?
+                self.command_word_with_space(region, &written.span)?
             } else {
-                self.word_with_space(region, &given.span)
+                self.word_with_space(region, &written.span)
             };
             return self.with_replaced(span, "");
         }

@@ -1,7 +1,7 @@
 //! Finds out which flags a scheduler gets from a file that a shell reads, by asking the shell.
 //!
-//! This code creates the question, a program for `bash` on the scheduler's host, and reads the answer. The
-//! program follows the file like a real start, but starts nothing. The result is the command line of the file's own
+//! This code creates the probe, a script for `bash` on the scheduler's host, and parses its output. The
+//! script follows the file like a real start, but starts nothing. The result is the command line of the file's own
 //! command, or the flags that the packages' start scripts build from its variables.
 
 use std::collections::BTreeMap;
@@ -10,16 +10,15 @@ use super::{
     ARRAY, EXTRA, Edited, FLAG_VARIABLES, FlagsFile, FlagsFileError, cannot_edit,
     deterministic::is_deterministic,
     form::Form,
-    job, runs_without_flags,
+    runs_without_flags,
     tokens::{Region, is_for_java, scheduler_arguments, texts, words},
-    variable_for,
+    upstart, variable_for,
 };
 use crate::flags::{Flag, Flags};
 
-/// The program.
 const ASK: &str = include_str!("evaluated_flags.sh");
-/// Its environment: the same as from a service manager. The last entry keeps an init script from passing the call on to
-/// systemd.
+/// Runs the script with the environment that a service manager gives. `SYSTEMCTL_SKIP_REDIRECT` keeps an init script
+/// from passing the call on to systemd.
 const SURROUNDINGS: [&str; 9] = [
     "env",
     "-i",
@@ -45,7 +44,7 @@ pub struct Question {
     pub argv: Vec<String>,
     /// Its standard input.
     pub input: Vec<u8>,
-    /// True if the answer is always the same, on every host and at any time.
+    /// True if the output is always the same, on every host and at any time.
     pub stands_alone: bool,
 }
 
@@ -121,8 +120,8 @@ impl Handed {
         }
     }
 
-    /// Returns whether the edit also works if the scheduler gets the words that are not flags, such as half of a word
-    /// that was cut.
+    /// Returns whether `after` differs only by the requested changes, also in the words that are not flags. An edit
+    /// could otherwise leave half of a word behind.
     pub fn becomes_whole<S: AsRef<str>>(
         &self,
         after: &Self,
@@ -156,17 +155,17 @@ impl Handed {
         set: &BTreeMap<String, S>,
         unset: &[String],
     ) -> String {
-        let wrong = set.iter().find_map(|(name, value)| match after.get(name) {
-            Some(found) if found == value.as_ref() => None,
-            Some(found) => Some(format!(
-                "a scheduler would get -{name}={found}, not {}",
+        let mismatch = set.iter().find_map(|(name, value)| match after.get(name) {
+            Some(actual) if actual == value.as_ref() => None,
+            Some(actual) => Some(format!(
+                "a scheduler would get -{name}={actual}, not {}",
                 value.as_ref()
             )),
             None => Some(format!("a scheduler would not get -{name}")),
         });
-        let left = unset.iter().find(|name| after.has(name));
-        wrong
-            .or_else(|| left.map(|name| format!("a scheduler would still get -{name}")))
+        let not_removed = unset.iter().find(|name| after.has(name));
+        mismatch
+            .or_else(|| not_removed.map(|name| format!("a scheduler would still get -{name}")))
             .unwrap_or_else(|| "a scheduler would get other flags than requested".to_owned())
     }
 
@@ -191,13 +190,13 @@ impl Handed {
         set: &BTreeMap<String, S>,
         unset: &[String],
     ) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut words = Vec::new();
         let mut rest = self.words.iter().peekable();
         while let Some(word) = rest.next() {
             match flag_in(word)
                 .filter(|flag| set.contains_key(&flag.name) || unset.contains(&flag.name))
             {
-                None => found.push(word.clone()),
+                None => words.push(word.clone()),
                 // The next word may be its value.
                 Some(flag) if flag.value.is_none() => {
                     rest.next_if(|next| flag_in(next).is_none());
@@ -205,12 +204,12 @@ impl Handed {
                 Some(_) => {}
             }
         }
-        let carriers = self.list.as_ref().is_some_and(|list| list.carriers);
+        let has_flag_variables = self.list.as_ref().is_some_and(|list| list.carriers);
         let new = set
             .iter()
-            .filter(|(name, _)| !carriers || variable_for(name).is_none());
-        found.extend(new.map(|(name, value)| format!("-{name}={}", value.as_ref())));
-        found
+            .filter(|(name, _)| !has_flag_variables || variable_for(name).is_none());
+        words.extend(new.map(|(name, value)| format!("-{name}={}", value.as_ref())));
+        words
     }
 }
 
@@ -238,20 +237,20 @@ fn other_flags<'f, S>(
 /// Returns words that are neither flags nor values of the flag before them.
 fn loose_words(words: &[String]) -> Vec<&str> {
     let mut takes_value = false;
-    let mut found = Vec::new();
+    let mut loose = Vec::new();
     for word in words {
         match flag_in(word) {
             Some(flag) => takes_value = flag.value.is_none(),
             None if takes_value => takes_value = false,
-            None => found.push(word.as_str()),
+            None => loose.push(word.as_str()),
         }
     }
-    found
+    loose
 }
 
 /// Returns whether a variable of the Debian package contains a flag.
 fn is_flag_variable(variable: &str) -> bool {
-    FLAG_VARIABLES.iter().any(|(known, _)| *known == variable)
+    FLAG_VARIABLES.iter().any(|(name, _)| *name == variable)
 }
 
 /// Returns whether a line of an init script expects the argument `start`.
@@ -263,28 +262,28 @@ fn expects_start(line: &str) -> bool {
 }
 
 impl FlagsFile {
-    /// Returns the program that finds out the scheduler's flags on the host; `None` if the text is enough.
+    /// Returns the probe that finds out the scheduler's flags on the host; `None` if the text is enough.
     pub fn question(&self, path: &str) -> Option<Question> {
-        let (wanted, input) = match self.form {
+        let (mode, input) = match self.form {
             Form::Variables | Form::Array => ("set", self.encoded(&self.text)),
             Form::Script => ("started", self.encoded(&self.text)),
-            Form::Job => ("started", self.encoded(&job::as_script(&self.text))),
+            Form::Job => ("started", self.encoded(&upstart::as_script(&self.text))),
             _ => return None,
         };
         let mut argv: Vec<String> = SURROUNDINGS
             .iter()
-            .chain(&[ASK, path, wanted])
+            .chain(&[ASK, path, mode])
             .map(|word| (*word).to_owned())
             .collect();
         if self.form == Form::Script && self.text.lines().any(expects_start) {
             argv.push("start".to_owned());
         }
-        let stands_alone = is_deterministic(&self.text, None);
+        let is_constant = is_deterministic(&self.text, None);
         Some(
             Question {
                 argv,
                 input,
-                stands_alone,
+                stands_alone: is_constant,
             }
             .with(self.by_sh.then(|| "_fl_sh=1".to_owned())),
         )
@@ -301,7 +300,11 @@ impl FlagsFile {
                 ..Handed::default()
             });
         }
-        let settings: Vec<Setting> = self.regions.iter().map(|one| self.setting(one)).collect();
+        let settings: Vec<Setting> = self
+            .regions
+            .iter()
+            .map(|region| self.setting(region))
+            .collect();
         self.evaluate_settings(&settings)
     }
 
@@ -318,22 +321,22 @@ impl FlagsFile {
         }
     }
 
-    /// Returns the scheduler's flags according to the answer to [`Self::question`]: its output and its errors.
+    /// Returns the scheduler's flags from the output of [`Self::probe`].
     ///
     /// # Errors
     /// The shell gives no answer, or there are no flags in it.
-    pub fn handed(&self, said: &[u8], complaints: &[u8]) -> Result<Handed, FlagsFileError> {
+    pub fn handed(&self, stdout: &[u8], stderr: &[u8]) -> Result<Handed, FlagsFileError> {
         self.refuse_windows_text()?;
-        let complaints = String::from_utf8_lossy(complaints);
-        let answer = Answer::read(said);
-        if let Some(what) = answer.foreign {
+        let stderr = String::from_utf8_lossy(stderr);
+        let output = Answer::read(stdout);
+        if let Some(what) = output.foreign {
             let what = shown(&what);
             let why = format!(
                 "/bin/sh reads it, which is not bash on this host, and reads this differently: `{what}`"
             );
             return Err(FlagsFileError::Untold(why));
         }
-        if let Some(command) = answer.unknown {
+        if let Some(command) = output.unknown {
             let command = shown(&command);
             let why = if command.starts_with('-') {
                 format!(
@@ -346,42 +349,41 @@ impl FlagsFile {
             return Err(FlagsFileError::Untold(why));
         }
         let syntax = ["syntax error", "unexpected EOF", "unexpected end of file"];
-        let mut lines = complaints.lines();
-        if let Some(why) = lines.find(|line| syntax.iter().any(|words| line.contains(words))) {
+        let mut lines = stderr.lines();
+        if let Some(why) = lines.find(|line| syntax.iter().any(|message| line.contains(message))) {
             return Err(FlagsFileError::Untold(format!(
                 "bash cannot read it: {}",
                 why.trim_start_matches(INPUT)
             )));
         }
-        let found = match (answer.started, self.form.has_command()) {
+        let evaluated = match (output.started, self.form.has_command()) {
             (Some(line), true) => from_command(&line),
-            (None, true) if answer.ended => Err(FlagsFileError::NotHere(
+            (None, true) if output.ended => Err(FlagsFileError::NotHere(
                 "it does not start a program".to_owned(),
             )),
-            (None, false) if answer.ended => self.evaluate_settings(&answer.settings),
+            (None, false) if output.ended => self.evaluate_settings(&output.settings),
             _ => {
-                if let Some((variable, words)) = complaints
-                    .lines()
-                    .find_map(|line| self.required_variable(line))
+                if let Some((variable, message)) =
+                    stderr.lines().find_map(|line| self.required_variable(line))
                 {
                     let why = format!(
-                        "it ends immediately if the variable {variable} is not set ({words}), and the service manager's value is \
+                        "it ends immediately if the variable {variable} is not set ({message}), and the service manager's value is \
                          unknown here: write the value into the file"
                     );
                     return Err(FlagsFileError::Untold(why));
                 }
-                let why = complaints.lines().next().unwrap_or("without a reason");
+                let why = stderr.lines().next().unwrap_or("without a reason");
                 Err(FlagsFileError::Untold(format!(
                     "bash stops before the end of the file: {}",
                     why.trim_start_matches(INPUT)
                 )))
             }
         };
-        let found = Handed {
-            unset: answer.unset,
-            ..found?
+        let evaluated = Handed {
+            unset: output.unset,
+            ..evaluated?
         };
-        if let Some(word) = found.words.iter().find(|word| word.starts_with('@')) {
+        if let Some(word) = evaluated.words.iter().find(|word| word.starts_with('@')) {
             let why = format!(
                 "the scheduler reads more flags from {}",
                 word.trim_start_matches('@')
@@ -389,12 +391,12 @@ impl FlagsFile {
             return Err(FlagsFileError::Untold(why));
         }
         // A value that begins like this is not a flag, and not one of the words.
-        let values = found
+        let values = evaluated
             .variables
             .iter()
             .filter(|(name, _)| name == EXTRA || is_flag_variable(name))
             .map(|(_, value)| value);
-        if let Some(word) = found
+        if let Some(word) = evaluated
             .words
             .iter()
             .chain(values)
@@ -407,18 +409,18 @@ impl FlagsFile {
             );
             return Err(FlagsFileError::Untold(why));
         }
-        Ok(found)
+        Ok(evaluated)
     }
 
-    /// Returns the variable without which a shell ends, as in `${NAME:?words}`, from the shell's error message.
-    fn required_variable<'c>(&self, complaint: &'c str) -> Option<(&'c str, &'c str)> {
-        let (_, said) = complaint.split_once(": line ")?;
-        let (_, said) = said.split_once(": ")?;
-        let (name, words) = said.split_once(": ")?;
-        let wants = [":?", "?"]
+    /// Returns the variable without which a shell ends, as in `${NAME:?message}`, from the shell's error message.
+    fn required_variable<'c>(&self, error_line: &'c str) -> Option<(&'c str, &'c str)> {
+        let (_, rest) = error_line.split_once(": line ")?;
+        let (_, rest) = rest.split_once(": ")?;
+        let (name, message) = rest.split_once(": ")?;
+        let is_required = [":?", "?"]
             .iter()
-            .any(|sign| self.text.contains(&format!("${{{name}{sign}")));
-        wants.then_some((name, words))
+            .any(|operator| self.text.contains(&format!("${{{name}{operator}")));
+        is_required.then_some((name, message))
     }
 
     /// Refuses characters that Windows adds, because a shell reads them as a part of commands and values.
@@ -440,24 +442,24 @@ impl FlagsFile {
     /// Builds the command line like the packages' start scripts: from one array, or from variables for one flag each
     /// and one for the others.
     fn evaluate_settings(&self, settings: &[Setting]) -> Result<Handed, FlagsFileError> {
-        let holding: Vec<&Setting> = settings
+        let with_flags: Vec<&Setting> = settings
             .iter()
             .filter(|setting| setting.holds_flags())
             .collect();
-        let mut lists: Vec<&Setting> = holding
+        let mut lists: Vec<&Setting> = with_flags
             .iter()
-            .filter(|one| !holding.iter().any(|other| one.is_part_of(other)))
+            .filter(|first| !with_flags.iter().any(|other| first.is_part_of(other)))
             .copied()
             .collect();
         // The start scripts know these two.
-        let known = [ARRAY, EXTRA]
+        let standard = [ARRAY, EXTRA]
             .into_iter()
             .find_map(|name| lists.iter().find(|list| list.name == name).copied());
-        if let Some(known) = known {
+        if let Some(standard) = standard {
             // A start script of the user's own may also read one of the others. Names in lower case are left over from
             // a loop.
             lists.retain(|list| {
-                list.name == known.name
+                list.name == standard.name
                     || list.name.contains(|c: char| c.is_ascii_uppercase())
                         && list
                             .words
@@ -465,16 +467,16 @@ impl FlagsFile {
                             .any(|word| word.starts_with("-mesos_master_address"))
             });
         }
-        if let [one, other, ..] = lists.as_slice() {
-            let (one, other) = (&one.name, &other.name);
+        if let [first, other, ..] = lists.as_slice() {
+            let (first, other) = (&first.name, &other.name);
             let why = format!(
-                "{one} and {other} both contain flags, and only the start script knows which one it uses"
+                "{first} and {other} both contain flags, and only the start script knows which one it uses"
             );
             return Err(FlagsFileError::Untold(why));
         }
-        let found = lists.first().copied();
-        let words = found.map(|list| list.words.clone()).unwrap_or_default();
-        let given = Flags::of_words(&words);
+        let main_list = lists.first().copied();
+        let words = main_list.map(|list| list.words.clone()).unwrap_or_default();
+        let listed = Flags::of_words(&words);
         let mut flags: Vec<Flag> = FLAG_VARIABLES
             .iter()
             .filter_map(|(variable, flag)| {
@@ -486,30 +488,30 @@ impl FlagsFile {
             .collect();
         // If a file sets neither of them, it may have an empty array.
         let is_array = flags.is_empty() && (self.form == Form::Array || self.text.contains(ARRAY));
-        let carriers = match found.map(|list| list.name.as_str()) {
+        let has_flag_variables = match main_list.map(|list| list.name.as_str()) {
             Some(ARRAY) => false,
             Some(EXTRA) => true,
             // If another list has the same flags, it was built from these variables.
-            Some(_) => !flags.iter().any(|flag| given.has(&flag.name)),
+            Some(_) => !flags.iter().any(|flag| listed.has(&flag.name)),
             None => !is_array,
         };
-        if !carriers {
+        if !has_flag_variables {
             flags.clear();
         }
-        flags.extend(given.flags);
+        flags.extend(listed.flags);
         let by_form = if is_array {
             (ARRAY, true)
         } else {
             (EXTRA, false)
         };
-        let (name, is_array) = found.map_or(by_form, |list| (&list.name, list.is_array));
+        let (name, is_array) = main_list.map_or(by_form, |list| (&list.name, list.is_array));
         Ok(Handed {
             flags: Flags { flags },
             words,
             list: Some(List {
                 name: name.to_owned(),
                 is_array,
-                carriers,
+                carriers: has_flag_variables,
             }),
             unset: None,
             variables: settings
@@ -526,25 +528,25 @@ impl FlagsFile {
     /// There is no place for them, or not all of them are known.
     pub fn spelled_out<S: AsRef<str>>(
         &self,
-        handed: &Handed,
+        evaluated: &Handed,
         set: &BTreeMap<String, S>,
         unset: &[String],
     ) -> Result<Edited, FlagsFileError> {
         if !self.form.is_read_by_a_shell() {
             return Err(cannot_edit("no shell reads it"));
         }
-        let new = handed.words_with(set, unset);
-        if let Some(variable) = &handed.unset {
+        let new_words = evaluated.words_with(set, unset);
+        if let Some(variable) = &evaluated.unset {
             return Err(FlagsFileError::Unsafe(format!(
                 "{variable} may be set elsewhere"
             )));
         }
-        let all: Vec<String> = new
+        let quoted_words: Vec<String> = new_words
             .iter()
             .map(|word| quoted(word))
             .collect::<Result<_, _>>()?;
-        let Some(list) = &handed.list else {
-            return self.with_arguments(&all);
+        let Some(list) = &evaluated.list else {
+            return self.with_arguments(&quoted_words);
         };
         let mut text = self.text.clone() + self.line_end();
         if list.carriers {
@@ -557,11 +559,11 @@ impl FlagsFile {
                 text.extend(["unset ", variable, "\n"]);
             }
         }
-        if new != handed.words {
+        if new_words != evaluated.words {
             let value = if list.is_array {
-                format!("(\n  {}\n)", all.join("\n  "))
+                format!("(\n  {}\n)", quoted_words.join("\n  "))
             } else {
-                quoted(&new.join(" "))?
+                quoted(&new_words.join(" "))?
             };
             text.extend([list.name.as_str(), "=", &value, "\n"]);
         }
@@ -619,7 +621,7 @@ fn from_command(line: &[String]) -> Result<Handed, FlagsFileError> {
     })
 }
 
-/// The program's output.
+/// The parsed output of the probe. The script describes its format.
 #[derive(Default)]
 struct Answer {
     started: Option<Vec<String>>,
@@ -631,38 +633,38 @@ struct Answer {
 }
 
 impl Answer {
-    fn read(said: &[u8]) -> Self {
-        let mut words = said
+    fn read(stdout: &[u8]) -> Self {
+        let mut words = stdout
             .split(|byte| *byte == 0)
             .map(|word| String::from_utf8_lossy(word).into_owned());
-        let mut found = Self::default();
+        let mut output = Self::default();
         while let Some(word) = words.next() {
             match word.as_str() {
                 "started" => {
                     let line = read_words(&mut words);
-                    // If the answer has two starts, it does not describe one scheduler.
-                    if found.started.replace(line).is_some() {
-                        found.unknown = Some("several starts".to_owned());
+                    // If the output has two starts, it does not describe one scheduler.
+                    if output.started.replace(line).is_some() {
+                        output.unknown = Some("several starts".to_owned());
                     }
                 }
                 "set" => {
                     let [name, kind, value] =
                         std::array::from_fn(|_| words.next().unwrap_or_default());
-                    found.settings.push(Setting {
+                    output.settings.push(Setting {
                         name,
                         is_array: kind == "array",
                         value,
                         words: read_words(&mut words),
                     });
                 }
-                "unknown" => found.unknown = words.next(),
-                "foreign" => found.foreign = words.next(),
-                "unset" => found.unset = words.next(),
-                "end" => found.ended = true,
+                "unknown" => output.unknown = words.next(),
+                "foreign" => output.foreign = words.next(),
+                "unset" => output.unset = words.next(),
+                "end" => output.ended = true,
                 _ => {}
             }
         }
-        found
+        output
     }
 }
 

@@ -1,9 +1,9 @@
 //! The formats of flags files, and the places of flags in them.
 
 use super::{
-    FlagsFileError, environment, job,
+    FlagsFileError, environment_file, systemd_unit,
     tokens::{Quote, Region, assignments, is_flag, words},
-    unit,
+    upstart,
 };
 
 /// The form of a flags file.
@@ -55,9 +55,11 @@ impl Form {
     ///
     /// # Errors
     /// There is no form with this name.
-    pub fn named(word: &str) -> Result<Self, FlagsFileError> {
-        let found = Self::ALL.into_iter().find(|form| form.name() == word);
-        found.ok_or_else(|| FlagsFileError::NoSuchForm(word.chars().take(40).collect()))
+    pub fn named(name: &str) -> Result<Self, FlagsFileError> {
+        Self::ALL
+            .into_iter()
+            .find(|form| form.name() == name)
+            .ok_or_else(|| FlagsFileError::NoSuchForm(name.chars().take(40).collect()))
     }
 
     /// Recognises the form of a text.
@@ -65,26 +67,26 @@ impl Form {
         if text.starts_with("#!") {
             return Ok(Self::Script);
         }
-        if unit::looks_like(text) {
+        if systemd_unit::looks_like(text) {
             return Ok(Self::Unit);
         }
-        if job::looks_like(text) {
+        if upstart::looks_like(text) {
             return Ok(Self::Job);
         }
-        let set = assignments(text);
-        if set
+        let variables = assignments(text);
+        if variables
             .iter()
             .any(|region| region.quote == Quote::Array && region.has_flags(text))
         {
             return Ok(Self::Array);
         }
-        let listed = words(text, &Region::of(0..text.len(), Quote::File));
+        let all_words = words(text, &Region::of(0..text.len(), Quote::File));
         match (
-            set.is_empty(),
-            listed.first().is_some_and(|word| is_flag(&word.text)),
+            variables.is_empty(),
+            all_words.first().is_some_and(|word| is_flag(&word.text)),
         ) {
             (true, true) => Ok(Self::Arguments),
-            (true, false) if !listed.is_empty() => Err(FlagsFileError::UnknownForm),
+            (true, false) if !all_words.is_empty() => Err(FlagsFileError::UnknownForm),
             _ => Ok(Self::Variables),
         }
     }
@@ -93,10 +95,10 @@ impl Form {
     pub(super) fn regions(self, text: &str) -> Result<Vec<Region>, FlagsFileError> {
         match self {
             Self::Variables | Self::Array => Ok(assignments(text)),
-            Self::Unit => unit::regions(text),
-            Self::Job => job::regions(text),
-            Self::Script => job::script_regions(text),
-            Self::Environment => Ok(environment::regions(text)),
+            Self::Unit => systemd_unit::regions(text),
+            Self::Job => upstart::regions(text),
+            Self::Script => upstart::script_regions(text),
+            Self::Environment => Ok(environment_file::regions(text)),
             Self::Arguments => Ok(vec![Region::of(0..text.len(), Quote::File)]),
         }
     }

@@ -21,13 +21,13 @@
 
 mod deterministic;
 mod edit;
-mod environment;
+mod environment_file;
 pub mod evaluated_flags;
 mod form;
-mod job;
 mod start_script;
+mod systemd_unit;
 mod tokens;
-mod unit;
+mod upstart;
 
 use diffy::{DiffOptions, PatchFormatter};
 use thiserror::Error;
@@ -219,9 +219,9 @@ impl FlagsFile {
         }
     }
 
-    /// Says where the flags may be, if the file's command has none.
+    /// Describes where the flags may be, if the file's command has none.
     fn where_flags_may_be(&self) -> String {
-        let files = unit::environment_files(&self.text);
+        let files = systemd_unit::environment_files(&self.text);
         if !files.is_empty() {
             return format!("its variables come from {}", files.join(", "));
         }
@@ -273,34 +273,34 @@ impl FlagsFile {
     /// Returns the values of a flag according to the text. A scheduler only starts if there is at most one.
     pub fn values(&self, flag: &str) -> Vec<String> {
         let all = self.flags().flags.into_iter();
-        all.filter(|given| given.name == flag)
-            .map(|given| given.value.unwrap_or_default())
+        all.filter(|written| written.name == flag)
+            .map(|written| written.value.unwrap_or_default())
             .collect()
     }
 
     /// Returns every flag according to the text, including variables that contain one flag.
     pub fn flags(&self) -> Flags {
-        let given = self.given().into_iter().map(|(_, given)| {
-            let value = given.value.map(|value| self.expanded(&value));
-            Flag::new(&given.name, value)
+        let written = self.given().into_iter().map(|(_, written)| {
+            let value = written.value.map(|value| self.expanded(&value));
+            Flag::new(&written.name, value)
         });
-        let carried = FLAG_VARIABLES.iter().filter_map(|(_, name)| {
+        let from_variables = FLAG_VARIABLES.iter().filter_map(|(_, name)| {
             let value = self.variable_region(name)?.content(&self.text);
             Some(Flag::new(name, Some(self.expanded(value))))
         });
         Flags {
-            flags: given.chain(carried).collect(),
+            flags: written.chain(from_variables).collect(),
         }
     }
 
     fn given(&self) -> Vec<(&Region, WrittenFlag)> {
-        let mut found = Vec::new();
+        let mut flags = Vec::new();
         for region in self.used_regions() {
             for flag in region.flags(&self.text) {
-                found.push((region, flag));
+                flags.push((region, flag));
             }
         }
-        found
+        flags
     }
 
     /// Returns the last assignment of the variable that contains a flag.
@@ -335,14 +335,14 @@ impl FlagsFile {
             let braced = after
                 .strip_prefix('{')
                 .and_then(|inner| inner.split_once('}'));
-            let (name, then) = braced.unwrap_or_else(|| split_name(after));
+            let (name, after_name) = braced.unwrap_or_else(|| split_name(after));
             let value = self
                 .assignment(name)
                 .and_then(|region| self.text.get(region.inner.clone()));
             match value.filter(|_| out.len() <= EXPANDED_BYTES_MAX) {
                 Some(value) => {
                     out.push_str(value);
-                    rest = then;
+                    rest = after_name;
                 }
                 None => {
                     out.push('$');
@@ -357,9 +357,7 @@ impl FlagsFile {
 
 /// Returns the variable of the Debian package that contains a flag.
 fn variable_for(flag: &str) -> Option<&'static str> {
-    let (variable, _) = FLAG_VARIABLES
-        .iter()
-        .find(|(_, carried)| *carried == flag)?;
+    let (variable, _) = FLAG_VARIABLES.iter().find(|(_, name)| *name == flag)?;
     Some(variable)
 }
 

@@ -1,5 +1,5 @@
 //! The script that reads a settings file and executes the scheduler. It may set other values after the file, or ignore
-//! a new variable. It is therefore run as a question, with the new content instead of the current file.
+//! a new variable. It is therefore run as a probe, with the new content instead of the current file.
 
 use super::{
     FlagsFile, FlagsFileError,
@@ -24,18 +24,20 @@ pub struct StartScript {
 
 impl StartScript {
     /// Returns the possible paths of the script, below the same root as the settings file.
-    pub fn places(settings: &str) -> Vec<String> {
-        let root = settings.rfind("/etc/").and_then(|at| settings.get(..at));
+    pub fn places(settings_path: &str) -> Vec<String> {
+        let root = settings_path
+            .rfind("/etc/")
+            .and_then(|at| settings_path.get(..at));
         root.into_iter()
-            .flat_map(|root| PLACES.map(|place| format!("{root}{place}")))
+            .flat_map(|root| PLACES.map(|path| format!("{root}{path}")))
             .collect()
     }
 
     /// Returns the script with this text, if it reads the settings file.
-    pub fn reading(settings: &str, path: &str, bytes: &[u8]) -> Option<Self> {
+    pub fn reading(settings_path: &str, path: &str, bytes: &[u8]) -> Option<Self> {
         let text = std::str::from_utf8(bytes)
             .ok()
-            .filter(|text| text.contains(settings))?;
+            .filter(|text| text.contains(settings_path))?;
         let (text, by_sh) = (text.to_owned(), is_by_sh(text));
         let file = FlagsFile {
             text,
@@ -63,24 +65,27 @@ impl StartScript {
         }
     }
 
-    /// Returns the program that finds out the scheduler's flags with these settings.
-    pub fn question(&self, settings: &FlagsFile, at: &str) -> Option<Question> {
+    /// Returns the probe that finds out the scheduler's flags with these settings.
+    pub fn question(&self, settings: &FlagsFile, settings_path: &str) -> Option<Question> {
         let lines = settings.text.split_inclusive('\n');
         let text: String = lines.map(declared_globally).collect();
-        let question = self.file.question(&self.path)?;
-        let question = Question {
-            stands_alone: is_deterministic(&self.file.text, Some((at, &settings.text))),
-            ..question
+        let script = self.file.question(&self.path)?;
+        let script = Question {
+            stands_alone: is_deterministic(&self.file.text, Some((settings_path, &settings.text))),
+            ..script
         };
-        Some(question.with([format!("_fl_file={at}"), format!("_fl_text={text}")]))
+        Some(script.with([
+            format!("_fl_file={settings_path}"),
+            format!("_fl_text={text}"),
+        ]))
     }
 
-    /// Returns the scheduler's flags according to the answer: its output and its errors.
+    /// Returns the scheduler's flags from the output of the probe.
     ///
     /// # Errors
     /// The shell does not reach the scheduler's command, or the command has no flags.
-    pub fn handed(&self, said: &[u8], complaints: &[u8]) -> Result<Handed, FlagsFileError> {
-        self.file.handed(said, complaints)
+    pub fn handed(&self, stdout: &[u8], stderr: &[u8]) -> Result<Handed, FlagsFileError> {
+        self.file.handed(stdout, stderr)
     }
 }
 

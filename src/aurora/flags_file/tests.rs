@@ -1,4 +1,4 @@
-//! Every form, against files such as packages and people make them.
+//! Tests every form with files as packages and people write them.
 
 mod shell;
 
@@ -16,7 +16,7 @@ fn data(name: &str) -> String {
     .unwrap()
 }
 
-/// A file, its form, the release, what `without` is taken out.
+/// A file, its form, and the flags to remove.
 const FILES: &[(&str, Form, &[&str])] = &[
     ("debian", Form::Variables, &["dlog_max_entry_size"]),
     ("rpm", Form::Array, &["allowed_container_types"]),
@@ -53,7 +53,7 @@ fn set() -> BTreeMap<String, String> {
 }
 
 #[test]
-fn what_systemd_alone_reads_goes_on_to_the_end_of_its_line() {
+fn environment_file_values_continue_to_the_end_of_the_line() {
     let text = "# -x=0\nJAVA_OPTS=-Xmx4g -server\n; y\nARGS=-a=0\nMASTER=\"zk://a:1/m\"\n\
                 ARGS = -cluster_name=west -mesos_master_address=zk://a:1/m \\\n  -b=2 \\\n  -gone=3\nREST=";
     let file = FlagsFile::parse_as(text.as_bytes(), Some(Form::Environment)).unwrap();
@@ -64,9 +64,9 @@ fn what_systemd_alone_reads_goes_on_to_the_end_of_its_line() {
             .map(|flag| flag.name)
             .collect::<Vec<_>>()
     };
-    let given = file.handed_by_text().unwrap();
+    let before = file.handed_by_text().unwrap();
     assert_eq!(
-        names(given.flags.clone()),
+        names(before.flags.clone()),
         ["cluster_name", "mesos_master_address", "b", "gone"]
     );
     let edited = file.edit(&set(), &["gone".to_owned()]).unwrap();
@@ -75,7 +75,7 @@ fn what_systemd_alone_reads_goes_on_to_the_end_of_its_line() {
         .handed_by_text()
         .unwrap();
     assert!(
-        given.becomes_whole(&after, &set(), &["gone".to_owned()]),
+        before.becomes_whole(&after, &set(), &["gone".to_owned()]),
         "{}",
         edited.text
     );
@@ -86,8 +86,8 @@ fn what_systemd_alone_reads_goes_on_to_the_end_of_its_line() {
         "{}",
         edited.text
     );
-    // Two that hold flags, one that does not say which words they are, and none.
-    for (text, words) in [
+    // Two variables with flags, one with unclear words, and none with flags.
+    for (text, expected) in [
         ("ONE=-a=1\nTWO=-b=1 -c=2\n", "both contain flags"),
         ("ARGS=-a=1 \"-b=x y\"\n", "several quoted parts"),
         ("HOME=/x\n", "none of its variables contains flags"),
@@ -99,14 +99,14 @@ fn what_systemd_alone_reads_goes_on_to_the_end_of_its_line() {
         assert!(
             edited
                 .as_ref()
-                .is_err_and(|error| error.to_string().contains(words)),
+                .is_err_and(|error| error.to_string().contains(expected)),
             "{text}: {edited:?}"
         );
     }
 }
 
 #[test]
-fn every_form_is_edited_where_the_flags_stand() {
+fn every_form_is_edited_in_place() {
     for (name, form, without) in FILES {
         let before = data(name);
         let file =
@@ -154,7 +154,7 @@ fn every_form_is_edited_where_the_flags_stand() {
 
 #[test]
 fn values_are_followed_through_variables() {
-    for (name, flag, wanted) in [
+    for (name, flag, expected) in [
         (
             "debian",
             "mesos_master_address",
@@ -188,7 +188,7 @@ fn values_are_followed_through_variables() {
         ),
     ] {
         let file = FlagsFile::parse(data(name).as_bytes()).unwrap();
-        assert_eq!(file.values(flag), [wanted], "{name}");
+        assert_eq!(file.values(flag), [expected], "{name}");
     }
     // A value that names itself does not grow without end.
     let wild = format!("MESOS_MASTER=\"{}\"\n", "${MESOS_MASTER}".repeat(2000));
@@ -202,11 +202,11 @@ fn values_are_followed_through_variables() {
 }
 
 #[test]
-fn what_cannot_be_edited_safely_is_refused_with_the_reason() {
+fn unsafe_edits_are_refused_with_the_reason() {
     let unit = |body: &str| format!("[Service]\n{body}\n");
     let job = |body: &str| format!("start on runlevel [2345]\n{body}\n");
-    // A file, a flag that is set, words of the refusal.
-    for (text, flag, words) in [
+    // A file, the flag to set, and a part of the error.
+    for (text, flag, expected) in [
         (
             unit(
                 "ExecStart=/usr/bin/aurora-scheduler-startup\nEnvironmentFile=-/etc/default/aurora-scheduler",
@@ -262,9 +262,9 @@ fn what_cannot_be_edited_safely_is_refused_with_the_reason() {
         ),
     ] {
         let set = BTreeMap::from([(flag.to_owned(), "9")]);
-        let found = FlagsFile::parse(text.as_bytes()).and_then(|file| file.edit(&set, &[]));
-        match found {
-            Err(error) => assert!(error.to_string().contains(words), "{text}: {error}"),
+        let result = FlagsFile::parse(text.as_bytes()).and_then(|file| file.edit(&set, &[]));
+        match result {
+            Err(error) => assert!(error.to_string().contains(expected), "{text}: {error}"),
             Ok(edited) => panic!("{text}: became {}", edited.text),
         }
     }
@@ -327,11 +327,11 @@ fn a_command_stays_one_command() {
             .collect();
         let unset: Vec<String> = unset.iter().map(|flag: &&str| (*flag).to_owned()).collect();
         let text = unit(before);
-        let found = FlagsFile::parse(text.as_bytes())
+        let result = FlagsFile::parse(text.as_bytes())
             .unwrap()
             .edit(&set, &unset)
             .unwrap();
-        assert_eq!(found.text, unit(after), "{before}");
+        assert_eq!(result.text, unit(after), "{before}");
     }
     let hidden = "[Service]\nExecStart=/x/aurora-scheduler -a=1 \\\n# why\n  -b=2\n";
     let refused = FlagsFile::parse(hidden.as_bytes())
@@ -353,8 +353,8 @@ fn a_command_stays_one_command() {
 }
 
 #[test]
-fn command_lines_are_read_behind_whatever_starts_the_scheduler() {
-    for (line, wanted) in [
+fn wrapper_programs_are_skipped() {
+    for (line, expected) in [
         (
             "java -Xmx2g -cp x org.apache.aurora.scheduler.app.SchedulerMain -a=1 -b 2",
             "a=1 b=2",
@@ -367,11 +367,11 @@ fn command_lines_are_read_behind_whatever_starts_the_scheduler() {
         ("/opt/mine/scheduler -a=1 -x", "a=1 x="),
     ] {
         let args: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let found = FlagsFile::of_arguments(&args).flags.into_iter();
-        let found: Vec<String> = found
+        let result = FlagsFile::of_arguments(&args).flags.into_iter();
+        let result: Vec<String> = result
             .map(|flag| format!("{}={}", flag.name, flag.value.unwrap_or_default()))
             .collect();
-        assert_eq!(found.join(" "), wanted, "{line}");
+        assert_eq!(result.join(" "), expected, "{line}");
     }
 }
 
@@ -422,7 +422,7 @@ proptest! {
     /// For any file, an edit results in exactly the requested flags, changes no other flag, and changes nothing if it
     /// is repeated.
     #[test]
-    fn an_edit_does_what_it_says_or_nothing(text in any_file()) {
+    fn an_edit_is_exact_or_refused(text in any_file()) {
         let Ok(file) = FlagsFile::parse(text.as_bytes()) else { return Ok(()) };
         let set = BTreeMap::from([("a".to_owned(), "9"), ("new".to_owned(), "8")]);
         let Ok(edited) = file.edit(&set, &["b".to_owned()]) else { return Ok(()) };

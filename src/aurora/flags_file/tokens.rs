@@ -61,14 +61,16 @@ impl Quote {
 pub(super) struct Region {
     /// The variable's name. Empty for a command or a whole file.
     pub name: String,
+    /// The complete assignment.
     pub statement: Range<usize>,
+    /// The value with its quotes or parentheses.
     pub value: Range<usize>,
+    /// The value without them.
     pub inner: Range<usize>,
     pub quote: Quote,
 }
 
 impl Region {
-    /// A region without a name.
     pub(super) fn of(span: Range<usize>, quote: Quote) -> Self {
         Self {
             name: String::new(),
@@ -109,7 +111,7 @@ pub(super) struct Word {
     pub text: String,
 }
 
-/// A flag with its place.
+/// A flag with its position in the file.
 pub(super) struct WrittenFlag {
     pub name: String,
     /// Its value; `None` if it has none.
@@ -126,7 +128,7 @@ pub(super) fn part(text: &str, range: impl SliceIndex<str, Output = str>) -> &st
 pub(super) fn next_line(text: &str, from: usize) -> usize {
     part(text, from..)
         .find('\n')
-        .map_or(text.len(), |at| from + at + 1)
+        .map_or(text.len(), |pos| from + pos + 1)
 }
 
 pub(super) fn texts(words: &[Word]) -> Vec<&str> {
@@ -146,8 +148,8 @@ fn base(word: &str) -> &str {
 
 /// Returns whether a word is the scheduler's class or program.
 pub(super) fn names_scheduler(word: &str) -> bool {
-    let plain = !word.starts_with('-') && !word.contains([' ', '=']);
-    plain && (word.ends_with("SchedulerMain") || base(word).starts_with("aurora-scheduler"))
+    let is_plain = !word.starts_with('-') && !word.contains([' ', '=']);
+    is_plain && (word.ends_with("SchedulerMain") || base(word).starts_with("aurora-scheduler"))
 }
 
 /// Returns the position after the last word that names the scheduler.
@@ -155,7 +157,7 @@ fn after_scheduler_name(words: &[&str]) -> Option<usize> {
     words
         .iter()
         .rposition(|word| names_scheduler(word))
-        .map(|at| at + 1)
+        .map(|pos| pos + 1)
 }
 
 /// Returns the start of the scheduler's own arguments in a command line: after its class or its program. `None` if the
@@ -184,7 +186,7 @@ pub(super) fn is_flag(word: &str) -> bool {
 
 /// Flags among words: `-name=value`, `-name value`, or `-name` alone.
 fn flags(words: &[Word]) -> Vec<WrittenFlag> {
-    let mut found = Vec::new();
+    let mut flags = Vec::new();
     let mut rest = words.iter().peekable();
     while let Some(word) = rest.next() {
         if !is_flag(&word.text) {
@@ -198,13 +200,13 @@ fn flags(words: &[Word]) -> Vec<WrittenFlag> {
                 None => (text, None, word.span.end),
             },
         };
-        found.push(WrittenFlag {
+        flags.push(WrittenFlag {
             name: name.to_owned(),
             value,
             span: word.span.start..end,
         });
     }
-    found
+    flags
 }
 
 /// Splits a region into words. Within one pair of quotes only white space separates them, as when a shell splits the
@@ -213,32 +215,32 @@ fn flags(words: &[Word]) -> Vec<WrittenFlag> {
 pub(super) fn words(text: &str, region: &Region) -> Vec<Word> {
     let bytes = text.as_bytes();
     let limit = region.inner.end;
-    let mut found = Vec::new();
-    let mut at = region.inner.start;
-    while at < limit {
-        let byte = bytes.get(at).copied().unwrap_or(b' ');
-        let continued = byte == b'\\' && bytes.get(at + 1) == Some(&b'\n');
-        let line_start = at > region.inner.start && line_is_blank_before(bytes, at);
-        let comment = match region.quote {
+    let mut words = Vec::new();
+    let mut pos = region.inner.start;
+    while pos < limit {
+        let byte = bytes.get(pos).copied().unwrap_or(b' ');
+        let is_continuation = byte == b'\\' && bytes.get(pos + 1) == Some(&b'\n');
+        let line_start = pos > region.inner.start && line_is_blank_before(bytes, pos);
+        let is_comment = match region.quote {
             Quote::Array | Quote::File | Quote::Command => byte == b'#',
             Quote::Unit => line_start && matches!(byte, b'#' | b';'),
             _ => false,
         };
-        if byte.is_ascii_whitespace() || continued {
-            at += 1;
-        } else if comment {
-            at = bytes
+        if byte.is_ascii_whitespace() || is_continuation {
+            pos += 1;
+        } else if is_comment {
+            pos = bytes
                 .iter()
-                .skip(at)
+                .skip(pos)
                 .position(|byte| *byte == b'\n')
-                .map_or(limit, |next| at + next);
+                .map_or(limit, |next| pos + next);
         } else {
-            let word = word_at(text, at..limit, region.quote);
-            at = word.span.end;
-            found.push(word);
+            let word = word_at(text, pos..limit, region.quote);
+            pos = word.span.end;
+            words.push(word);
         }
     }
-    found
+    words
 }
 
 /// Reads the first word in a range.
@@ -251,7 +253,7 @@ fn word_at(text: &str, Range { start, end: limit }: Range<usize>, quote: Quote) 
         Quote::Unit => (unit_word_end(bytes, start, limit), unit_unquoted),
         _ => (
             (start..limit)
-                .find(|at| bytes.get(*at).is_some_and(u8::is_ascii_whitespace))
+                .find(|pos| bytes.get(*pos).is_some_and(u8::is_ascii_whitespace))
                 .unwrap_or(limit),
             str::to_owned,
         ),
@@ -262,8 +264,8 @@ fn word_at(text: &str, Range { start, end: limit }: Range<usize>, quote: Quote) 
     }
 }
 
-fn line_is_blank_before(bytes: &[u8], at: usize) -> bool {
-    let before = bytes.get(..at).unwrap_or_default().iter().rev();
+fn line_is_blank_before(bytes: &[u8], pos: usize) -> bool {
+    let before = bytes.get(..pos).unwrap_or_default().iter().rev();
     before
         .take_while(|byte| **byte != b'\n')
         .all(u8::is_ascii_whitespace)
@@ -271,11 +273,11 @@ fn line_is_blank_before(bytes: &[u8], at: usize) -> bool {
 
 /// Returns the end of a shell word: the first white space, `;` or `)` outside of quotes, commands and variables.
 pub(super) fn shell_word_end(bytes: &[u8], from: usize, limit: usize) -> usize {
-    let mut at = from;
+    let mut pos = from;
     // The open quotes, `$(` and `${`, with the innermost last.
     let mut open: Vec<u8> = Vec::new();
-    while at < limit {
-        let byte = bytes.get(at).copied().unwrap_or(b' ');
+    while pos < limit {
+        let byte = bytes.get(pos).copied().unwrap_or(b' ');
         match (open.last(), byte) {
             (Some(b'\''), b'\'')
             | (Some(b'`'), b'`')
@@ -285,39 +287,39 @@ pub(super) fn shell_word_end(bytes: &[u8], from: usize, limit: usize) -> usize {
                 open.pop();
             }
             (Some(b'\''), _) => {}
-            (_, b'\\') => at += 1,
+            (_, b'\\') => pos += 1,
             (Some(b'`'), _) => {}
-            (_, b'$') if matches!(bytes.get(at + 1), Some(b'(' | b'{')) => {
-                open.extend(bytes.get(at + 1));
-                at += 1;
+            (_, b'$') if matches!(bytes.get(pos + 1), Some(b'(' | b'{')) => {
+                open.extend(bytes.get(pos + 1));
+                pos += 1;
             }
             (_, b'"' | b'`') => open.push(byte),
             (Some(b'"'), _) => {}
             (_, b'\'') | (Some(b'('), b'(') => open.push(byte),
-            (None, b';' | b')') => return at.max(from + 1).min(limit),
-            (None, _) if byte.is_ascii_whitespace() => return at,
+            (None, b';' | b')') => return pos.max(from + 1).min(limit),
+            (None, _) if byte.is_ascii_whitespace() => return pos,
             _ => {}
         }
-        at += 1;
+        pos += 1;
     }
     limit
 }
 
 /// Returns the end of a word in a unit's command: the first white space that is neither quoted nor escaped.
 pub(super) fn unit_word_end(bytes: &[u8], from: usize, limit: usize) -> usize {
-    let mut at = from;
+    let mut pos = from;
     let mut quote = None;
-    while at < limit {
-        let byte = bytes.get(at).copied().unwrap_or(b' ');
+    while pos < limit {
+        let byte = bytes.get(pos).copied().unwrap_or(b' ');
         match (quote, byte) {
-            (None, b'\\') if bytes.get(at + 1) == Some(&b'\n') => return at,
-            (_, b'\\') => at += 1,
+            (None, b'\\') if bytes.get(pos + 1) == Some(&b'\n') => return pos,
+            (_, b'\\') => pos += 1,
             (Some(open), _) if open == byte => quote = None,
             (None, b'"' | b'\'') => quote = Some(byte),
-            (None, _) if byte.is_ascii_whitespace() => return at,
+            (None, _) if byte.is_ascii_whitespace() => return pos,
             _ => {}
         }
-        at += 1;
+        pos += 1;
     }
     limit
 }
@@ -356,25 +358,25 @@ fn unit_unquoted(raw: &str) -> String {
 
 /// Returns the assignments in a shell file. Other lines are ignored.
 pub(super) fn assignments(text: &str) -> Vec<Region> {
-    let mut found = Vec::new();
-    let mut at = 0;
-    while at < text.len() {
-        match assignment(text, at) {
+    let mut regions = Vec::new();
+    let mut pos = 0;
+    while pos < text.len() {
+        match assignment(text, pos) {
             Some(region) => {
-                at = region.statement.end;
-                found.push(region);
+                pos = region.statement.end;
+                regions.push(region);
             }
-            None => at = next_line(text, at),
+            None => pos = next_line(text, pos),
         }
     }
-    found
+    regions
 }
 
 pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
     let line = text.get(start..)?;
     let trimmed = line.trim_start_matches([' ', '\t']);
-    let exported = declared(trimmed);
-    let (name, _) = exported.split_once('=')?;
+    let statement = declared(trimmed);
+    let (name, _) = statement.split_once('=')?;
     let bare = name.strip_suffix('+').unwrap_or(name);
     // One element of an array.
     let bare = bare
@@ -384,7 +386,7 @@ pub(super) fn assignment(text: &str, start: usize) -> Option<Region> {
     if !is_name(bare) {
         return None;
     }
-    let from = start + (line.len() - exported.len()) + name.len() + 1;
+    let from = start + (line.len() - statement.len()) + name.len() + 1;
     let bytes = text.as_bytes();
     let (value, inner, quote) = if bytes.get(from) == Some(&b'(') {
         let end = array_end(bytes, from + 1)?;
@@ -447,13 +449,13 @@ pub(super) fn split_name(text: &str) -> (&str, &str) {
 
 /// Returns the position of the `)` that ends an array.
 fn array_end(bytes: &[u8], from: usize) -> Option<usize> {
-    let mut at = from;
+    let mut pos = from;
     loop {
-        match *bytes.get(at)? {
-            b')' => return Some(at),
-            b'#' => at += bytes.get(at..)?.iter().position(|byte| *byte == b'\n')?,
-            byte if byte.is_ascii_whitespace() => at += 1,
-            _ => at = shell_word_end(bytes, at, bytes.len()),
+        match *bytes.get(pos)? {
+            b')' => return Some(pos),
+            b'#' => pos += bytes.get(pos..)?.iter().position(|byte| *byte == b'\n')?,
+            byte if byte.is_ascii_whitespace() => pos += 1,
+            _ => pos = shell_word_end(bytes, pos, bytes.len()),
         }
     }
 }

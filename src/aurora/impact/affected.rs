@@ -9,8 +9,8 @@ use serde::{
 };
 
 use super::fate::Fate;
-use crate::mesos::names::{Amounts, Full, Names, Sym};
-use crate::tasks::Task;
+use crate::interner::{Amounts, Full, Names, Sym};
+use crate::task_table::Task;
 
 /// A task that the restore affects.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -57,7 +57,7 @@ impl<'a> AffectedTask<'a> {
     }
 }
 
-/// An [`AffectedTask`] with numbers in place of texts.
+/// An [`AffectedTask`] with interned texts.
 #[derive(Debug, Clone)]
 struct Row {
     id_start: u32,
@@ -164,9 +164,9 @@ impl Affected {
         let mut order: Vec<(&str, usize)> = self.shared.iter().zip(0..).collect();
         order.sort_unstable();
         let mut rank = vec![0; order.len()];
-        for (place, (_, index)) in order.into_iter().enumerate() {
+        for (position, (_, index)) in order.into_iter().enumerate() {
             if let Some(rank) = rank.get_mut(index) {
-                *rank = place;
+                *rank = position;
             }
         }
         let mut rows = std::mem::take(&mut self.rows);

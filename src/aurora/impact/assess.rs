@@ -13,7 +13,7 @@ use super::{
     version,
 };
 use crate::mesos::state::{MasterState, TaskState};
-use crate::tasks::{MasterTasks, Task, TaskTable};
+use crate::task_table::{MasterTasks, Task, TaskTable};
 use crate::types::ScheduleStatus;
 
 /// Returns what restoring this backup would do.
@@ -21,7 +21,7 @@ pub fn assess(backup: &BackupSide, live: &LiveSide) -> Impact {
     compare(backup, live).impact
 }
 
-/// Returns the same, with a prediction to compare with the result later.
+/// Like [`assess`], with a prediction to compare with the result later.
 pub fn predict(backup: &BackupSide, live: &LiveSide) -> (Impact, Prediction) {
     let compared = compare(backup, live);
     let prediction = Prediction::of(backup, &compared);
@@ -69,7 +69,7 @@ impl<'a> Source<'a> {
                 .id
                 .as_ref()
                 .and_then(|id| state.framework(id))
-                .map_or(Self::Unknown, |known| Self::Master(state, &known.tasks)),
+                .map_or(Self::Unknown, |listed| Self::Master(state, &listed.tasks)),
         }
     }
 
@@ -90,13 +90,13 @@ impl<'a> Source<'a> {
         }
     }
 
-    fn truth_at(self, at: usize) -> Truth {
+    fn truth_at(self, position: usize) -> Truth {
         match self {
             Self::Master(_, tasks) => tasks
-                .at(at)
+                .at(position)
                 .map_or(Truth::Unknown, |task| Truth::from(task.state)),
             Self::Scheduler(tasks) => tasks
-                .at(at)
+                .at(position)
                 .map_or(Truth::Unknown, |task| believed(task.state)),
             _ => Truth::Unknown,
         }
@@ -105,7 +105,7 @@ impl<'a> Source<'a> {
     /// Returns what is known about a task of the backup that is not in the list of running tasks.
     fn truth_of_absent(self, agent_id: &str) -> Truth {
         match self {
-            // Its agent has not yet told the master what it runs.
+            // Its agent has not yet reported its tasks to the master.
             Self::Master(state, _)
                 if state.agents_missing > 0 && state.agents.host(agent_id).is_none() =>
             {
@@ -117,10 +117,10 @@ impl<'a> Source<'a> {
     }
 
     /// Returns the running task at this position, without a fate.
-    pub(super) fn at(self, at: usize) -> Option<AffectedTask<'a>> {
+    pub(super) fn at(self, position: usize) -> Option<AffectedTask<'a>> {
         match self {
-            Self::Master(state, tasks) => Some(of_master(state, &tasks.at(at)?)),
-            Self::Scheduler(tasks) => tasks.at(at).map(|task| AffectedTask {
+            Self::Master(state, tasks) => Some(of_master(state, &tasks.at(position)?)),
+            Self::Scheduler(tasks) => tasks.at(position).map(|task| AffectedTask {
                 now: task.state.to_string().into(),
                 ..AffectedTask::of(&task)
             }),
@@ -145,7 +145,7 @@ fn of_master<'a>(state: &'a MasterState, task: &Task<'a, TaskState>) -> Affected
     }
 }
 
-/// Returns what a scheduler's own status says about a task.
+/// Converts a task's status at a scheduler.
 fn believed(status: ScheduleStatus) -> Truth {
     match status {
         ScheduleStatus::Killing => Truth::Ending,
@@ -181,35 +181,35 @@ fn without_job<'i>(id: &'i str, job: &str) -> Option<&'i str> {
 
 fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
     let framework = framework::judge(backup, live);
-    let truth = Source::of(live, &framework);
-    let (of_backup, of_live) = fates(&backup.tasks, truth);
-    let mut found = Collector::default();
-    for (task, fate) in backup.tasks.iter().zip(&of_backup) {
+    let source = Source::of(live, &framework);
+    let (backup_fates, live_fates) = fates(&backup.tasks, source);
+    let mut collector = Collector::default();
+    for (task, fate) in backup.tasks.iter().zip(&backup_fates) {
         if let Some(fate) = *fate {
-            found.add_from_backup(&task, fate, truth);
+            collector.add_from_backup(&task, fate, source);
         }
     }
-    for (at, fate) in of_live.iter().enumerate() {
+    for (position, fate) in live_fates.iter().enumerate() {
         if let Some(fate) = *fate
-            && let Some(task) = truth.at(at)
+            && let Some(task) = source.at(position)
         {
-            found.add_running(task, fate, live);
+            collector.add_running(task, fate, live);
         }
     }
     if let Some(state) = live.master.state()
-        && !matches!(truth, Source::Unknown)
+        && !matches!(source, Source::Unknown)
     {
         for task in backup
             .other_frameworks(state)
             .flat_map(|other| other.tasks.alive())
         {
-            found.add_running(of_master(state, &task), Fate::Orphaned, live);
+            collector.add_running(of_master(state, &task), Fate::Orphaned, live);
         }
     }
-    found.affected.sort();
+    collector.affected.sort();
 
-    let totals = found.tally.totals();
-    let (by_role, by_environment, by_job) = found.tally.groups();
+    let totals = collector.tally.totals();
+    let (by_role, by_environment, by_job) = collector.tally.groups();
     let active = backup.tasks.iter().filter(|task| task.state.is_active());
     let mut impact = Impact {
         format: FORMAT,
@@ -221,7 +221,7 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
             tasks: backup.tasks.len() as u64,
             active_tasks: active.count() as u64,
         },
-        live: facts(live, truth),
+        live: facts(live, source),
         framework,
         version: version::judge(backup, live),
         counts: totals.counts,
@@ -233,52 +233,52 @@ fn compare<'a>(backup: &BackupSide, live: &'a LiveSide) -> Compared<'a> {
         by_role,
         by_environment,
         by_job,
-        reverted: reverted::judge(backup, live, truth),
+        reverted: reverted::judge(backup, live, source),
         stops: Vec::new(),
         warnings: Vec::new(),
         unknowns: Vec::new(),
-        tasks: found.affected,
+        tasks: collector.affected,
     };
-    notes::add_notes(&mut impact, backup, live, truth);
-    if found.is_full {
+    notes::add_notes(&mut impact, backup, live, source);
+    if collector.is_full {
         impact.unknown("too-many-tasks", "there are more tasks than can be listed");
     }
-    impact.verdict = verdict(&impact, truth);
+    impact.verdict = verdict(&impact, source);
     Compared {
         impact,
-        of_backup,
-        truth,
-        of_live,
+        of_backup: backup_fates,
+        truth: source,
+        of_live: live_fates,
     }
 }
 
-fn fates(backup: &TaskTable, truth: Source<'_>) -> (Vec<Option<Fate>>, Vec<Option<Fate>>) {
-    let mut met = vec![false; truth.len()];
-    let mut of_backup = Vec::with_capacity(backup.len());
+fn fates(backup: &TaskTable, source: Source<'_>) -> (Vec<Option<Fate>>, Vec<Option<Fate>>) {
+    let mut in_backup = vec![false; source.len()];
+    let mut backup_fates = Vec::with_capacity(backup.len());
     for task in backup.iter() {
-        let at = truth.position(task.id);
-        if let Some(met) = at.and_then(|at| met.get_mut(at)) {
-            *met = true;
+        let position = source.position(task.id);
+        if let Some(in_backup) = position.and_then(|position| in_backup.get_mut(position)) {
+            *in_backup = true;
         }
-        let known = at.map_or_else(
-            || truth.truth_of_absent(task.agent_id),
-            |at| truth.truth_at(at),
+        let live_status = position.map_or_else(
+            || source.truth_of_absent(task.agent_id),
+            |position| source.truth_at(position),
         );
-        of_backup.push(match fate(Some(task.state), known) {
-            Some(fate) if fate != Fate::History && matches!(truth, Source::Refused) => {
+        backup_fates.push(match fate(Some(task.state), live_status) {
+            Some(fate) if fate != Fate::History && matches!(source, Source::Refused) => {
                 Some(Fate::Stuck)
             }
             fate => fate,
         });
     }
-    let of_live = met.iter().enumerate().map(|(at, met)| {
-        if *met {
+    let live_fates = in_backup.iter().enumerate().map(|(position, in_backup)| {
+        if *in_backup {
             None
         } else {
-            fate(None, truth.truth_at(at))
+            fate(None, source.truth_at(position))
         }
     });
-    (of_backup, of_live.collect())
+    (backup_fates, live_fates.collect())
 }
 
 /// Counts every task, and lists the affected ones.
@@ -286,7 +286,7 @@ fn fates(backup: &TaskTable, truth: Source<'_>) -> (Vec<Option<Fate>>, Vec<Optio
 struct Collector {
     tally: Tally,
     affected: Affected,
-    /// A task did not fit.
+    /// A task could not be stored.
     is_full: bool,
 }
 
@@ -297,40 +297,42 @@ impl Collector {
             || fate.is_listed() && self.affected.add(&task).is_err();
     }
 
-    fn add_from_backup(&mut self, task: &Task<'_, ScheduleStatus>, fate: Fate, truth: Source<'_>) {
-        let mut found = AffectedTask::of(task);
-        found.in_backup = task.state.name().into();
+    fn add_from_backup(&mut self, task: &Task<'_, ScheduleStatus>, fate: Fate, source: Source<'_>) {
+        let mut affected = AffectedTask::of(task);
+        affected.in_backup = task.state.name().into();
         if fate.is_listed()
-            && let Some(running) = truth.position(task.id).and_then(|at| truth.at(at))
+            && let Some(running) = source
+                .position(task.id)
+                .and_then(|position| source.at(position))
         {
-            found.now = running.now;
+            affected.now = running.now;
             if !running.host.is_empty() {
-                found.host = running.host;
+                affected.host = running.host;
             }
         }
-        self.add(found, fate);
+        self.add(affected, fate);
     }
 
     /// Adds a task that is not in the backup. A scheduler knows more about it than the master.
     fn add_running<'a>(&mut self, mut task: AffectedTask<'a>, fate: Fate, live: &'a LiveSide) {
-        if let Some(known) = live
+        if let Some(scheduled) = live
             .scheduler_tasks()
             .and_then(|tasks| tasks.find(&task.id))
         {
-            task.owner = known.owner.into();
-            task.instance = Some(known.instance);
-            if !known.name.is_empty() {
-                task.job = known.name.into();
+            task.owner = scheduled.owner.into();
+            task.instance = Some(scheduled.instance);
+            if !scheduled.name.is_empty() {
+                task.job = scheduled.name.into();
             }
         }
         self.add(task, fate);
     }
 }
 
-fn facts(live: &LiveSide, truth: Source<'_>) -> LiveFacts {
+fn facts(live: &LiveSide, source: Source<'_>) -> LiveFacts {
     let state = live.master.state();
-    let running = (0..truth.len()).filter(|at| truth.truth_at(*at).is_alive());
-    let running = match truth {
+    let running = (0..source.len()).filter(|position| source.truth_at(*position).is_alive());
+    let running = match source {
         Source::Unknown => None,
         _ => Some(running.count() as u64),
     };
@@ -344,10 +346,10 @@ fn facts(live: &LiveSide, truth: Source<'_>) -> LiveFacts {
     }
 }
 
-fn verdict(impact: &Impact, truth: Source<'_>) -> Verdict {
+fn verdict(impact: &Impact, source: Source<'_>) -> Verdict {
     if !impact.stops.is_empty() {
         Verdict::MustNotRestore
-    } else if matches!(truth, Source::Unknown) {
+    } else if matches!(source, Source::Unknown) {
         Verdict::Unknown
     } else if impact.kills() > 0 {
         Verdict::Kills

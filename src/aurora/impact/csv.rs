@@ -27,14 +27,14 @@ pub enum CsvOf {
 
 impl Impact {
     /// Returns one row for each affected task or for each job, after a header.
-    pub fn to_csv(&self, of: CsvOf) -> String {
+    pub fn to_csv(&self, rows: CsvOf) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
         // Writing to memory fails only for rows of unequal length.
-        let written = match of {
+        let result = match rows {
             CsvOf::Tasks => self.task_rows(&mut writer),
             CsvOf::Jobs => self.job_rows(&mut writer),
         };
-        let bytes = written
+        let bytes = result
             .ok()
             .and_then(|()| writer.into_inner().ok())
             .unwrap_or_default();
@@ -51,7 +51,7 @@ impl Impact {
         for task in self.tasks.iter() {
             let (role, environment, name) = job_parts(&task.job);
             // The owner of a task that only the master has is unknown, so the owners of its job or role are used.
-            let (owner, of) = match jobs.get(&*task.job) {
+            let (owner, owner_source) = match jobs.get(&*task.job) {
                 _ if !task.owner.is_empty() => (task.owner.to_string(), "task"),
                 Some(job) if !job.owners.is_empty() => (job.owners.join(" "), owners_source(job)),
                 _ => (String::new(), ""),
@@ -67,7 +67,7 @@ impl Impact {
                 &*csv_cell(&task.now),
                 &*csv_cell(&task.host),
                 &*csv_cell(&owner),
-                of,
+                owner_source,
                 &number(task.cpus),
                 &number(task.ram_mb),
                 &number(task.disk_mb),
@@ -114,13 +114,13 @@ fn owners_source(job: &JobGroup) -> &'static str {
     if job.owners_by_role { "role" } else { "job" }
 }
 
-fn number(known: Option<impl ToString>) -> String {
-    known.map(|number| number.to_string()).unwrap_or_default()
+fn number(value: Option<impl ToString>) -> String {
+    value.map(|number| number.to_string()).unwrap_or_default()
 }
 
 /// Makes a text safe for a spreadsheet, which would take some texts for formulas.
 pub fn csv_cell(text: &str) -> Cow<'_, str> {
-    let text = ::text::clean::line(text);
+    let text = text::clean::line(text);
     if text.starts_with(['=', '+', '-', '@']) {
         format!("'{text}").into()
     } else {

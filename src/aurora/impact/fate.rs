@@ -217,9 +217,9 @@ impl From<TaskState> for Truth {
 
 /// Returns what happens to a task, from its state in the backup (`None`: not in it) and from whether it runs.
 /// Assumes that the restored scheduler has the task's framework. `None` if there is no such task.
-pub fn fate(in_backup: Option<ScheduleStatus>, truth: Truth) -> Option<Fate> {
+pub fn fate(in_backup: Option<ScheduleStatus>, live: Truth) -> Option<Fate> {
     let Some(status) = in_backup else {
-        return match truth {
+        return match live {
             Truth::Runs => Some(Fate::Killed),
             Truth::Ending => Some(Fate::Ending),
             Truth::Unreachable => Some(Fate::Unreachable),
@@ -227,12 +227,12 @@ pub fn fate(in_backup: Option<ScheduleStatus>, truth: Truth) -> Option<Fate> {
             Truth::Ended | Truth::Gone => None,
         };
     };
-    Some(match truth {
+    Some(match live {
         Truth::Runs => runs(status),
         Truth::Gone => gone(status),
         Truth::Ended if status.is_terminal() => Fate::History,
         Truth::Ended => match gone(status) {
-            // Only for tasks that the scheduler believes to be launched is it news that they ended.
+            // The end matters only if the scheduler believes that the task was launched.
             fate @ (Fate::Pending | Fate::KillingGone | Fate::Unknown) => fate,
             _ => Fate::EndedMeanwhile,
         },

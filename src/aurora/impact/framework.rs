@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::sides::{BackupSide, LiveSide, Master};
 use crate::mesos::state::{Framework, MasterState, Removal, Standing};
-use ::text::words::{duration, moment};
+use text::words::{duration, moment};
 
 /// State of the backup's framework at the master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -71,12 +71,12 @@ pub struct FrameworkJudged {
 /// Maximum number of other frameworks in the list.
 const OTHERS_MAX: usize = 20;
 
-/// Judges the backup's framework by the master's answer.
+/// Checks the backup's framework against the master's answer.
 pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
     let id = backup.framework_id.clone();
     let state = live.master.state();
-    let known = id.as_deref().and_then(|id| state?.framework(id));
-    let (fate, words) = match (&id, &live.master) {
+    let listed_framework = id.as_deref().and_then(|id| state?.framework(id));
+    let (fate, description) = match (&id, &live.master) {
         (None, _) => (
             FrameworkFate::NotInBackup,
             "the backup has no framework id: a restored scheduler registers as a new framework, adopts no running \
@@ -87,7 +87,7 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
             FrameworkFate::Unknown,
             format!("it is unknown whether the master still knows framework {id}: {why}"),
         ),
-        (Some(id), Master::Answered(state)) => match (known, state.hides()) {
+        (Some(id), Master::Answered(state)) => match (listed_framework, state.hides()) {
             (None, _) => absent(id, state),
             // Otherwise its tasks would count as gone.
             (Some(framework), Some(hidden)) if framework.standing != Standing::Removed => (
@@ -101,22 +101,25 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
         .into_iter()
         .flat_map(|state| backup.other_frameworks(state))
         .take(OTHERS_MAX)
-        .map(|one| OtherFramework {
-            id: one.id.clone(),
-            name: one.name.clone(),
-            is_active: one.standing == Standing::Active,
-            tasks: one.tasks.alive().count() as u64,
-            registered_ms: one.registered_ms,
+        .map(|other| OtherFramework {
+            id: other.id.clone(),
+            name: other.name.clone(),
+            is_active: other.standing == Standing::Active,
+            tasks: other.tasks.alive().count() as u64,
+            registered_ms: other.registered_ms,
         })
         .collect();
-    let ends = known.and_then(|framework| framework.removal(live.stopped_ms));
-    let removed_at_ms = live.stopped_ms.and(ends).and_then(|ends| ends.earliest_ms);
-    let waits = matches!(fate, FrameworkFate::Disconnected | FrameworkFate::Recovered);
-    let removal = waits.then(|| removal_words(ends, live.at_ms));
+    let deadline = listed_framework.and_then(|framework| framework.removal(live.stopped_ms));
+    let removed_at_ms = live
+        .stopped_ms
+        .and(deadline)
+        .and_then(|deadline| deadline.earliest_ms);
+    let awaits_scheduler = matches!(fate, FrameworkFate::Disconnected | FrameworkFate::Recovered);
+    let removal = awaits_scheduler.then(|| removal_words(deadline, live.at_ms));
     FrameworkJudged {
         id,
         fate,
-        words,
+        words: description,
         removed_at_ms,
         removal,
         others,
@@ -125,23 +128,23 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> FrameworkJudged {
 
 /// Describes when all tasks are killed if no scheduler returns. The master does not say when the last scheduler
 /// was lost.
-fn removal_words(ends: Option<Removal>, now_ms: Option<i64>) -> String {
+fn removal_words(deadline: Option<Removal>, now_ms: Option<i64>) -> String {
     let Some(Removal {
         after_ms,
         earliest_ms,
-    }) = ends
+    }) = deadline
     else {
         return "it is unknown when the master removes the framework and kills its tasks"
             .to_owned();
     };
     let after = duration(after_ms);
-    let what = format!(
+    let warning = format!(
         "if no scheduler registers, the master removes the framework {after} after it lost the last one, and kills \
          its tasks"
     );
     match earliest_ms.filter(|ms| now_ms.is_none_or(|now| *ms > now)) {
-        Some(ms) => format!("{what}: not before {}", moment(ms)),
-        None => format!("{what}. The master does not say when that was, so it may be soon"),
+        Some(ms) => format!("{warning}: not before {}", moment(ms)),
+        None => format!("{warning}. The master does not say when that was, so it may be soon"),
     }
 }
 
@@ -185,9 +188,9 @@ fn absent(id: &str, state: &MasterState) -> (FrameworkFate, String) {
             state.agents_missing
         )
     } else {
-        let words =
+        let description =
             format!("the master does NOT know framework {id}: no running task can be adopted");
-        return (FrameworkFate::NotListed, words);
+        return (FrameworkFate::NotListed, description);
     };
     (
         FrameworkFate::Unknown,

@@ -8,7 +8,7 @@ use crate::{
 
 impl BackupSide {
     /// Creates the backup side from the tasks that the master knows, with their status in the log. Tasks that
-    /// are only in the log are left out, because nothing can kill them.
+    /// are only in the log are skipped, because nothing can kill them.
     pub fn of_log(
         framework_id: Option<String>,
         live: &LiveSide,
@@ -18,11 +18,14 @@ impl BackupSide {
             framework_id: framework_id.filter(|id| !id.is_empty()),
             ..Self::default()
         };
-        let own = side
+        let framework = side
             .framework_id
             .as_ref()
             .and_then(|id| live.master.state()?.framework(id));
-        for task in own.into_iter().flat_map(|own| own.tasks.alive()) {
+        for task in framework
+            .into_iter()
+            .flat_map(|framework| framework.tasks.alive())
+        {
             let Some(status) = status(task.id) else {
                 continue;
             };
@@ -47,7 +50,7 @@ mod tests {
     use crate::mesos::state::MasterState;
 
     #[test]
-    fn what_the_log_does_not_know_or_has_ended_is_killed() {
+    fn tasks_that_are_missing_or_ended_in_the_log_are_killed() {
         let state = r#"{"frameworks":[{"id":"f","name":"Aurora","active":false,"connected":false,"tasks":[
             {"id":"a","name":"www/prod/web","state":"TASK_RUNNING","slave_id":"s"},
             {"id":"b","name":"www/prod/web","state":"TASK_RUNNING","slave_id":"s"},

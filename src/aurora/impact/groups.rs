@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{affected::AffectedTask, fate::Fate};
 use crate::brief::job_parts;
-use crate::mesos::names::{Amount, Full, Names, Sym};
+use crate::interner::{Amount, Full, Names, Sym};
 
 /// Maximum number of listed owners per role, environment or job.
 const OWNERS_MAX: usize = 12;
@@ -22,11 +22,11 @@ impl FateCounts {
         self.0.get(fate as usize).copied().unwrap_or(0)
     }
 
-    /// Adds up the fates for which `so` is true.
-    pub fn sum(&self, so: impl Fn(Fate) -> bool) -> u64 {
+    /// Adds up the fates that match.
+    pub fn sum(&self, matches: impl Fn(Fate) -> bool) -> u64 {
         Fate::ALL
             .into_iter()
-            .filter(|fate| so(*fate))
+            .filter(|fate| matches(*fate))
             .map(|fate| self.of(fate))
             .sum()
     }
@@ -132,7 +132,7 @@ impl Instances {
         numbers.sort_unstable();
         numbers.dedup();
         let runs = numbers
-            .chunk_by(|one, next| one + 1 == *next)
+            .chunk_by(|number, next| number + 1 == *next)
             .map(|run| match run {
                 [first, .., last] => format!("{first}-{last}"),
                 single => single.iter().map(i32::to_string).collect(),
@@ -238,11 +238,11 @@ pub(super) struct Tally {
 
 impl Tally {
     pub fn add(&mut self, task: &AffectedTask<'_>, fate: Fate) -> Result<(), Full> {
-        let at = self.names.put(&task.job)?.index();
-        if at == self.totals.len() {
+        let index = self.names.put(&task.job)?.index();
+        if index == self.totals.len() {
             self.totals.push(Totals::default());
         }
-        let totals = self.totals.get_mut(at).ok_or(Full)?;
+        let totals = self.totals.get_mut(index).ok_or(Full)?;
         if !task.owner.is_empty() {
             totals.owner(self.owners.put(&task.owner)?);
         }
@@ -289,8 +289,8 @@ impl Tally {
         }
         let jobs = current.into_iter().map(|(job, totals)| {
             let (role, ..) = job_parts(job);
-            let of_role = roles.get(role).filter(|of_role| {
-                totals.owners.is_empty() && !role.is_empty() && !of_role.owners.is_empty()
+            let role_totals = roles.get(role).filter(|role_totals| {
+                totals.owners.is_empty() && !role.is_empty() && !role_totals.owners.is_empty()
             });
             JobGroup {
                 job: job.to_owned(),
@@ -302,8 +302,8 @@ impl Tally {
                     .collect(),
                 killed_resources: totals.killed_resources,
                 restarted_resources: totals.restarted_resources,
-                owners: self.owners_of(of_role.unwrap_or(totals)),
-                owners_by_role: of_role.is_some(),
+                owners: self.owners_of(role_totals.unwrap_or(totals)),
+                owners_by_role: role_totals.is_some(),
             }
         });
         (

@@ -12,31 +12,30 @@
 mod affected;
 mod assess;
 mod csv;
+mod describe;
 mod fate;
 mod framework;
 mod from_log;
 mod groups;
+mod lost_jobs;
 mod model;
 mod notes;
 pub mod outcome;
 mod prediction;
 mod reverted;
 mod sides;
-mod successors;
-
-mod text;
 mod version;
 
-pub use crate::tasks::TaskTable;
+pub use crate::task_table::TaskTable;
 pub use assess::{assess, predict};
 pub use csv::{CsvOf, csv_cell};
 pub use fate::{Fate, Truth, fate};
 pub use framework::FrameworkFate;
 pub use groups::{Group, Instances, JobGroup};
+pub use lost_jobs::LostJob;
 pub use model::{Impact, Verdict, schema};
 pub use outcome::Outcome;
 pub use prediction::Prediction;
 pub use reverted::{Change, Item, Section};
 pub use sides::{BackupSide, LiveSide, Master, SchedulerSide, SideError};
-pub use successors::LostJob;
 pub use version::VersionFit;

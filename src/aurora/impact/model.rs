@@ -155,7 +155,7 @@ static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
     schema.to_value()
 });
 
-/// The JSON Schema of [`Impact`].
+/// The JSON Schema of [`RestoreImpact`].
 pub fn schema() -> &'static Value {
     &SCHEMA
 }

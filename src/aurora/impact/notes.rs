@@ -18,19 +18,19 @@ pub(super) fn add_notes(
     impact: &mut Impact,
     backup: &BackupSide,
     live: &LiveSide,
-    truth: Source<'_>,
+    source: Source<'_>,
 ) {
     add_framework_notes(impact);
     add_version_notes(impact);
     add_backup_notes(impact, backup, live);
-    add_cluster_notes(impact, live, truth);
+    add_cluster_notes(impact, live, source);
     let assigned = impact.counts.of(Fate::Assigned);
     if assigned > 0 {
-        let why = format!(
+        let message = format!(
             "running tasks that are ASSIGNED in the backup: {assigned}. They survive only if the first explicit \
              reconciliation comes within 5 minutes. Do not set -reconciliation_initial_delay higher than that"
         );
-        impact.warn("assigned-runs", &why);
+        impact.warn("assigned-runs", &message);
     }
 }
 
@@ -49,11 +49,11 @@ fn add_framework_notes(impact: &mut Impact) {
         } else {
             "is known"
         };
-        let why = format!(
+        let message = format!(
             "another Aurora framework {state} on this master: {} with {} tasks. A restored scheduler does not get them",
             other.id, other.tasks
         );
-        impact.warn("another-framework", &why);
+        impact.warn("another-framework", &message);
     }
 }
 
@@ -69,12 +69,12 @@ fn add_version_notes(impact: &mut Impact) {
 
 fn add_backup_notes(impact: &mut Impact, backup: &BackupSide, live: &LiveSide) {
     if backup.tasks_in_sql {
-        let why = "the tasks and cron jobs of this backup are stored as SQL statements, and are not counted here";
-        impact.unknown("tasks-in-sql", why);
+        let message = "the tasks and cron jobs of this backup are stored as SQL statements, and are not counted here";
+        impact.unknown("tasks-in-sql", message);
     }
     if backup.in_sql {
-        let why = "quotas, hosts, updates and locks of this backup may be stored as SQL statements, and are not counted here";
-        impact.warn("kept-in-sql", why);
+        let message = "quotas, hosts, updates and locks of this backup may be stored as SQL statements, and are not counted here";
+        impact.warn("kept-in-sql", message);
     }
     if impact.backup.active_tasks == 0 && impact.live.running.is_some_and(|running| running > 0) {
         impact.warn(
@@ -83,56 +83,57 @@ fn add_backup_notes(impact: &mut Impact, backup: &BackupSide, live: &LiveSide) {
         );
     }
     if backup.tasks.twice > 0 {
-        let why = format!(
+        let message = format!(
             "{} task ids are in the backup more than once: it may be damaged",
             backup.tasks.twice
         );
-        impact.warn("duplicate-tasks", &why);
+        impact.warn("duplicate-tasks", &message);
     }
-    if let (Some(now), Some(then)) = (live.at_ms, backup.timestamp_ms) {
-        let age = now.saturating_sub(then);
+    if let (Some(now), Some(taken_ms)) = (live.at_ms, backup.timestamp_ms) {
+        let age = now.saturating_sub(taken_ms);
         if age < 0 {
             impact.warn(
                 "backup-from-the-future",
                 "the backup is newer than this machine's clock",
             );
         } else if age > OLD_MS {
-            let why = format!(
+            let message = format!(
                 "the backup is {} hours old: tasks started after it are killed",
                 age / HOUR_MS
             );
-            impact.warn("old-backup", &why);
+            impact.warn("old-backup", &message);
         }
     }
 }
 
-fn add_cluster_notes(impact: &mut Impact, live: &LiveSide, truth: Source<'_>) {
-    if let Master::Silent(why) = &live.master {
+fn add_cluster_notes(impact: &mut Impact, live: &LiveSide, source: Source<'_>) {
+    if let Master::Silent(message) = &live.master {
         if impact.framework.fate == FrameworkFate::NotInBackup {
             impact.unknown(
                 "master-silent",
-                &format!("the Mesos master does not answer: {why}"),
+                &format!("the Mesos master does not answer: {message}"),
             );
         }
-        if matches!(truth, Source::Scheduler(_)) {
-            let why = "the list of running tasks comes from a scheduler, not from the Mesos master";
-            impact.unknown("only-believed", why);
+        if matches!(source, Source::Scheduler(_)) {
+            let message =
+                "the list of running tasks comes from a scheduler, not from the Mesos master";
+            impact.unknown("only-believed", message);
         }
     }
-    if let Source::Master(state, tasks) = truth {
+    if let Source::Master(state, tasks) = source {
         if tasks.odd > 0 {
-            let why = format!(
+            let message = format!(
                 "{} tasks of the master have no usable id, and are not counted",
                 tasks.odd
             );
-            impact.unknown("odd-tasks", &why);
+            impact.unknown("odd-tasks", &message);
         }
         if state.agents_missing > 0 {
-            let why = format!(
+            let message = format!(
                 "{} agents have not reconnected to the master: their tasks are unknown",
                 state.agents_missing
             );
-            impact.unknown("agents-missing", &why);
+            impact.unknown("agents-missing", &message);
         }
         if state.is_leading() == Some(false) {
             impact.unknown(

@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 use super::{
     assess::instance_in,
     fate::Fate,
+    lost_jobs::{Gone, JobInstance, LostJob, job_instance},
     model::FORMAT,
     prediction::Prediction,
     sides::{LiveSide, Master},
-    successors::{Gone, JobInstance, LostJob, job_instance},
 };
 use crate::mesos::state::{Framework, MasterState, Standing};
-use crate::tasks::MasterTasks;
+use crate::task_table::MasterTasks;
 use crate::types::ScheduleStatus;
 
 /// Maximum number of listed ids per list; the counts are always complete.
@@ -126,18 +126,18 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
             return outcome;
         }
     };
-    let own = prediction
+    let own_framework = prediction
         .framework_id
         .as_deref()
         .and_then(|id| state.framework(id));
-    outcome.framework = framework(own, state);
-    let none = MasterTasks::default();
-    let tasks = own.map_or(&none, |framework| &framework.tasks);
+    outcome.framework = framework(own_framework, state);
+    let no_tasks = MasterTasks::default();
+    let tasks = own_framework.map_or(&no_tasks, |framework| &framework.tasks);
     let mut new = new_tasks(prediction, tasks);
     let mut gone = Gone::default();
     prediction.each(|job, id, fate| {
-        let alive = tasks.find(id).is_some_and(|task| task.state.is_alive());
-        match (fate, alive) {
+        let is_alive = tasks.find(id).is_some_and(|task| task.state.is_alive());
+        match (fate, is_alive) {
             (_, true) if fate.kills() => outcome.still_alive.add(id),
             (_, true) if fate.keeps() => outcome.kept += 1,
             (Fate::PendingRuns, true) => outcome.killed_later.add(id),
@@ -179,8 +179,8 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
     outcome
 }
 
-fn framework(own: Option<&Framework>, state: &MasterState) -> FrameworkSeen {
-    if own.is_some_and(|framework| framework.standing == Standing::Active) {
+fn framework(own_framework: Option<&Framework>, state: &MasterState) -> FrameworkSeen {
+    if own_framework.is_some_and(|framework| framework.standing == Standing::Active) {
         FrameworkSeen::AsPredicted
     } else if state
         .aurora()
@@ -197,13 +197,13 @@ type NewTasks = BTreeMap<JobInstance, Vec<String>>;
 
 /// Removes the new tasks of the same instance as this one, and returns whether there were any.
 fn take_successor(new: &mut NewTasks, job: &str, id: &str) -> bool {
-    job_instance(job, id).is_some_and(|place| new.remove(&place).is_some())
+    job_instance(job, id).is_some_and(|instance| new.remove(&instance).is_some())
 }
 
 fn new_tasks(prediction: &Prediction, tasks: &MasterTasks) -> NewTasks {
     let mut new = NewTasks::new();
-    for (task, known) in tasks.iter().zip(prediction.marks(tasks, |_| true)) {
-        if !known && task.state.is_alive() {
+    for (task, is_predicted) in tasks.iter().zip(prediction.marks(tasks, |_| true)) {
+        if !is_predicted && task.state.is_alive() {
             let instance = instance_in(task.id, task.name).unwrap_or(-1);
             new.entry((task.name.to_owned(), instance))
                 .or_default()
@@ -258,8 +258,8 @@ impl Outcome {
     }
 
     /// Adds up one number of all jobs with gone tasks.
-    pub fn lost_sum(&self, of: impl Fn(&LostJob) -> u64) -> u64 {
-        self.lost_jobs.iter().map(of).sum()
+    pub fn lost_sum(&self, count: impl Fn(&LostJob) -> u64) -> u64 {
+        self.lost_jobs.iter().map(count).sum()
     }
 
     /// Describes the result, one sentence per line; differences come first.
@@ -315,15 +315,15 @@ impl Outcome {
                 "should have been kept, but ended by themselves",
             ),
         ];
-        let mut words: Vec<String> = counts
+        let mut sentences: Vec<String> = counts
             .iter()
-            .filter_map(|(count, one, several)| match count {
+            .filter_map(|(count, singular, plural)| match count {
                 0 => None,
-                1 => Some(format!("1 task {one}.")),
-                _ => Some(format!("{count} tasks {several}.")),
+                1 => Some(format!("1 task {singular}.")),
+                _ => Some(format!("{count} tasks {plural}.")),
             })
             .collect();
-        words.push(
+        sentences.push(
             match self.framework {
                 FrameworkSeen::AsPredicted => "A scheduler is registered with the framework of the backup.",
                 FrameworkSeen::NotYet => "No scheduler is registered with the framework of the backup yet.",
@@ -334,6 +334,6 @@ impl Outcome {
             }
             .to_owned(),
         );
-        words
+        sentences
     }
 }

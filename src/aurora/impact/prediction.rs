@@ -11,7 +11,7 @@ use super::{
     model::{FORMAT, Verdict},
     sides::BackupSide,
 };
-use crate::tasks::MasterTasks;
+use crate::task_table::MasterTasks;
 
 /// Predicted fates of a job's tasks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -54,21 +54,21 @@ impl Prediction {
                 unnamed += 1;
                 return;
             }
-            if let Some(known) = jobs.get_mut(job) {
-                shorten(&mut known.prefix, id);
+            if let Some(predicted) = jobs.get_mut(job) {
+                shorten(&mut predicted.prefix, id);
             } else {
                 jobs.entry(job.to_owned()).or_default().prefix = id.to_owned();
             }
         });
         each_task(backup, compared, |job, id, fate| {
-            if let Some(known) = jobs.get_mut(job)
-                && let Some(rest) = id
-                    .strip_prefix(known.prefix.as_str())
-                    .filter(|rest| !rest.contains('\n'))
+            if let Some(predicted) = jobs.get_mut(job)
+                && let Some(suffix) = id
+                    .strip_prefix(predicted.prefix.as_str())
+                    .filter(|suffix| !suffix.contains('\n'))
             {
-                let rests = known.tasks.entry(fate).or_default();
-                rests.push_str(rest);
-                rests.push('\n');
+                let suffixes = predicted.tasks.entry(fate).or_default();
+                suffixes.push_str(suffix);
+                suffixes.push('\n');
             }
         });
         Self {
@@ -88,7 +88,7 @@ impl Prediction {
         self.jobs
             .values()
             .filter_map(|job| job.tasks.get(&fate))
-            .map(|rests| rests.split_terminator('\n').count() as u64)
+            .map(|suffixes| suffixes.split_terminator('\n').count() as u64)
             .sum()
     }
 
@@ -97,7 +97,9 @@ impl Prediction {
         let mut marks = vec![false; tasks.len()];
         self.each(|_, id, fate| {
             if is_wanted(fate)
-                && let Some(mark) = tasks.position(id).and_then(|at| marks.get_mut(at))
+                && let Some(mark) = tasks
+                    .position(id)
+                    .and_then(|position| marks.get_mut(position))
             {
                 *mark = true;
             }
@@ -105,33 +107,37 @@ impl Prediction {
         marks
     }
 
-    /// Calls `take` for every task, with job, id and fate.
-    pub fn each(&self, mut take: impl FnMut(&str, &str, Fate)) {
+    /// Calls `visit` for every task, with job, id and fate.
+    pub fn each(&self, mut visit: impl FnMut(&str, &str, Fate)) {
         let mut id = String::new();
-        for (job, of) in &self.jobs {
-            for (fate, rests) in &of.tasks {
-                for rest in rests.split_terminator('\n') {
+        for (job, predicted) in &self.jobs {
+            for (fate, suffixes) in &predicted.tasks {
+                for suffix in suffixes.split_terminator('\n') {
                     id.clear();
-                    id.extend([of.prefix.as_str(), rest]);
-                    take(job, &id, *fate);
+                    id.extend([predicted.prefix.as_str(), suffix]);
+                    visit(job, &id, *fate);
                 }
             }
         }
     }
 }
 
-/// Calls `take` for every task that had not ended before, with job, id and fate.
-fn each_task(backup: &BackupSide, compared: &Compared<'_>, mut take: impl FnMut(&str, &str, Fate)) {
+/// Calls `visit` for every task that had not ended before, with job, id and fate.
+fn each_task(
+    backup: &BackupSide,
+    compared: &Compared<'_>,
+    mut visit: impl FnMut(&str, &str, Fate),
+) {
     for (task, fate) in backup.tasks.iter().zip(&compared.of_backup) {
         if let Some(fate) = fate.filter(|fate| *fate != Fate::History) {
-            take(task.name, task.id, fate);
+            visit(task.name, task.id, fate);
         }
     }
-    for (at, fate) in compared.of_live.iter().enumerate() {
+    for (position, fate) in compared.of_live.iter().enumerate() {
         if let Some(fate) = fate
-            && let Some(task) = compared.truth.at(at)
+            && let Some(task) = compared.truth.at(position)
         {
-            take(&task.job, &task.id, *fate);
+            visit(&task.job, &task.id, *fate);
         }
     }
 }

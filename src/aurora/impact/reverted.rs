@@ -1,4 +1,4 @@
-//! Finds what a restore reverts besides tasks: jobs, cron jobs, quotas, updates, maintenance and locks.
+//! Finds what a restore reverts other than tasks: jobs, cron jobs, quotas, updates, maintenance and locks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +9,8 @@ use super::{
     assess::Source,
     sides::{BackupSide, LiveSide, SchedulerSide},
 };
-use crate::mesos::names::Amount;
-use crate::tasks::{TaskTable, fractional};
+use crate::interner::Amount;
+use crate::task_table::{TaskTable, fractional};
 use crate::types::{
     JobConfiguration, JobUpdateStatus, MaintenanceMode, ResourceAggregate, ScheduleStatus,
     TaskConfig, locked_job,
@@ -93,11 +93,11 @@ impl Section {
         }
     }
 
-    fn add(&mut self, change: Change, name: &str, words: String) {
+    fn add(&mut self, change: Change, name: &str, description: String) {
         self.items.push(Item {
             change,
             name: name.to_owned(),
-            words,
+            words: description,
         });
     }
 
@@ -109,11 +109,11 @@ impl Section {
     }
 }
 
-pub(super) fn judge(backup: &BackupSide, live: &LiveSide, truth: Source<'_>) -> Reverted {
-    let silent = SchedulerSide::default();
-    let scheduler = live.scheduler.as_ref().unwrap_or(&silent);
+pub(super) fn judge(backup: &BackupSide, live: &LiveSide, source: Source<'_>) -> Reverted {
+    let no_answers = SchedulerSide::default();
+    let scheduler = live.scheduler.as_ref().unwrap_or(&no_answers);
     Reverted {
-        jobs: jobs(backup, scheduler, truth).finished(),
+        jobs: jobs(backup, scheduler, source).finished(),
         cron_jobs: cron_jobs(backup, scheduler).finished(),
         quotas: quotas(backup, scheduler).finished(),
         updates: updates(backup, scheduler).finished(),
@@ -143,54 +143,57 @@ fn by_job(tasks: &TaskTable) -> BTreeMap<&str, JobTasks<'_>> {
         let job = jobs.entry(task.name).or_default();
         job.active += 1;
         job.killing += u64::from(task.state == ScheduleStatus::Killing);
-        let kind = (task.amount, task.is_service, task.owner);
-        if !job.kinds.contains(&kind) && job.kinds.len() < KINDS_MAX {
-            job.kinds.push(kind);
+        let config = (task.amount, task.is_service, task.owner);
+        if !job.kinds.contains(&config) && job.kinds.len() < KINDS_MAX {
+            job.kinds.push(config);
         }
     }
     jobs
 }
 
-fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, truth: Source<'_>) -> Section {
-    let then = by_job(&backup.tasks);
-    let mut section = Section::new(then.len(), false);
+fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, source: Source<'_>) -> Section {
+    let old = by_job(&backup.tasks);
+    let mut section = Section::new(old.len(), false);
     if let Some(tasks) = &scheduler.tasks {
         section.compared = true;
-        let now = by_job(tasks);
-        for (job, of) in &now {
-            match then.get(job).map(|before| job_differences(before, of)) {
+        let current = by_job(tasks);
+        for (job, job_tasks) in &current {
+            match old
+                .get(job)
+                .map(|before| job_differences(before, job_tasks))
+            {
                 None => section.add(
                     Change::Vanishes,
                     job,
-                    format!("{} active, none in the backup", of.active),
+                    format!("{} active, none in the backup", job_tasks.active),
                 ),
-                Some(words) if words.is_empty() => {}
-                Some(words) => section.add(Change::Changes, job, words),
+                Some(description) if description.is_empty() => {}
+                Some(description) => section.add(Change::Changes, job, description),
             }
         }
-        for (job, of) in then.iter().filter(|(job, _)| !now.contains_key(*job)) {
+        for (job, job_tasks) in old.iter().filter(|(job, _)| !current.contains_key(*job)) {
             section.add(
                 Change::ComesBack,
                 job,
-                format!("{} active in the backup, none now", of.active),
+                format!("{} active in the backup, none now", job_tasks.active),
             );
         }
-    } else if let Source::Master(_, tasks) = truth {
+    } else if let Source::Master(_, tasks) = source {
         section.compared = true;
-        let mut now: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut current: BTreeMap<&str, u64> = BTreeMap::new();
         for task in tasks.alive() {
-            *now.entry(task.name).or_default() += 1;
+            *current.entry(task.name).or_default() += 1;
         }
-        for (job, count) in now.iter().filter(|(job, _)| !then.contains_key(*job)) {
+        for (job, count) in current.iter().filter(|(job, _)| !old.contains_key(*job)) {
             section.add(
                 Change::Vanishes,
                 job,
                 format!("{count} running, none active in the backup"),
             );
         }
-        for (job, of) in &then {
-            let active = of.active - of.killing;
-            if active > 0 && !now.contains_key(job) {
+        for (job, job_tasks) in &old {
+            let active = job_tasks.active - job_tasks.killing;
+            if active > 0 && !current.contains_key(job) {
                 section.add(
                     Change::ComesBack,
                     job,
@@ -204,36 +207,36 @@ fn jobs(backup: &BackupSide, scheduler: &SchedulerSide, truth: Source<'_>) -> Se
 
 /// Joins the descriptions of those differences that exist.
 fn listed(differences: &[(bool, &str)]) -> String {
-    let found: Vec<&str> = differences
+    let descriptions: Vec<&str> = differences
         .iter()
-        .filter_map(|(exists, words)| exists.then_some(*words))
+        .filter_map(|(exists, description)| exists.then_some(*description))
         .collect();
-    found.join(", ")
+    descriptions.join(", ")
 }
 
-fn job_differences<'a>(then: &JobTasks<'a>, now: &JobTasks<'a>) -> String {
-    let instances = format!("{} instances instead of {}", then.active, now.active);
+fn job_differences<'a>(old: &JobTasks<'a>, current: &JobTasks<'a>) -> String {
+    let instances = format!("{} instances instead of {}", old.active, current.active);
     listed(&[
-        (then.active != now.active, &instances),
-        (differ(then, now, |kind| kind.0), "other resources"),
-        (differ(then, now, |kind| kind.1), "service or not"),
-        (differ(then, now, |kind| kind.2), "another owner"),
+        (old.active != current.active, &instances),
+        (differ(old, current, |config| config.0), "other resources"),
+        (differ(old, current, |config| config.1), "service or not"),
+        (differ(old, current, |config| config.2), "another owner"),
     ])
 }
 
 /// Returns whether a part of some configuration in the backup is in no current one.
 fn differ<'a, T: PartialEq>(
     then: &JobTasks<'a>,
-    now: &JobTasks<'a>,
+    current: &JobTasks<'a>,
     part: fn(&Kind<'a>) -> T,
 ) -> bool {
     then.kinds
         .iter()
-        .any(|old| !now.kinds.iter().any(|new| part(new) == part(old)))
+        .any(|old| !current.kinds.iter().any(|new| part(new) == part(old)))
 }
 
 fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
-    let then: BTreeMap<_, _> = backup
+    let old: BTreeMap<_, _> = backup
         .cron_jobs
         .iter()
         .map(|job| (job.name(), job))
@@ -243,18 +246,18 @@ fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
         .iter()
         .flatten()
         .filter(|job| !job.schedule().is_empty());
-    let now: BTreeMap<_, _> = jobs.map(|job| (job.name(), job)).collect();
-    let mut section = Section::new(then.len(), backup.tasks_in_sql);
+    let current: BTreeMap<_, _> = jobs.map(|job| (job.name(), job)).collect();
+    let mut section = Section::new(old.len(), backup.tasks_in_sql);
     section.compared = scheduler.jobs.is_some();
-    for (name, job) in &now {
-        match then.get(name).map(|before| cron_differences(before, job)) {
+    for (name, job) in &current {
+        match old.get(name).map(|before| cron_differences(before, job)) {
             None => section.add(
                 Change::Vanishes,
                 name,
                 format!("runs at {}", job.schedule()),
             ),
-            Some(words) if words.is_empty() => {}
-            Some(words) => section.add(Change::Changes, name, words),
+            Some(description) if description.is_empty() => {}
+            Some(description) => section.add(Change::Changes, name, description),
         }
     }
     let change = if section.compared {
@@ -262,41 +265,48 @@ fn cron_jobs(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
     } else {
         Change::InBackup
     };
-    for (name, job) in then.iter().filter(|(name, _)| !now.contains_key(*name)) {
+    for (name, job) in old.iter().filter(|(name, _)| !current.contains_key(*name)) {
         section.add(change, name, format!("runs at {}", job.schedule()));
     }
     section
 }
 
 /// Describes how a cron job in the backup differs from the current one.
-fn cron_differences(then: &JobConfiguration, now: &JobConfiguration) -> String {
-    let schedule = format!("runs at {} instead of {}", then.schedule(), now.schedule());
+fn cron_differences(old: &JobConfiguration, current: &JobConfiguration) -> String {
+    let schedule = format!(
+        "runs at {} instead of {}",
+        old.schedule(),
+        current.schedule()
+    );
     let instances = format!(
         "{} instances instead of {}",
-        then.instance_count, now.instance_count
+        old.instance_count, current.instance_count
     );
     let mut differences = vec![
-        (then.schedule() != now.schedule(), schedule.as_str()),
+        (old.schedule() != current.schedule(), schedule.as_str()),
         (
-            then.cron_collision_policy != now.cron_collision_policy,
+            old.cron_collision_policy != current.cron_collision_policy,
             "another collision policy",
         ),
-        (then.instance_count != now.instance_count, &instances),
+        (old.instance_count != current.instance_count, &instances),
     ];
-    if let (Some(then), Some(now)) = (&then.task_config, &now.task_config) {
-        let commands = executor_data(then).zip(executor_data(now));
+    if let (Some(old), Some(current)) = (&old.task_config, &current.task_config) {
+        let commands = executor_data(old).zip(executor_data(current));
         differences.extend([
             (
-                then.resources_flat() != now.resources_flat(),
+                old.resources_flat() != current.resources_flat(),
                 "other resources",
             ),
             (
-                commands.is_some_and(|(then, now)| then != now),
+                commands.is_some_and(|(old, current)| old != current),
                 "another command",
             ),
-            (then.contact_email != now.contact_email, "another contact"),
-            (then.tier != now.tier, "another tier"),
-            (then.priority != now.priority, "another priority"),
+            (
+                old.contact_email != current.contact_email,
+                "another contact",
+            ),
+            (old.tier != current.tier, "another tier"),
+            (old.priority != current.priority, "another priority"),
         ]);
     }
     listed(&differences)
@@ -328,21 +338,24 @@ impl Quota {
 }
 
 fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
-    let then: BTreeMap<_, _> = backup
+    let old: BTreeMap<_, _> = backup
         .quotas
         .iter()
-        .map(|one| {
+        .map(|config| {
             (
-                &one.role,
-                one.quota.as_ref().map(Quota::of).unwrap_or_default(),
+                &config.role,
+                config.quota.as_ref().map(Quota::of).unwrap_or_default(),
             )
         })
         .collect();
-    let now = scheduler.quotas.as_ref();
+    let current = scheduler.quotas.as_ref();
     let mut section = Section::new(backup.quotas.len(), backup.in_sql);
-    section.compared = now.is_some() && section.in_backup.is_some();
-    for (role, before) in &then {
-        match now.and_then(|now| now.get(*role)).map(Quota::of) {
+    section.compared = current.is_some() && section.in_backup.is_some();
+    for (role, before) in &old {
+        match current
+            .and_then(|current| current.get(*role))
+            .map(Quota::of)
+        {
             None => section.add(Change::InBackup, role, before.words()),
             Some(quota) if quota.is_nothing() && !before.is_nothing() => {
                 section.add(Change::ComesBack, role, before.words());
@@ -355,9 +368,9 @@ fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
             ),
         }
     }
-    for (role, quota) in now.into_iter().flatten() {
+    for (role, quota) in current.into_iter().flatten() {
         let quota = Quota::of(quota);
-        if section.compared && !then.contains_key(role) && !quota.is_nothing() {
+        if section.compared && !old.contains_key(role) && !quota.is_nothing() {
             section.add(Change::Vanishes, role, quota.words());
         }
     }
@@ -365,7 +378,7 @@ fn quotas(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
 }
 
 fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
-    let now: BTreeMap<_, _> = scheduler
+    let current: BTreeMap<_, _> = scheduler
         .updates
         .iter()
         .flatten()
@@ -381,36 +394,36 @@ fn updates(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
         backup.in_sql && backup.updates_ended == 0,
     );
     section.compared = scheduler.updates.is_some() && section.in_backup.is_some();
-    let mut then = BTreeSet::new();
+    let mut old = BTreeSet::new();
     for update in &backup.updates {
         let Some(summary) = update.summary() else {
             continue;
         };
         let name = summary.name();
-        let (change, mut words) = resumes(update.status());
+        let (change, mut description) = resumes(update.status());
         if let Some(user) = &summary.user {
-            words.extend([", started by ", user]);
+            description.extend([", started by ", user]);
         }
-        match now.get(&name) {
-            None if section.compared => words.push_str("; it does not exist now"),
+        match current.get(&name) {
+            None if section.compared => description.push_str("; it does not exist now"),
             Some(Some(status)) if !status.is_active() => {
-                words = format!("{words}; it is {status} now");
+                description = format!("{description}; it is {status} now");
             }
             _ => {}
         }
-        section.add(change, &name, words);
-        then.insert(name);
+        section.add(change, &name, description);
+        old.insert(name);
     }
-    for (name, status) in &now {
+    for (name, status) in &current {
         if let Some(status) = status
             && section.compared
             && status.is_active()
-            && !then.contains(name)
+            && !old.contains(name)
         {
-            let words = format!(
+            let description = format!(
                 "{status} now; the restored scheduler forgets it, and the instances that it has updated stay updated"
             );
-            section.add(Change::Vanishes, name, words);
+            section.add(Change::Vanishes, name, description);
         }
     }
     section
@@ -440,41 +453,41 @@ fn resumes(status: Option<JobUpdateStatus>) -> (Change, String) {
 }
 
 fn maintenance(backup: &BackupSide, scheduler: &SchedulerSide) -> Section {
-    let then: BTreeMap<_, _> = backup
+    let old: BTreeMap<_, _> = backup
         .hosts
         .iter()
         .map(|host| (&host.host, host.mode.unwrap_or_default()))
         .collect();
-    let now = scheduler.hosts.as_ref();
+    let current = scheduler.hosts.as_ref();
     let mut section = Section::new(backup.hosts.len(), backup.in_sql);
-    section.compared = now.is_some() && section.in_backup.is_some();
-    for (host, mode) in &then {
-        let (change, mut words) = match mode {
+    section.compared = current.is_some() && section.in_backup.is_some();
+    for (host, mode) in &old {
+        let (change, mut description) = match mode {
             MaintenanceMode::Draining => (
                 Change::Resumes,
                 "DRAINING: its tasks are killed and moved again".to_owned(),
             ),
             mode => (Change::Stays, format!("{mode}: under maintenance again")),
         };
-        match now.map(|now| now.get(*host).unwrap_or(&MaintenanceMode::None)) {
-            Some(live) if live != mode => words = format!("{words}; it is {live} now"),
+        match current.map(|current| current.get(*host).unwrap_or(&MaintenanceMode::None)) {
+            Some(live) if live != mode => description = format!("{description}; it is {live} now"),
             Some(_) if change == Change::Stays => continue,
             _ => {}
         }
-        section.add(change, host, words);
+        section.add(change, host, description);
     }
     for request in &backup.maintenance_requests {
-        if !then.contains_key(&request.host) {
-            let words = "the backup has a maintenance request: the host is drained";
-            section.add(Change::Resumes, &request.host, words.to_owned());
+        if !old.contains_key(&request.host) {
+            let description = "the backup has a maintenance request: the host is drained";
+            section.add(Change::Resumes, &request.host, description.to_owned());
         }
     }
-    for (host, mode) in now.into_iter().flatten() {
-        if section.compared && *mode != MaintenanceMode::None && !then.contains_key(host) {
-            let words = format!(
+    for (host, mode) in current.into_iter().flatten() {
+        if section.compared && *mode != MaintenanceMode::None && !old.contains_key(host) {
+            let description = format!(
                 "{mode} now; the restored scheduler forgets it, and places tasks there again"
             );
-            section.add(Change::Vanishes, host, words);
+            section.add(Change::Vanishes, host, description);
         }
     }
     section

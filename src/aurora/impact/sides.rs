@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::{
     brief::TaskBrief,
-    mesos::{
-        names::Full,
-        state::{Framework, MasterState},
-    },
+    interner::Full,
+    mesos::state::{Framework, MasterState},
     snapshot::{BriefSink, Walked, walk_from},
-    tasks::TaskTable,
+    task_table::TaskTable,
     types::{
         HostAttributes, HostMaintenanceRequest, JobConfiguration, JobUpdateStatus,
         JobUpdateSummary, MaintenanceMode, QuotaConfiguration, ResourceAggregate, StoredCronJob,
@@ -34,7 +32,7 @@ pub enum SideError {
     Full(#[from] Full),
 }
 
-/// The parts of a backup that are compared. First walk the file into it, then call [`BackupSide::finished`].
+/// The parts of a backup that are compared. First walk the file into it, then call [`BackupSide::finish`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct BackupSide {
     /// When it was taken, in milliseconds since the epoch.
@@ -62,36 +60,40 @@ pub struct BackupSide {
     pub locks: Vec<Struct>,
     /// Maintenance requests, from 0.21.
     pub maintenance_requests: Vec<HostMaintenanceRequest>,
-    /// Set if a task did not fit; [`Self::finished`] then returns an error.
+    /// Set if a task could not be stored; [`Self::finish`] then returns an error.
     pub full: Option<Full>,
 }
 
 impl BackupSide {
     /// Adds the facts about the whole file.
-    pub fn finished(mut self, walked: Walked) -> Result<Self, SideError> {
+    pub fn finished(mut self, info: Walked) -> Result<Self, SideError> {
         if let Some(full) = self.full {
             return Err(full.into());
         }
-        if let Some(error) = &walked.error {
+        if let Some(error) = &info.error {
             return Err(SideError::Unreadable(error.to_string()));
         }
-        if walked.timestamp_ms.is_none_or(|at| at <= 0) && self.tasks.is_empty() {
+        if info
+            .timestamp_ms
+            .is_none_or(|timestamp_ms| timestamp_ms <= 0)
+            && self.tasks.is_empty()
+        {
             return Err(SideError::Empty);
         }
-        self.timestamp_ms = walked.timestamp_ms;
-        self.build_version = walked.build_version();
-        self.is_restored = walked.is_restored();
-        self.framework_id = walked.framework_id();
-        self.in_sql = walked.db_statements > 0;
-        self.tasks_in_sql = walked.has_tasks_in_sql();
+        self.timestamp_ms = info.timestamp_ms;
+        self.build_version = info.build_version();
+        self.is_restored = info.is_restored();
+        self.framework_id = info.framework_id();
+        self.in_sql = info.db_statements > 0;
+        self.tasks_in_sql = info.has_tasks_in_sql();
         Ok(self)
     }
 
     /// Reads a whole file, without holding it in memory.
     pub fn read(file: impl std::io::Read) -> Result<Self, SideError> {
         let mut side = Self::default();
-        let walked = walk_from(file, &mut side);
-        side.finished(walked)
+        let info = walk_from(file, &mut side);
+        side.finished(info)
     }
 
     /// Returns Aurora's frameworks whose tasks a restored scheduler would not get.
@@ -101,7 +103,7 @@ impl BackupSide {
     ) -> impl Iterator<Item = &'a Framework> {
         state
             .aurora()
-            .filter(|one| self.framework_id.as_ref() != Some(&one.id))
+            .filter(|framework| self.framework_id.as_ref() != Some(&framework.id))
     }
 
     /// Adds a task.
@@ -192,7 +194,7 @@ pub struct LiveSide {
     pub scheduler: Option<SchedulerSide>,
     /// Version of the scheduler that will restore, if known from its package or a flag.
     pub installed_version: Option<String>,
-    /// When this was seen, in milliseconds since the epoch.
+    /// When this was read, in milliseconds since the epoch.
     pub at_ms: Option<i64>,
     /// When Firstlight began to stop the schedulers: the last one was not lost before that, unless it was
     /// already down.

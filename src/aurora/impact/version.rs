@@ -53,14 +53,14 @@ pub(super) fn judge(backup: &BackupSide, live: &LiveSide) -> VersionJudged {
     let written_by = backup.build_version.clone();
     let read_by = live.installed_version.clone().or(live.scheduler_version());
     let (fit, words) = match (&written_by, &read_by) {
-        (Some(from), Some(by)) if from == by => {
-            (VersionFit::Same, format!("written and read by {by}"))
+        (Some(writer), Some(reader)) if writer == reader => {
+            (VersionFit::Same, format!("written and read by {reader}"))
         }
-        (from, Some(by)) => other(backup, from.as_deref(), by),
-        (Some(from), None) => (
+        (writer, Some(reader)) => other(backup, writer.as_deref(), reader),
+        (Some(writer), None) => (
             VersionFit::Unknown,
             format!(
-                "written by {from}, and not compared with the schedulers' version. Restore it with the same version"
+                "written by {writer}, and not compared with the schedulers' version. Restore it with the same version"
             ),
         ),
         (None, None) => (VersionFit::Unknown, unknown_writer(backup).to_owned()),
@@ -83,63 +83,68 @@ fn unknown_writer(backup: &BackupSide) -> &'static str {
     }
 }
 
-fn other(backup: &BackupSide, from: Option<&str>, by: &str) -> (VersionFit, String) {
-    let Some(reads) = minor(by) else {
+fn other(backup: &BackupSide, writer: Option<&str>, reader: &str) -> (VersionFit, String) {
+    let Some(reader_minor) = minor(reader) else {
         return (
             VersionFit::Unknown,
-            format!("{}; {by} is not a known version", unknown_writer(backup)),
+            format!(
+                "{}; {reader} is not a known version",
+                unknown_writer(backup)
+            ),
         );
     };
-    if backup.in_sql && reads >= SQL_FORGOTTEN {
+    if backup.in_sql && reader_minor >= SQL_FORGOTTEN {
         let why = format!(
-            "part of the backup is stored as SQL statements, which {by} ignores without an error: data that is only \
+            "part of the backup is stored as SQL statements, which {reader} ignores without an error: data that is only \
              there is lost (perhaps quotas, hosts, updates and locks)"
         );
         return (VersionFit::Breaks, why);
     }
-    let Some(wrote) = from.and_then(minor) else {
+    let Some(writer_minor) = writer.and_then(minor) else {
         return (
             VersionFit::Unknown,
-            format!("{}; {by} will read it", unknown_writer(backup)),
+            format!("{}; {reader} will read it", unknown_writer(backup)),
         );
     };
-    let from = from.unwrap_or_default();
-    if wrote == reads {
+    let writer = writer.unwrap_or_default();
+    if writer_minor == reader_minor {
         return (
             VersionFit::Reads,
-            format!("written by {from}, read by {by}: the same release, another build"),
+            format!("written by {writer}, read by {reader}: the same release, another build"),
         );
     }
-    match loss(wrote, reads, by) {
-        Some(why) => (VersionFit::Breaks, format!("written by {from}{why}")),
+    match loss(writer_minor, reader_minor, reader) {
+        Some(why) => (VersionFit::Breaks, format!("written by {writer}{why}")),
         None => (
             VersionFit::Reads,
-            format!("written by {from}, read by {by}. Restore it with the version that wrote it"),
+            format!(
+                "written by {writer}, read by {reader}. Restore it with the version that wrote it"
+            ),
         ),
     }
 }
 
-/// Returns what the release `reads` loses of a backup that `wrote` has written, and why.
-fn loss(wrote: u32, reads: u32, by: &str) -> Option<String> {
-    if wrote >= SQL_FORGOTTEN && reads < SQL_FORGOTTEN {
+/// Describes what the reading release loses of a backup from the writing release, and why.
+fn loss(writer_minor: u32, reader_minor: u32, reader: &str) -> Option<String> {
+    if writer_minor >= SQL_FORGOTTEN && reader_minor < SQL_FORGOTTEN {
         Some(format!(
-            ": releases before 0.20, such as {by}, cannot read it"
+            ": releases before 0.20, such as {reader}, cannot read it"
         ))
-    } else if wrote >= POLICIES_BEGIN && reads < POLICIES_BEGIN {
+    } else if writer_minor >= POLICIES_BEGIN && reader_minor < POLICIES_BEGIN {
         Some(format!(
-            ": {by} loses its maintenance requests and policies"
+            ": {reader} loses its maintenance requests and policies"
         ))
-    } else if wrote < SQL_ENDS && reads >= SQL_FORGOTTEN {
+    } else if writer_minor < SQL_ENDS && reader_minor >= SQL_FORGOTTEN {
         Some(format!(
-            ": releases from 0.20 on, such as {by}, are not made to read it"
+            ": releases from 0.20 on, such as {reader}, are not made to read it"
         ))
-    } else if wrote >= SQL_BEGINS && reads < SQL_BEGINS {
+    } else if writer_minor >= SQL_BEGINS && reader_minor < SQL_BEGINS {
         Some(format!(
-            ": {by} reads only what is not in SQL, if it reads it at all"
+            ": {reader} reads only what is not in SQL, if it reads it at all"
         ))
-    } else if reads < wrote {
+    } else if reader_minor < writer_minor {
         Some(format!(
-            ", a later release than {by}: data that the later release added is lost"
+            ", a later release than {reader}: data that the later release added is lost"
         ))
     } else {
         None

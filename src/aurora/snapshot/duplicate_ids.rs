@@ -53,13 +53,13 @@ impl DuplicateIds {
 
     /// Returns how many ids had occurred before.
     pub(super) fn count(mut self) -> u64 {
-        let mut again = 0;
+        let mut duplicates = 0;
         for part in &mut self.parts {
-            let all = part.len();
+            let total = part.len();
             part.sort_unstable();
             part.dedup();
-            again += (all - part.len()) as u64;
+            duplicates += (total - part.len()) as u64;
         }
-        again
+        duplicates
     }
 }

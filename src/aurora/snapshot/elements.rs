@@ -12,17 +12,17 @@ use crate::value::Struct;
 /// Decodes one element, counts its unusual fields, and passes it on.
 pub(super) type Decode = fn(Struct, &mut UnusualFields, &mut dyn BriefSink);
 
-pub(super) fn host(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn host(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
     let host = HostAttributes::from_struct(fields);
-    odd.check("hostAttributes", &host.other, HostAttributes::IDS);
+    unusual.check("hostAttributes", &host.other, HostAttributes::IDS);
     sink.host(host);
 }
 
-pub(super) fn cron_job(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn cron_job(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
     let stored = StoredCronJob::from_struct(fields);
-    odd.check("cronJobs", &stored.other, StoredCronJob::IDS);
+    unusual.check("cronJobs", &stored.other, StoredCronJob::IDS);
     if let Some(job) = &stored.job_configuration {
-        odd.check(
+        unusual.check(
             "cronJobs/jobConfiguration",
             &job.other,
             JobConfiguration::IDS,
@@ -33,7 +33,7 @@ pub(super) fn cron_job(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn B
             other
                 .fields
                 .retain(|(id, _)| !TASK_CONFIG_UNMODELLED.contains(id));
-            odd.check(
+            unusual.check(
                 "cronJobs/jobConfiguration/taskConfig",
                 &other,
                 TaskConfig::IDS,
@@ -43,11 +43,11 @@ pub(super) fn cron_job(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn B
     sink.cron_job(stored);
 }
 
-pub(super) fn quota(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn quota(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
     let quota = QuotaConfiguration::from_struct(fields);
-    odd.check("quotaConfigurations", &quota.other, QuotaConfiguration::IDS);
+    unusual.check("quotaConfigurations", &quota.other, QuotaConfiguration::IDS);
     if let Some(amounts) = &quota.quota {
-        odd.check(
+        unusual.check(
             "quotaConfigurations/quota",
             &amounts.other,
             ResourceAggregate::IDS,
@@ -56,22 +56,22 @@ pub(super) fn quota(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn Brie
     sink.quota(quota);
 }
 
-pub(super) fn job_update(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn BriefSink) {
+pub(super) fn job_update(fields: Struct, unusual: &mut UnusualFields, sink: &mut dyn BriefSink) {
     let update = StoredJobUpdateDetails::from_struct(fields);
-    odd.check(
+    unusual.check(
         "jobUpdateDetails",
         &update.other,
         StoredJobUpdateDetails::IDS,
     );
     if let Some(details) = &update.details {
-        odd.check(
+        unusual.check(
             "jobUpdateDetails/details",
             &details.other,
             JobUpdateDetails::IDS,
         );
     }
     if let Some(summary) = update.summary() {
-        odd.check(
+        unusual.check(
             "jobUpdateDetails/details/update/summary",
             &summary.other,
             JobUpdateSummary::IDS,
@@ -82,11 +82,11 @@ pub(super) fn job_update(fields: Struct, odd: &mut UnusualFields, sink: &mut dyn
 
 pub(super) fn maintenance_request(
     fields: Struct,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
     sink: &mut dyn BriefSink,
 ) {
     let request = HostMaintenanceRequest::from_struct(fields);
-    odd.check(
+    unusual.check(
         "hostMaintenanceRequests",
         &request.other,
         HostMaintenanceRequest::IDS,

@@ -20,30 +20,30 @@
 
 mod duplicate_ids;
 mod elements;
-mod entry;
-mod groups;
-mod judge;
+mod log_entry;
+mod problems;
 mod replica_file;
-mod rows;
-mod source;
+mod summarize;
 mod summary;
-mod tally;
 mod task;
+mod task_counts;
+mod task_list;
 mod transaction;
 mod unpack;
 mod unusual_fields;
 mod utf8_check;
 mod walk;
+mod window;
 
-pub use entry::{WalkedEntry, walk_entry_from};
+pub use log_entry::{WalkedEntry, walk_entry_from};
 pub use replica_file::{told_by_begin, told_by_end};
-pub use rows::list_tasks;
-pub use source::ELEMENT_BYTES_MAX;
+pub use summarize::{read_backup, read_backup_from};
 pub use summary::*;
-pub use tally::{read_backup, read_backup_from};
+pub use task_list::list_tasks;
 pub use transaction::{BriefOp, brief_operations};
 pub use unusual_fields::FieldCounts;
 pub use walk::{BriefSink, WalkError, Walked, walk_from};
+pub use window::ELEMENT_BYTES_MAX;
 
 use crate::tbinary::{Reader, TBinaryError, encode_struct};
 use crate::types::Snapshot;

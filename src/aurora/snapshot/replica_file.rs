@@ -14,7 +14,7 @@ const RECORD_HEAD: usize = 7;
 const SNAPSHOT: [u8; 3] = [10, 0, 1];
 
 /// Describes a file of a replicated log, and names the command that reads it.
-macro_rules! said {
+macro_rules! description {
     ($what:literal) => {
         concat!(
             "it is ",
@@ -25,18 +25,18 @@ macro_rules! said {
 }
 
 /// Describes the file that begins with these bytes, if it belongs to a replicated log.
-pub fn told_by_begin(begin: &[u8]) -> Option<&'static str> {
-    if begin.starts_with(&SNAPSHOT) {
+pub fn told_by_begin(head: &[u8]) -> Option<&'static str> {
+    if head.starts_with(&SNAPSHOT) {
         return None;
     }
-    let record = begin.get(RECORD_HEAD..).unwrap_or_default();
-    let is_record = begin
+    let record = head.get(RECORD_HEAD..).unwrap_or_default();
+    let is_record = head
         .get(RECORD_HEAD - 1)
         .is_some_and(|kind| (1..=4).contains(kind));
-    if begin.starts_with(b"MANIFEST-") {
-        Some(said!("the file CURRENT"))
+    if head.starts_with(b"MANIFEST-") {
+        Some(description!("the file CURRENT"))
     } else if is_record && record.starts_with(b"\x01\x1aleveldb.") {
-        Some(said!("a manifest"))
+        Some(description!("a manifest"))
     } else if is_record
         && matches!(record.get(12..14), Some([0 | 1, key]) if usize::from(*key) == KEY)
     {
@@ -44,27 +44,27 @@ pub fn told_by_begin(begin: &[u8]) -> Option<&'static str> {
         record
             .get(14..)
             .is_some_and(is_key)
-            .then_some(said!("the newest part"))
+            .then_some(description!("the newest part"))
     } else {
         (0..FIRST_KEY)
-            .any(|at| is_first_entry(begin, at))
+            .any(|offset| is_first_entry(head, offset))
             .then_some(TABLE)
     }
 }
 
 /// Describes the file that ends with these bytes, if it belongs to a replicated log. A compressed table can only be
 /// recognized by its end.
-pub fn told_by_end(end: &[u8]) -> Option<&'static str> {
-    end.ends_with(&TABLE_END).then_some(TABLE)
+pub fn told_by_end(tail: &[u8]) -> Option<&'static str> {
+    tail.ends_with(&TABLE_END).then_some(TABLE)
 }
 
-const TABLE: &str = said!("a table");
+const TABLE: &str = description!("a table");
 
 /// Returns whether the first entry of a table begins here. It has nothing in common with the one before it, and its
 /// key ends with eight bytes of LevelDB's own.
-fn is_first_entry(begin: &[u8], at: usize) -> bool {
-    matches!(begin.get(at..at + 2), Some([0, length]) if usize::from(*length) == KEY + 8)
-        && (3..=7).any(|behind| begin.get(at + behind..).is_some_and(is_key))
+fn is_first_entry(head: &[u8], offset: usize) -> bool {
+    matches!(head.get(offset..offset + 2), Some([0, length]) if usize::from(*length) == KEY + 8)
+        && (3..=7).any(|skip| head.get(offset + skip..).is_some_and(is_key))
 }
 
 fn is_key(text: &[u8]) -> bool {
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn each_file_of_a_replica_is_known() {
-        for (begin, what) in [
+        for (head, expected) in [
             (b"MANIFEST-000006\n".as_slice(), "CURRENT"),
             (
                 b"V\xf9\xb8\xf8\x1c\0\x01\x01\x1aleveldb.BytewiseComparator",
@@ -97,9 +97,9 @@ mod tests {
             ),
         ] {
             assert!(
-                told_by_begin(begin).is_some_and(|said| said.contains(what)),
-                "{what}: {:?}",
-                told_by_begin(begin)
+                told_by_begin(head).is_some_and(|description| description.contains(expected)),
+                "{expected}: {:?}",
+                told_by_begin(head)
             );
         }
         for other in [

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 pub const GROUPS_MAX: usize = 100_000;
 /// The largest size of all names in one of those maps, in bytes. It is enough for 100,000 names of a usual length.
 pub const GROUP_NAME_BYTES_MAX: usize = 16 << 20;
-/// Entries of each list of cron jobs, quotas, updates, hosts, locks and wishes for maintenance.
+/// Entries of each list of cron jobs, quotas, updates, hosts, locks and maintenance requests.
 pub const LISTED_MAX: usize = 10_000;
 /// The largest size of all texts in one of those lists, in bytes. It is enough for 10,000 entries of a usual length.
 pub const LISTED_BYTES_MAX: usize = 4 << 20;
@@ -295,7 +295,6 @@ pub struct BackupSummary {
     pub unknown_fields: FieldCounts,
     /// Fields of another type than declared.
     pub mistyped_fields: FieldCounts,
-    /// The verdict.
     pub fit: Fit,
     /// Problems that do not forbid a restore.
     pub warnings: Vec<Problem>,

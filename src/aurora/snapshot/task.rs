@@ -31,17 +31,20 @@ const IN_EXECUTOR: &str = "tasks/assignedTask/task/executorConfig";
 const IN_LABEL: &str = "tasks/assignedTask/task/metadata";
 
 /// Reads one task up to its closing byte.
-pub(super) fn task<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
+pub(super) fn task<'a>(
+    cursor: &mut Cursor<'a>,
+    unusual: &mut UnusualFields,
+) -> Skimmed<TaskBrief<'a>> {
     let mut task = TaskBrief::default();
     let (mut status, mut newest_event_ms) = (ScheduleStatus::default(), None);
     while let Some(field) = cursor.field()? {
         match field {
-            (1, TType::Struct) => task = assigned(cursor, odd)?,
+            (1, TType::Struct) => task = assigned(cursor, unusual)?,
             (2, TType::I32) => status = ScheduleStatus::from_code(cursor.i32()?),
             (3 | 6, TType::I32) => cursor.skip(TType::I32, TASK)?,
-            (4, TType::List) => events(cursor, odd, &mut newest_event_ms)?,
+            (4, TType::List) => events(cursor, unusual, &mut newest_event_ms)?,
             (5, TType::String) => cursor.skip_text()?,
-            _ => odd.skip(cursor, "tasks", ScheduledTask::IDS, field, TASK)?,
+            _ => unusual.skip(cursor, "tasks", ScheduledTask::IDS, field, TASK)?,
         }
     }
     Ok(TaskBrief {
@@ -51,7 +54,7 @@ pub(super) fn task<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skim
     })
 }
 
-fn assigned<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
+fn assigned<'a>(cursor: &mut Cursor<'a>, unusual: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
     let mut task = TaskBrief::default();
     let (mut id, mut agent_id, mut host, mut instance) = ("", None, None, 0);
     while let Some(field) = cursor.field()? {
@@ -59,10 +62,10 @@ fn assigned<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<Tas
             (1, TType::String) => id = cursor.text()?.unwrap_or(id),
             (2, TType::String) => agent_id = cursor.text()?.or(agent_id),
             (3, TType::String) => host = cursor.text()?.or(host),
-            (4, TType::Struct) => task = config(cursor, odd)?,
-            (5, TType::Map) => ports(cursor, odd)?,
+            (4, TType::Struct) => task = config(cursor, unusual)?,
+            (5, TType::Map) => ports(cursor, unusual)?,
             (6, TType::I32) => instance = cursor.i32()?,
-            _ => odd.skip(cursor, IN_ASSIGNED, AssignedTask::IDS, field, ASSIGNED)?,
+            _ => unusual.skip(cursor, IN_ASSIGNED, AssignedTask::IDS, field, ASSIGNED)?,
         }
     }
     Ok(TaskBrief {
@@ -74,10 +77,10 @@ fn assigned<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<Tas
     })
 }
 
-fn ports(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<()> {
+fn ports(cursor: &mut Cursor<'_>, unusual: &mut UnusualFields) -> Skimmed<()> {
     let (key, value, count) = cursor.map_head()?;
     if count > 0 && (key, value) != (TType::String, TType::I32) {
-        odd.mistyped.add(IN_ASSIGNED, 5);
+        unusual.mistyped.add(IN_ASSIGNED, 5);
     }
     for _ in 0..count {
         cursor.skip(key, CONFIG)?;
@@ -86,9 +89,9 @@ fn ports(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<()> {
     Ok(())
 }
 
-fn config<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
+fn config<'a>(cursor: &mut Cursor<'a>, unusual: &mut UnusualFields) -> Skimmed<TaskBrief<'a>> {
     let mut task = TaskBrief::default();
-    // Older releases have separate fields for the job and for the amounts. The newer forms count more.
+    // Older releases have separate fields for the job and for the amounts. The newer fields take precedence.
     let (mut job, mut role, mut environment, mut name) = (None, None, None, None);
     let mut amounts = FlatAmounts::default();
     while let Some(field) = cursor.field()? {
@@ -101,24 +104,25 @@ fn config<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskB
             (11 | 13, TType::I32) | (18, TType::Bool) | (20 | 22 | 24 | 29 | 33..=35, _) => {
                 cursor.skip(field.1, CONFIG)?;
             }
-            (17, TType::Struct) => (role, task.user) = owner(cursor, odd)?,
+            (17, TType::Struct) => (role, task.user) = owner(cursor, unusual)?,
             (21, TType::Set) => {
-                let count = items(cursor, odd, TType::String, (IN_CONFIG, 21), INNER)?;
+                let count = items(cursor, unusual, TType::String, (IN_CONFIG, 21), INNER)?;
                 cursor.skip_items(TType::String, count.unwrap_or(0), INNER)?;
             }
             (23, TType::String) => task.contact_email = cursor.text()?.or(task.contact_email),
-            (25, TType::Struct) => skip_two_texts(cursor, odd, IN_EXECUTOR)?,
+            (25, TType::Struct) => skip_two_texts(cursor, unusual, IN_EXECUTOR)?,
             (26, TType::String) => environment = cursor.text()?.or(environment),
             (27, TType::Set) => {
-                for _ in 0..items(cursor, odd, TType::Struct, (IN_CONFIG, 27), INNER)?.unwrap_or(0)
+                for _ in
+                    0..items(cursor, unusual, TType::Struct, (IN_CONFIG, 27), INNER)?.unwrap_or(0)
                 {
-                    skip_two_texts(cursor, odd, IN_LABEL)?;
+                    skip_two_texts(cursor, unusual, IN_LABEL)?;
                 }
             }
-            (28, TType::Struct) => job = Some(job_key(cursor, odd)?),
+            (28, TType::Struct) => job = Some(job_key(cursor, unusual)?),
             (30, TType::String) => cursor.skip_text()?,
-            (32, TType::Set) => amounts = resources(cursor, odd)?.unwrap_or(amounts),
-            _ => odd.skip(cursor, IN_CONFIG, TaskConfig::IDS, field, CONFIG)?,
+            (32, TType::Set) => amounts = resources(cursor, unusual)?.unwrap_or(amounts),
+            _ => unusual.skip(cursor, IN_CONFIG, TaskConfig::IDS, field, CONFIG)?,
         }
     }
     [task.role, task.environment, task.name] = job
@@ -130,21 +134,21 @@ fn config<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<TaskB
     Ok(task)
 }
 
-/// Reads the head of a list or set, and returns the number of its elements. If they have another type than `wanted`,
+/// Reads the head of a list or set, and returns the number of its elements. If they have another type than `expected`,
 /// it counts the field as mistyped, skips the elements, and returns `None`.
 #[inline]
 fn items(
     cursor: &mut Cursor<'_>,
-    odd: &mut UnusualFields,
-    wanted: TType,
+    unusual: &mut UnusualFields,
+    expected: TType,
     (place, id): (&'static str, i16),
     depth: usize,
 ) -> Skimmed<Option<usize>> {
     let (elem, count) = cursor.seq_head()?;
-    if count == 0 || elem == wanted {
+    if count == 0 || elem == expected {
         return Ok(Some(count));
     }
-    odd.mistyped.add(place, id);
+    unusual.mistyped.add(place, id);
     cursor.skip_items(elem, count, depth)?;
     Ok(None)
 }
@@ -152,27 +156,27 @@ fn items(
 /// Returns role and user.
 fn owner<'a>(
     cursor: &mut Cursor<'a>,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
 ) -> Skimmed<(Option<&'a str>, Option<&'a str>)> {
     let (mut role, mut user) = (None, None);
     while let Some(field) = cursor.field()? {
         match field {
             (1, TType::String) => role = cursor.text()?.or(role),
             (2, TType::String) => user = cursor.text()?.or(user),
-            _ => odd.skip(cursor, IN_OWNER, &[1, 2], field, INNER)?,
+            _ => unusual.skip(cursor, IN_OWNER, &[1, 2], field, INNER)?,
         }
     }
     Ok((role, user))
 }
 
-fn job_key<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<[&'a str; 3]> {
+fn job_key<'a>(cursor: &mut Cursor<'a>, unusual: &mut UnusualFields) -> Skimmed<[&'a str; 3]> {
     let [mut role, mut environment, mut name] = [""; 3];
     while let Some(field) = cursor.field()? {
         match field {
             (1, TType::String) => role = cursor.text()?.unwrap_or(role),
             (2, TType::String) => environment = cursor.text()?.unwrap_or(environment),
             (3, TType::String) => name = cursor.text()?.unwrap_or(name),
-            _ => odd.skip(cursor, IN_JOB, JobKey::IDS, field, INNER)?,
+            _ => unusual.skip(cursor, IN_JOB, JobKey::IDS, field, INNER)?,
         }
     }
     Ok([role, environment, name])
@@ -181,21 +185,21 @@ fn job_key<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<[&'a
 /// Skips a struct whose declared fields are the texts 1 and 2.
 fn skip_two_texts(
     cursor: &mut Cursor<'_>,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
     place: &'static str,
 ) -> Skimmed<()> {
     while let Some(field) = cursor.field()? {
         match field {
             (1 | 2, TType::String) => cursor.skip_text()?,
-            _ => odd.skip(cursor, place, &[1, 2], field, INNER)?,
+            _ => unusual.skip(cursor, place, &[1, 2], field, INNER)?,
         }
     }
     Ok(())
 }
 
 /// Returns the first amount of each kind in a set of resources. `None` if it is not a set of structs.
-fn resources(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<Option<FlatAmounts>> {
-    let Some(count) = items(cursor, odd, TType::Struct, (IN_CONFIG, 32), INNER)? else {
+fn resources(cursor: &mut Cursor<'_>, unusual: &mut UnusualFields) -> Skimmed<Option<FlatAmounts>> {
+    let Some(count) = items(cursor, unusual, TType::Struct, (IN_CONFIG, 32), INNER)? else {
         return Ok(None);
     };
     let mut first = FlatAmounts::default();
@@ -208,7 +212,7 @@ fn resources(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<Option
                 (3, TType::I64) => disk_mb = Some(cursor.i64()?),
                 (4, TType::String) => cursor.skip_text()?,
                 (5, TType::I64) => cursor.skip(TType::I64, INNER)?,
-                _ => odd.skip(cursor, IN_RESOURCE, Resource::IDS, field, INNER)?,
+                _ => unusual.skip(cursor, IN_RESOURCE, Resource::IDS, field, INNER)?,
             }
         }
         first = (first.0.or(cpus), first.1.or(ram_mb), first.2.or(disk_mb));
@@ -219,27 +223,27 @@ fn resources(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<Option
 /// Sets the time of the newest event, if this is a list of events.
 fn events(
     cursor: &mut Cursor<'_>,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
     newest: &mut Option<i64>,
 ) -> Skimmed<()> {
-    let Some(count) = items(cursor, odd, TType::Struct, ("tasks", 4), ASSIGNED)? else {
+    let Some(count) = items(cursor, unusual, TType::Struct, ("tasks", 4), ASSIGNED)? else {
         return Ok(());
     };
     *newest = None;
     for _ in 0..count {
-        *newest = (*newest).max(Some(event(cursor, odd)?));
+        *newest = (*newest).max(Some(event(cursor, unusual)?));
     }
     Ok(())
 }
 
-fn event(cursor: &mut Cursor<'_>, odd: &mut UnusualFields) -> Skimmed<i64> {
+fn event(cursor: &mut Cursor<'_>, unusual: &mut UnusualFields) -> Skimmed<i64> {
     let mut timestamp_ms = 0;
     while let Some(field) = cursor.field()? {
         match field {
             (1, TType::I64) => timestamp_ms = cursor.i64()?,
             (2, TType::I32) => cursor.skip(TType::I32, CONFIG)?,
             (3 | 4, TType::String) => cursor.skip_text()?,
-            _ => odd.skip(cursor, "tasks/taskEvents", TaskEvent::IDS, field, CONFIG)?,
+            _ => unusual.skip(cursor, "tasks/taskEvents", TaskEvent::IDS, field, CONFIG)?,
         }
     }
     Ok(timestamp_ms)

@@ -24,31 +24,31 @@ pub enum BriefOp<'a> {
 /// entry must be decoded to understand it.
 pub fn brief_operations(entry: &[u8]) -> Option<Vec<BriefOp<'_>>> {
     let mut cursor = Cursor::new(entry, 0).unjudged();
-    let found = transaction(&mut cursor, &mut UnusualFields::default())
+    let ops = transaction(&mut cursor, &mut UnusualFields::default())
         .ok()
         .flatten()?;
-    (cursor.used() == entry.len()).then_some(found)
+    (cursor.used() == entry.len()).then_some(ops)
 }
 
 /// Reads a transaction with the two fields of every release, in their order. `None` for any other form.
 fn transaction<'a>(
     cursor: &mut Cursor<'a>,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
 ) -> Skimmed<Option<Vec<BriefOp<'a>>>> {
-    let Some(found) = structs(cursor, odd, 2, TType::List, operation)? else {
+    let Some(ops) = structs(cursor, unusual, 2, TType::List, operation)? else {
         return Ok(None);
     };
     if cursor.field()? != Some((2, TType::I32)) {
         return Ok(None);
     }
     cursor.i32()?;
-    Ok(ends_twice(cursor)?.then_some(found))
+    Ok(ends_twice(cursor)?.then_some(ops))
 }
 
 /// Reads the start of a union whose `member` has a list or set of structs as field 1. `None` for any other form.
 fn structs<'a, T>(
     cursor: &mut Cursor<'a>,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
     member: i16,
     container: TType,
     read: impl Fn(&mut Cursor<'a>, &mut UnusualFields) -> Skimmed<T>,
@@ -59,11 +59,11 @@ fn structs<'a, T>(
     let (TType::Struct, count) = cursor.seq_head()? else {
         return Ok(None);
     };
-    let mut found = Vec::with_capacity(count.min(AT_ONCE));
+    let mut items = Vec::with_capacity(count.min(AT_ONCE));
     for _ in 0..count {
-        found.push(read(cursor, odd)?);
+        items.push(read(cursor, unusual)?);
     }
-    Ok(Some(found))
+    Ok(Some(items))
 }
 
 /// Returns whether the member and its union end here.
@@ -71,9 +71,9 @@ fn ends_twice(cursor: &mut Cursor<'_>) -> Skimmed<bool> {
     Ok(cursor.field()?.is_none() && cursor.field()?.is_none())
 }
 
-fn operation<'a>(cursor: &mut Cursor<'a>, odd: &mut UnusualFields) -> Skimmed<BriefOp<'a>> {
+fn operation<'a>(cursor: &mut Cursor<'a>, unusual: &mut UnusualFields) -> Skimmed<BriefOp<'a>> {
     let start = cursor.clone();
-    if let Some(tasks) = structs(cursor, odd, 6, TType::Set, task::task)?
+    if let Some(tasks) = structs(cursor, unusual, 6, TType::Set, task::task)?
         && ends_twice(cursor)?
     {
         return Ok(BriefOp::Tasks(tasks));
@@ -112,9 +112,9 @@ mod tests {
     }
 
     #[test]
-    fn the_brief_of_an_entry_is_that_of_the_whole() {
+    fn brief_operations_match_the_full_decoder() {
         let entry = entry();
-        // Each byte changed: either the decoder is asked, or it would have found the same.
+        // Change each byte. The result is either `None`, or the same as the decoder's.
         for at in 0..=entry.len() {
             let mut changed = entry.clone();
             changed
@@ -125,13 +125,13 @@ mod tests {
                 assert!(at < entry.len(), "the entry itself has a brief");
                 continue;
             };
-            let Ok(LogEntry::Transaction(whole)) = LogEntry::decode(&changed) else {
+            let Ok(LogEntry::Transaction(decoded)) = LogEntry::decode(&changed) else {
                 panic!("byte {at}")
             };
-            let whole: Vec<_> = whole.into_operations().collect();
-            assert_eq!(brief.len(), whole.len(), "byte {at}");
-            for (brief, whole) in brief.into_iter().zip(whole) {
-                match (brief, whole) {
+            let decoded: Vec<_> = decoded.into_operations().collect();
+            assert_eq!(brief.len(), decoded.len(), "byte {at}");
+            for (brief, decoded) in brief.into_iter().zip(decoded) {
+                match (brief, decoded) {
                     (BriefOp::Tasks(briefs), Some(Op::SaveTasks(tasks))) => {
                         assert_eq!(
                             briefs,
@@ -139,8 +139,8 @@ mod tests {
                             "byte {at}"
                         );
                     }
-                    (BriefOp::Other(other), whole) => assert_eq!(other, whole, "byte {at}"),
-                    (BriefOp::Tasks(_), whole) => panic!("byte {at}: {whole:?}"),
+                    (BriefOp::Other(other), decoded) => assert_eq!(other, decoded, "byte {at}"),
+                    (BriefOp::Tasks(_), decoded) => panic!("byte {at}: {decoded:?}"),
                 }
             }
         }

@@ -28,8 +28,10 @@ pub(super) struct Rest<R> {
 }
 
 impl<R: Read> Read for Rest<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        self.failed.take().map_or_else(|| self.from.read(into), Err)
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.failed
+            .take()
+            .map_or_else(|| self.from.read(buffer), Err)
     }
 }
 
@@ -46,21 +48,21 @@ pub(super) enum Unpack<R> {
 pub(super) struct Counted<R>(R, u64);
 
 impl<R: Read> Read for Counted<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.read(into)?;
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
         self.1 += count as u64;
         Ok(count)
     }
 }
 
 /// Recognises a file that is certainly no backup by its first bytes.
-fn not_a_backup(begin: &[u8]) -> Option<&'static str> {
-    let text = begin.get(..TEXT_BYTES).unwrap_or(begin);
-    if let Some(what) = replica_file::told_by_begin(begin) {
-        Some(what)
-    } else if Packed::told(begin) == Some(Packed::Tar) {
+fn not_a_backup(head: &[u8]) -> Option<&'static str> {
+    let text = head.get(..TEXT_BYTES).unwrap_or(head);
+    if let Some(description) = replica_file::told_by_begin(head) {
+        Some(description)
+    } else if Packed::told(head) == Some(Packed::Tar) {
         Some("it is a tar archive: unpack it with tar xf")
-    } else if begin.starts_with(AS_TEXT) {
+    } else if head.starts_with(AS_TEXT) {
         Some("it was transferred as text, which changed its bytes: copy it again, in binary mode")
     } else if text.len() == TEXT_BYTES && text.iter().all(|byte| is_text_byte(*byte)) {
         Some(
@@ -80,63 +82,66 @@ impl<R: Read> Unpack<R> {
         matches!(self, Self::Packed(..))
     }
 
-    fn told(mut from: R) -> io::Result<Self> {
-        let mut begin = Vec::new();
+    fn told(mut reader: R) -> io::Result<Self> {
+        let mut head = Vec::new();
         // Keep the bytes before a failure.
-        let failed = from
+        let failed = reader
             .by_ref()
             .take(MAGIC_BYTES)
-            .read_to_end(&mut begin)
+            .read_to_end(&mut head)
             .err();
         // No snapshot begins like a compressed file: its first byte is the type of a field, or the end.
-        let packed = Packed::told(&begin);
-        if let Some(by @ (Packed::By(_) | Packed::Zip)) = packed {
-            let program = by.unpack();
+        let packed = Packed::told(&head);
+        if let Some(format @ (Packed::By(_) | Packed::Zip)) = packed {
+            let program = format.unpack();
             return Err(io::Error::other(format!(
                 "it is compressed: unpack it with {program}"
             )));
         }
-        if let Some(why) = not_a_backup(&begin) {
+        if let Some(why) = not_a_backup(&head) {
             return Err(io::Error::other(why));
         }
         let packed = packed == Some(Packed::Gzip);
-        let whole = Cursor::new(begin).chain(Rest { from, failed });
+        let stream = Cursor::new(head).chain(Rest {
+            from: reader,
+            failed,
+        });
         Ok(if packed {
-            Self::Packed(Box::new(MultiGzDecoder::new(Counted(whole, 0))), 0)
+            Self::Packed(Box::new(MultiGzDecoder::new(Counted(stream, 0))), 0)
         } else {
-            Self::Plain(whole)
+            Self::Plain(stream)
         })
     }
 }
 
 impl<R: Read> Read for Unpack<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if matches!(self, Self::New(_))
-            && let Self::New(from) = std::mem::replace(self, Self::Nothing)
+            && let Self::New(reader) = std::mem::replace(self, Self::Nothing)
         {
-            *self = Self::told(from)?;
+            *self = Self::told(reader)?;
         }
         match self {
             Self::New(_) | Self::Nothing => Ok(0),
-            Self::Plain(whole) => whole.read(into),
-            Self::Packed(decoder, given) => {
-                let count = decoder.read(into)?;
-                let inner = into
+            Self::Plain(stream) => stream.read(buffer),
+            Self::Packed(decoder, unpacked_bytes) => {
+                let count = decoder.read(buffer)?;
+                let inner = buffer
                     .get(..count)
-                    .filter(|_| *given == 0)
+                    .filter(|_| *unpacked_bytes == 0)
                     .unwrap_or_default();
-                if let Some(by @ (Packed::Gzip | Packed::By(_))) = Packed::told(inner) {
+                if let Some(format @ (Packed::Gzip | Packed::By(_))) = Packed::told(inner) {
                     return Err(io::Error::other(format!(
                         "it is compressed twice: gunzip it, then {}",
-                        by.unpack()
+                        format.unpack()
                     )));
                 }
                 if let Some(why) = not_a_backup(inner) {
                     return Err(io::Error::other(why));
                 }
-                *given += count as u64;
+                *unpacked_bytes += count as u64;
                 let Counted(_, compressed_bytes) = decoder.get_ref();
-                if *given > compressed_bytes.saturating_mul(RATIO_MAX).max(RATIO_FLOOR) {
+                if *unpacked_bytes > compressed_bytes.saturating_mul(RATIO_MAX).max(RATIO_FLOOR) {
                     return Err(io::Error::other("no backup is compressed so well"));
                 }
                 Ok(count)
@@ -158,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_comes_out() {
+    fn reads_plain_and_compressed_streams() {
         for bytes in [b"".as_slice(), b"\x1f", b"\x0a\x00", &vec![7; 100_000]] {
             for (file, is_packed) in [(bytes.to_vec(), false), (packed(bytes), true)] {
                 let (mut unpack, mut all) = (Unpack::New(file.as_slice()), Vec::new());

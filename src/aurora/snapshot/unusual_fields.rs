@@ -23,16 +23,16 @@ impl FieldCounts {
     /// Returns the places with their numbers as text.
     pub(super) fn words(&self) -> String {
         const NAMED: usize = 5;
-        let mut words: Vec<String> = self
+        let mut parts: Vec<String> = self
             .by_place
             .iter()
             .take(NAMED)
             .map(|(place, count)| format!("{place} ({count})"))
             .collect();
         if self.by_place.len() > NAMED {
-            words.push("…".to_owned());
+            parts.push("…".to_owned());
         }
-        words.join(", ")
+        parts.join(", ")
     }
 }
 
@@ -64,21 +64,21 @@ impl Counts {
     }
 
     fn add_to(&mut self, place: &'static str, id: i16, more: u64) {
-        let room = self.fields.len() < FIELDS_MAX;
+        let has_space = self.fields.len() < FIELDS_MAX;
         match self
             .fields
             .iter_mut()
-            .find(|known| known.1 == id && known.0 == place)
+            .find(|field| field.1 == id && field.0 == place)
         {
             Some((_, _, count)) => *count += more,
-            None if room => self.fields.push((place, id, more)),
+            None if has_space => self.fields.push((place, id, more)),
             None => {}
         }
     }
 
-    fn merge(&mut self, of_one: &mut Self) {
-        self.total += std::mem::take(&mut of_one.total);
-        for (place, id, count) in of_one.fields.drain(..) {
+    fn merge(&mut self, element: &mut Self) {
+        self.total += std::mem::take(&mut element.total);
+        for (place, id, count) in element.fields.drain(..) {
             self.add_to(place, id, count);
         }
     }
@@ -124,10 +124,10 @@ impl UnusualFields {
     }
 
     /// Moves the counts of an element to these.
-    pub(super) fn merge(&mut self, of_one: &mut Self) {
-        if of_one.unknown.total + of_one.mistyped.total > 0 {
-            self.unknown.merge(&mut of_one.unknown);
-            self.mistyped.merge(&mut of_one.mistyped);
+    pub(super) fn merge(&mut self, element: &mut Self) {
+        if element.unknown.total + element.mistyped.total > 0 {
+            self.unknown.merge(&mut element.unknown);
+            self.mistyped.merge(&mut element.mistyped);
         }
     }
 }

@@ -47,7 +47,7 @@ mod tests {
     use super::Utf8Check;
 
     #[test]
-    fn pieces_are_judged_like_the_whole() {
+    fn pieces_give_the_same_result_as_the_complete_text() {
         let texts: [&[u8]; 8] = [
             b"",
             b"plain",

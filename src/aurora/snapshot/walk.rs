@@ -5,10 +5,10 @@
 )]
 
 use super::elements::{self, Decode};
-use super::source::Source;
 use super::task;
 use super::unusual_fields::{FieldCounts, UnusualFields};
 use super::utf8_check::Utf8Check;
+use super::window::Source;
 use crate::brief::TaskBrief;
 use crate::cursor::{Cursor, Skimmed, Stop};
 use crate::tbinary::{Reader, TBinaryError};
@@ -70,7 +70,7 @@ pub enum WalkError {
     TooLong { limit: u64 },
 }
 
-/// Facts about a backup, besides its elements.
+/// Facts about a backup, without its elements.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Walked {
     /// The size of the whole stream in bytes, as far as it could be read.
@@ -132,10 +132,10 @@ impl Walked {
 }
 
 /// Reads a snapshot to its end or to the first byte that cannot be decoded, and then the rest of the stream.
-pub fn walk_from(mut read: impl Read, sink: &mut dyn BriefSink) -> Walked {
-    let mut walk = Walk::new(&mut read, sink);
-    let error = walk.fields().err();
-    walk.finish(error)
+pub fn walk_from(mut reader: impl Read, sink: &mut dyn BriefSink) -> Walked {
+    let mut walker = Walk::new(&mut reader, sink);
+    let error = walker.fields().err();
+    walker.finish(error)
 }
 
 pub(super) struct Walk<'s> {
@@ -148,9 +148,9 @@ pub(super) struct Walk<'s> {
 }
 
 impl<'s> Walk<'s> {
-    pub(super) fn new(read: &'s mut dyn Read, sink: &'s mut dyn BriefSink) -> Self {
+    pub(super) fn new(reader: &'s mut dyn Read, sink: &'s mut dyn BriefSink) -> Self {
         Self {
-            source: Source::new(read),
+            source: Source::new(reader),
             sink,
             walked: Walked::default(),
             odd: UnusualFields::default(),
@@ -161,33 +161,33 @@ impl<'s> Walk<'s> {
     /// Reads the rest of the stream and returns the facts.
     pub(super) fn finish(self, error: Option<WalkError>) -> Walked {
         let Walk {
-            mut source,
-            mut walked,
-            odd,
+            source: mut window,
+            walked: mut info,
+            odd: unusual,
             ..
         } = self;
-        walked.end = match &error {
+        info.end = match &error {
             Some(WalkError::Bytes(error)) => error.offset() as u64,
-            _ => source.offset(),
+            _ => window.offset(),
         };
         let drained = match &error {
             // The stream has already failed.
             Some(WalkError::Read { at, .. }) => Ok(*at),
             Some(WalkError::TooLong { limit }) => Ok(*limit),
-            _ => source.drain(),
+            _ => window.drain(),
         };
-        (walked.size, walked.error) = match (drained, error) {
+        (info.size, info.error) = match (drained, error) {
             (Ok(size), error) => (size, error),
-            // Known damage counts more than a later read error.
-            (Err(failed), error) => (source.offset(), error.or(Some(failed))),
+            // Known damage takes precedence over a later read error.
+            (Err(read_error), error) => (window.offset(), error.or(Some(read_error))),
         };
-        walked.packed = source.is_packed();
-        if walked.error.is_none() {
-            walked.trailing = walked.size - walked.end;
+        info.packed = window.is_packed();
+        if info.error.is_none() {
+            info.trailing = info.size - info.end;
         }
-        walked.unknown = odd.unknown.into();
-        walked.mistyped = odd.mistyped.into();
-        walked
+        info.unknown = unusual.unknown.into();
+        info.mistyped = unusual.mistyped.into();
+        info
     }
 
     /// The fields of a snapshot, up to its closing byte.
@@ -239,10 +239,10 @@ impl<'s> Walk<'s> {
     }
 
     /// Reads the head of a set or list, and returns the number of its elements. If they have another type than
-    /// `wanted`, it skips them and returns 0.
-    pub(super) fn head(&mut self, id: i16, wanted: TType) -> Result<usize, WalkError> {
+    /// `expected`, it skips them and returns 0.
+    pub(super) fn head(&mut self, id: i16, expected: TType) -> Result<usize, WalkError> {
         let (elem, count) = self.skimmed(|cursor| cursor.seq_head())?;
-        if count == 0 || elem == wanted {
+        if count == 0 || elem == expected {
             return Ok(count);
         }
         self.strange_field(id);
@@ -259,8 +259,8 @@ impl<'s> Walk<'s> {
 
     fn tasks(&mut self) -> Result<(), WalkError> {
         for _ in 0..self.head(4, TType::Struct)? {
-            self.element(|cursor, odd, sink| {
-                sink.task(&task::task(cursor, odd)?);
+            self.element(|cursor, unusual, sink| {
+                sink.task(&task::task(cursor, unusual)?);
                 Ok(())
             })?;
         }

@@ -269,8 +269,8 @@ impl ResourceAggregate {
     /// Returns cores, memory in MiB and disk in MiB, from the fields that the release used. `None` if they are
     /// missing.
     pub fn resources_flat(&self) -> FlatAmounts {
-        let own = (self.num_cpus, self.ram_mb, self.disk_mb);
-        flat_amounts(self.resources.as_ref(), own)
+        let legacy = (self.num_cpus, self.ram_mb, self.disk_mb);
+        flat_amounts(self.resources.as_ref(), legacy)
     }
 }
 

@@ -285,8 +285,8 @@ impl TaskConfig {
     /// Returns cores, memory in MiB and disk in MiB, from the fields that the release used. `None` if they are
     /// missing.
     pub fn resources_flat(&self) -> FlatAmounts {
-        let own = (self.num_cpus, self.ram_mb, self.disk_mb);
-        flat_amounts(self.resources.as_ref(), own)
+        let legacy = (self.num_cpus, self.ram_mb, self.disk_mb);
+        flat_amounts(self.resources.as_ref(), legacy)
     }
 }
 
@@ -300,9 +300,9 @@ pub(super) fn flat_amounts(
 ) -> FlatAmounts {
     let all = resources.map_or(&[][..], |set| set.as_slice());
     (
-        all.iter().find_map(|one| one.num_cpus).or(cpus),
-        all.iter().find_map(|one| one.ram_mb).or(ram_mb),
-        all.iter().find_map(|one| one.disk_mb).or(disk_mb),
+        all.iter().find_map(|resource| resource.num_cpus).or(cpus),
+        all.iter().find_map(|resource| resource.ram_mb).or(ram_mb),
+        all.iter().find_map(|resource| resource.disk_mb).or(disk_mb),
     )
 }
 

@@ -18,7 +18,7 @@ pub struct Group {
 pub enum ListEntry {
     /// A row of the table.
     Row(usize),
-    /// A group, by its number in [`Browse::groups`].
+    /// A group, by its number in [`TableBrowser::groups`].
     Group(usize),
 }
 
@@ -52,7 +52,7 @@ impl Browse {
         }
     }
 
-    /// Returns the filter as the person typed it.
+    /// Returns the filter as it was typed.
     pub fn typed(&self) -> &str {
         &self.typed
     }
@@ -91,11 +91,13 @@ impl Browse {
     }
 
     /// Returns the entry at a position.
-    pub fn place(&self, at: usize) -> Option<ListEntry> {
+    pub fn place(&self, position: usize) -> Option<ListEntry> {
         if self.group.is_some() {
-            return (at < self.groups.len()).then_some(ListEntry::Group(at));
+            return (position < self.groups.len()).then_some(ListEntry::Group(position));
         }
-        self.shown.get(at).map(|row| ListEntry::Row(*row as usize))
+        self.shown
+            .get(position)
+            .map(|row| ListEntry::Row(*row as usize))
     }
 
     /// Returns the position of the cursor.
@@ -104,8 +106,8 @@ impl Browse {
     }
 
     /// Moves the cursor to a position, or to the last one.
-    pub fn move_to(&mut self, place: usize) {
-        self.cursor = place.min(self.places().saturating_sub(1));
+    pub fn move_to(&mut self, position: usize) {
+        self.cursor = position.min(self.places().saturating_sub(1));
     }
 
     /// Returns whether a row is marked.
@@ -135,12 +137,12 @@ impl Browse {
         if filter == self.filter {
             return;
         }
-        let among = if filter.narrows(&self.filter) {
+        let candidates = if filter.narrows(&self.filter) {
             std::mem::take(&mut self.hits)
         } else {
             Rows::all(table.len())
         };
-        self.hits = index.matching(&filter, among);
+        self.hits = index.matching(&filter, candidates);
         self.filter = filter;
         self.list(index);
     }
@@ -195,14 +197,15 @@ impl Browse {
                 self.marks.set(row, !self.marks.has(row));
                 self.last_marked = Some(row);
             }
-            Some(ListEntry::Group(at)) => {
-                let (Some(column), Some(group)) = (self.group, self.groups.get(at)) else {
+            Some(ListEntry::Group(number)) => {
+                let (Some(column), Some(group)) = (self.group, self.groups.get(number)) else {
                     return;
                 };
-                let (on, rank) = (group.marked < group.shown, index.rank_of(group.row, column));
+                let (is_marked, rank) =
+                    (group.marked < group.shown, index.rank_of(group.row, column));
                 for row in self.shown.iter().map(|row| *row as usize) {
                     if index.rank_of(row, column) == rank {
-                        self.marks.set(row, on);
+                        self.marks.set(row, is_marked);
                     }
                 }
                 self.count(index);
@@ -220,10 +223,10 @@ impl Browse {
             .last_marked
             .and_then(|row| self.shown.iter().position(|shown| *shown as usize == row));
         let from = from.unwrap_or(self.cursor);
-        let on = self.last_marked.is_none_or(|row| self.marks.has(row));
+        let is_marked = self.last_marked.is_none_or(|row| self.marks.has(row));
         let (low, high) = (from.min(self.cursor), from.max(self.cursor));
         for row in self.shown.get(low..=high).unwrap_or_default() {
-            self.marks.set(*row as usize, on);
+            self.marks.set(*row as usize, is_marked);
         }
         self.last_marked = self.shown.get(self.cursor).map(|row| *row as usize);
     }
@@ -256,13 +259,13 @@ impl Browse {
     /// Marks the rows with these keys, and returns how many there are. Unknown keys are ignored.
     pub fn mark_keys(&mut self, table: &Table, index: &Index, keys: &[&str]) -> usize {
         let keys: std::collections::HashSet<&str> = keys.iter().copied().collect();
-        let mut found = 0;
+        let mut count = 0;
         for row in (0..table.len()).filter(|row| keys.contains(table.key(*row))) {
             self.marks.set(row, true);
-            found += 1;
+            count += 1;
         }
         self.count(index);
-        found
+        count
     }
 
     /// Returns the smallest set of columns whose values all marked rows share, and no other row has; with a row that
@@ -279,19 +282,19 @@ impl Browse {
         if terms.is_empty() || rows_like(index, row, &terms) != marked {
             return None;
         }
-        let mut at = 0;
-        while let Some(left_out) = terms.get(at).copied() {
-            terms.remove(at);
+        let mut position = 0;
+        while let Some(removed) = terms.get(position).copied() {
+            terms.remove(position);
             if terms.is_empty() || rows_like(index, row, &terms) != marked {
-                terms.insert(at, left_out);
-                at += 1;
+                terms.insert(position, removed);
+                position += 1;
             }
         }
         Some((row, terms))
     }
 
     fn list(&mut self, index: &Index) {
-        let under = match self.place(self.cursor) {
+        let cursor_row = match self.place(self.cursor) {
             Some(ListEntry::Row(row)) => Some(row as u32),
             Some(ListEntry::Group(_)) | None => None,
         };
@@ -300,9 +303,10 @@ impl Browse {
         self.shown
             .extend(self.order.iter().filter(|row| hits.has(**row as usize)));
         self.count(index);
-        let same = under.and_then(|under| self.shown.iter().position(|row| *row == under));
-        self.cursor = match (self.group, same) {
-            (None, Some(at)) => at,
+        let new_position =
+            cursor_row.and_then(|cursor_row| self.shown.iter().position(|row| *row == cursor_row));
+        self.cursor = match (self.group, new_position) {
+            (None, Some(position)) => position,
             (None, None) => 0,
             (Some(_), _) => self.cursor.min(self.groups.len().saturating_sub(1)),
         };
@@ -337,8 +341,8 @@ fn rows_like(index: &Index, row: usize, columns: &[usize]) -> usize {
         .count()
 }
 
-fn is_like(index: &Index, one: usize, other: usize, columns: &[usize]) -> bool {
+fn is_like(index: &Index, row: usize, other: usize, columns: &[usize]) -> bool {
     columns
         .iter()
-        .all(|column| index.rank_of(one, *column) == index.rank_of(other, *column))
+        .all(|column| index.rank_of(row, *column) == index.rank_of(other, *column))
 }

@@ -24,13 +24,13 @@ pub enum TableError {
     /// The texts of all rows together are too long.
     #[error("more than {max} bytes of text", max = super::TEXT_BYTES_MAX)]
     Text,
-    /// A line is longer than any row is.
+    /// A line is longer than the limit.
     #[error("line {line}: longer than {max} bytes", max = super::LINE_BYTES_MAX)]
     Line {
         /// Counted from 1.
         line: usize,
     },
-    /// A line is not what it should be.
+    /// A line is not a valid row.
     #[error("line {line}: {why}")]
     Malformed {
         /// Counted from 1.

@@ -24,7 +24,8 @@ pub struct Filter {
 impl Filter {
     /// Parses a filter. Words are separated by spaces, and each is searched for in every column. `column:text`
     /// searches one column, `column=text` finds cells with exactly this text, and `!` before a word finds rows without
-    /// it. Quotes keep spaces, and two quotes within them are one. Every text is a valid filter: if no column has the name, it is an ordinary word.
+    /// it. Quotes keep spaces, and two quotes within them are one. Every text is a valid filter: if no column has the
+    /// name, it is an ordinary word.
     pub fn parse(text: &str, table: &Table) -> Self {
         Self {
             terms: words(text)
@@ -38,9 +39,9 @@ impl Filter {
         &self.terms
     }
 
-    /// Returns whether it shows only rows that `before` also shows.
-    pub fn narrows(&self, before: &Self) -> bool {
-        before
+    /// Returns whether it shows only rows that `previous` also shows.
+    pub fn narrows(&self, previous: &Self) -> bool {
+        previous
             .terms
             .iter()
             .all(|old| self.terms.iter().any(|new| implies(new, old)))
@@ -61,11 +62,11 @@ fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word = String::new();
     let mut quoted_from = None;
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
+    let mut chars = text.chars().peekable();
+    while let Some(c) = chars.next() {
+        match c {
             // Two quotes within quotes are one.
-            '"' if quoted_from.is_some() && letters.next_if_eq(&'"').is_some() => word.push('"'),
+            '"' if quoted_from.is_some() && chars.next_if_eq(&'"').is_some() => word.push('"'),
             '"' => match quoted_from.take() {
                 None => quoted_from = Some(word.len()),
                 Some(from) if from == word.len() => word.push(EMPTY),

@@ -81,9 +81,9 @@ fn line(value: &impl Serialize, out: &mut impl Write) -> Result<(), TableError> 
 }
 
 /// Reads a table. If it is longer than the limits, cut off or not a table, the error names the line.
-pub fn read(from: &mut impl BufRead) -> Result<Table, TableError> {
+pub fn read(reader: &mut impl BufRead) -> Result<Table, TableError> {
     let mut buffer = Vec::new();
-    if !next_line(from, &mut buffer, 1)? {
+    if !next_line(reader, &mut buffer, 1)? {
         return Err(TableError::NotATable("the file is empty".to_owned()));
     }
     let head: Head = serde_json::from_slice(&buffer)
@@ -99,7 +99,7 @@ pub fn read(from: &mut impl BufRead) -> Result<Table, TableError> {
         return Err(TableError::Rows);
     }
     let mut line = 2;
-    while next_line(from, &mut buffer, line)? {
+    while next_line(reader, &mut buffer, line)? {
         push_row(&mut table, &buffer, head.rows)
             .map_err(|why| TableError::Malformed { line, why })?;
         line += 1;
@@ -128,12 +128,12 @@ fn push_row(table: &mut Table, json: &[u8], announced: usize) -> Result<(), Stri
 
 /// Reads a line without its end; false at the end of the file.
 fn next_line(
-    from: &mut impl BufRead,
+    reader: &mut impl BufRead,
     buffer: &mut Vec<u8>,
     number: usize,
 ) -> Result<bool, TableError> {
     buffer.clear();
-    let count = from
+    let count = reader
         .take(LINE_BYTES_MAX as u64 + 1)
         .read_until(b'\n', buffer)?;
     buffer.pop_if(|last| *last == b'\n');

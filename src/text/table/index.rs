@@ -7,7 +7,7 @@ use memchr::memmem::Finder;
 
 use super::{ColumnKind, Filter, Table, Term, model::piece_range};
 
-/// A set of rows.
+/// A set of rows, with one bit for each.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Rows {
     words: Vec<u64>,
@@ -38,10 +38,14 @@ impl Rows {
             .is_some_and(|word| word >> (row % 64) & 1 == 1)
     }
 
-    pub(super) fn set(&mut self, row: usize, on: bool) {
+    pub(super) fn set(&mut self, row: usize, is_member: bool) {
         if let Some(word) = self.words.get_mut(row / 64) {
             let bit = 1 << (row % 64);
-            if on { *word |= bit } else { *word &= !bit }
+            if is_member {
+                *word |= bit;
+            } else {
+                *word &= !bit;
+            }
         }
     }
 
@@ -57,10 +61,11 @@ impl Rows {
         self.words
             .iter()
             .zip(&other.words)
-            .map(|(one, two)| (one & two).count_ones() as usize)
+            .map(|(a, b)| (a & b).count_ones() as usize)
             .sum()
     }
 
+    /// Keeps only the rows that are `inside` the other set, or else those outside it.
     pub(super) fn keep(&mut self, other: &Self, inside: bool) {
         for (word, other) in self.words.iter_mut().zip(&other.words) {
             *word &= if inside { *other } else { !other };
@@ -74,12 +79,12 @@ impl Rows {
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = usize> {
-        self.words.iter().enumerate().flat_map(|(at, word)| {
-            let mut left = *word;
+        self.words.iter().enumerate().flat_map(|(index, word)| {
+            let mut bits = *word;
             std::iter::from_fn(move || {
-                let bit = left.trailing_zeros() as usize;
-                left &= left.wrapping_sub(1);
-                (bit < 64).then_some(at * 64 + bit)
+                let bit = bits.trailing_zeros() as usize;
+                bits &= bits.wrapping_sub(1);
+                (bit < 64).then_some(index * 64 + bit)
             })
         })
     }
@@ -105,7 +110,6 @@ pub struct Index {
 }
 
 impl Index {
-    /// Builds the index of a table.
     pub fn of(table: &Table) -> Self {
         let columns = table.columns().len();
         let key_is_cell = (0..columns)
@@ -142,15 +146,10 @@ impl Index {
             }));
         } else {
             self.lower
-                .extend(
-                    piece
-                        .chars()
-                        .flat_map(char::to_lowercase)
-                        .map(|letter| match letter {
-                            '\n' => ' ',
-                            other => other,
-                        }),
-                );
+                .extend(piece.chars().flat_map(char::to_lowercase).map(|c| match c {
+                    '\n' => ' ',
+                    other => other,
+                }));
         }
         self.lower.push('\n');
         self.ends
@@ -161,7 +160,7 @@ impl Index {
         let kind = table.kind(column);
         let mut numbers: HashMap<&str, u32> = HashMap::new();
         let mut values: Vec<(&str, u32)> = Vec::new();
-        let mut of: Vec<u32> = Vec::with_capacity(table.len());
+        let mut by_row: Vec<u32> = Vec::with_capacity(table.len());
         for row in 0..table.len() {
             let value = if kind == ColumnKind::Text {
                 self.piece(row, column)
@@ -172,34 +171,34 @@ impl Index {
                 values.push((value, row as u32));
                 values.len() as u32 - 1
             });
-            of.push(number);
+            by_row.push(number);
         }
         let mut by_value: Vec<(u32, &str, Option<f64>)> = values
             .iter()
             .enumerate()
-            .map(|(at, (value, _))| (at as u32, *value, number(kind, value)))
+            .map(|(id, (value, _))| (id as u32, *value, number(kind, value)))
             .collect();
-        by_value.sort_unstable_by(|(_, one, first), (_, two, second)| {
+        by_value.sort_unstable_by(|(_, value_a, first), (_, value_b, second)| {
             let numbers = match (first, second) {
                 (Some(first), Some(second)) => first.total_cmp(second),
                 _ => first.is_none().cmp(&second.is_none()),
             };
-            numbers.then_with(|| one.cmp(two))
+            numbers.then_with(|| value_a.cmp(value_b))
         });
-        let mut places = vec![0; values.len()];
+        let mut ranks = vec![0; values.len()];
         let mut first = Vec::with_capacity(values.len());
-        for (place, (at, ..)) in by_value.iter().enumerate() {
+        for (rank, (id, ..)) in by_value.iter().enumerate() {
             if let (Some(slot), Some((_, row))) =
-                (places.get_mut(*at as usize), values.get(*at as usize))
+                (ranks.get_mut(*id as usize), values.get(*id as usize))
             {
-                *slot = place as u32;
+                *slot = rank as u32;
                 first.push(*row);
             }
         }
-        for number in &mut of {
-            *number = places.get(*number as usize).copied().unwrap_or(0);
+        for number in &mut by_row {
+            *number = ranks.get(*number as usize).copied().unwrap_or(0);
         }
-        Ranks { of, first }
+        Ranks { of: by_row, first }
     }
 
     /// Returns the rank of a row's cell among the values of its column.
@@ -237,24 +236,24 @@ impl Index {
         self.ends.len().checked_div(self.width).unwrap_or(0)
     }
 
-    /// Returns those rows of `among` that a filter shows.
-    pub(super) fn matching(&self, filter: &Filter, mut among: Rows) -> Rows {
+    /// Returns the candidates that match a filter.
+    pub(super) fn matching(&self, filter: &Filter, mut candidates: Rows) -> Rows {
         for term in filter.terms() {
-            let hits = self.hits(term, &among);
-            among.keep(&hits, !term.not);
+            let hits = self.hits(term, &candidates);
+            candidates.keep(&hits, !term.not);
         }
-        among
+        candidates
     }
 
-    fn hits(&self, term: &Term, among: &Rows) -> Rows {
+    fn hits(&self, term: &Term, candidates: &Rows) -> Rows {
         let finder = Finder::new(term.text.as_bytes());
         // Searching all rows at once is faster than many short searches, unless few rows are left.
-        if !term.exact && among.count() > self.row_count() / 8 {
+        if !term.exact && candidates.count() > self.row_count() / 8 {
             return self.scan(term, &finder);
         }
         let mut hits = Rows::none(self.row_count());
-        for row in among.iter() {
-            let found = match term.column {
+        for row in candidates.iter() {
+            let is_match = match term.column {
                 Some(column) if term.exact => self.piece(row, column) == term.text,
                 Some(column) => finder.find(self.piece(row, column).as_bytes()).is_some(),
                 None => {
@@ -262,7 +261,7 @@ impl Index {
                     finder.find(bytes.unwrap_or_default()).is_some()
                 }
             };
-            if found {
+            if is_match {
                 hits.set(row, true);
             }
         }
@@ -273,25 +272,25 @@ impl Index {
     fn scan(&self, term: &Term, finder: &Finder<'_>) -> Rows {
         let mut hits = Rows::none(self.row_count());
         let bytes = self.lower.as_bytes();
-        let (mut at, mut row) = (0, 0);
+        let (mut offset, mut row) = (0, 0);
         let mut end = self.row_range(row).end;
-        while let Some(found) = bytes.get(at..).and_then(|rest| finder.find(rest)) {
-            let found = at + found;
-            while found >= end && row < self.row_count() {
+        while let Some(hit) = bytes.get(offset..).and_then(|rest| finder.find(rest)) {
+            let hit = offset + hit;
+            while hit >= end && row < self.row_count() {
                 row += 1;
                 end = self.row_range(row).end;
             }
             let range = term
                 .column
-                .map_or(found..end, |column| self.piece_range(row, column));
-            if found < range.start {
-                at = range.start;
+                .map_or(hit..end, |column| self.piece_range(row, column));
+            if hit < range.start {
+                offset = range.start;
                 continue;
             }
-            if found < range.end {
+            if hit < range.end {
                 hits.set(row, true);
             }
-            at = end.max(found + 1);
+            offset = end.max(hit + 1);
         }
         hits
     }

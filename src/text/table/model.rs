@@ -18,7 +18,7 @@ pub const TEXT_BYTES_MAX: usize = 1 << 30;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnKind {
-    /// Words, compared without regard to case.
+    /// Text, compared without regard to case.
     #[default]
     Text,
     /// A number, aligned to the right.
@@ -47,7 +47,7 @@ pub struct Column {
 }
 
 impl Column {
-    /// A column of words.
+    /// A column of text.
     pub fn text(id: &str, title: &str) -> Self {
         Self {
             id: id.to_owned(),
@@ -57,7 +57,7 @@ impl Column {
         }
     }
 
-    /// A column of words that rows are grouped by.
+    /// A column of text by which rows can be grouped.
     pub fn grouping(id: &str, title: &str) -> Self {
         Self {
             group: true,
@@ -65,7 +65,6 @@ impl Column {
         }
     }
 
-    /// A column of another kind.
     pub fn of(id: &str, title: &str, kind: ColumnKind) -> Self {
         Self {
             kind,
@@ -111,14 +110,14 @@ impl Table {
         if row >= ROWS_MAX {
             return Err(TableError::Rows);
         }
-        let before = (self.text.len(), self.ends.len(), self.detail.len());
-        let added = self.add(key, cells, detail);
-        if added.is_err() {
-            self.text.truncate(before.0);
-            self.ends.truncate(before.1);
-            self.detail.truncate(before.2);
+        let old_lengths = (self.text.len(), self.ends.len(), self.detail.len());
+        let result = self.add(key, cells, detail);
+        if result.is_err() {
+            self.text.truncate(old_lengths.0);
+            self.ends.truncate(old_lengths.1);
+            self.detail.truncate(old_lengths.2);
         }
-        added
+        result
     }
 
     fn add<C: AsRef<str>, D: AsRef<str>>(
@@ -204,7 +203,7 @@ impl Table {
         self.piece(row * (self.columns.len() + 1))
     }
 
-    /// A cell as it is kept; empty if there is no such cell.
+    /// A cell without formatting; empty if there is no such cell.
     pub fn cell(&self, row: usize, column: usize) -> &str {
         if column >= self.columns.len() {
             return "";
@@ -212,21 +211,21 @@ impl Table {
         self.piece(row * (self.columns.len() + 1) + column + 1)
     }
 
-    /// The cells of a row as they are kept.
+    /// The cells of a row without formatting.
     pub fn cells(&self, row: usize) -> Vec<&str> {
         (0..self.columns.len())
             .map(|column| self.cell(row, column))
             .collect()
     }
 
-    /// Returns a cell as people see it.
+    /// Returns a cell, formatted for the kind of its column.
     pub fn shown(&self, row: usize, column: usize) -> String {
         let mut text = String::new();
         self.show_into(row, column, &mut text);
         text
     }
 
-    /// Appends a cell to a text, as people see it.
+    /// Appends a formatted cell to a text.
     pub(super) fn show_into(&self, row: usize, column: usize, text: &mut String) {
         let cell = self.cell(row, column);
         let kind = self.kind(column);
@@ -244,21 +243,21 @@ impl Table {
             .lines()
     }
 
-    fn piece(&self, at: usize) -> &str {
+    fn piece(&self, index: usize) -> &str {
         self.text
-            .get(piece_range(&self.ends, at))
+            .get(piece_range(&self.ends, index))
             .unwrap_or_default()
     }
 }
 
 /// Returns the position of a piece in a buffer, from the ends of all pieces. Empty if there is no such piece.
-pub(super) fn piece_range(ends: &[u32], at: usize) -> Range<usize> {
-    let start = at
+pub(super) fn piece_range(ends: &[u32], index: usize) -> Range<usize> {
+    let start = index
         .checked_sub(1)
         .and_then(|before| ends.get(before))
         .copied()
         .unwrap_or(0);
-    let end = ends.get(at).copied().unwrap_or(start);
+    let end = ends.get(index).copied().unwrap_or(start);
     start as usize..end as usize
 }
 

@@ -1,4 +1,4 @@
-//! The table against simple twins of itself, and its form on disk.
+//! Tests of filters, sorting, groups, marks and the file format.
 
 use std::io::BufReader;
 
@@ -43,7 +43,7 @@ fn shown(table: &Table, filter: &str) -> Vec<String> {
 }
 
 #[test]
-fn filters_show_what_they_say() {
+fn filters_select_matching_rows() {
     let table = staged();
     for (filter, keys) in [
         ("", "t-1 t-2 t-3 t-4"),
@@ -66,7 +66,7 @@ fn filters_show_what_they_say() {
 }
 
 #[test]
-fn numbers_sort_as_numbers_and_what_is_none_comes_last() {
+fn numbers_sort_numerically_and_other_cells_last() {
     let table = staged();
     let index = Index::of(&table);
     let mut browse = Browse::of(&table);
@@ -79,7 +79,7 @@ fn numbers_sort_as_numbers_and_what_is_none_comes_last() {
 }
 
 #[test]
-fn a_group_is_counted_marked_and_gone_into() {
+fn groups_are_counted_marked_and_entered() {
     let table = staged();
     let index = Index::of(&table);
     let mut browse = Browse::of(&table);
@@ -100,7 +100,7 @@ fn a_group_is_counted_marked_and_gone_into() {
     );
 }
 
-/// Also of rows without a value, or with quotes in it: to mark all would otherwise mark other rows.
+/// This includes empty values and values with quotes. Otherwise "mark all" would mark other rows.
 #[test]
 fn a_group_shows_exactly_its_rows() {
     let columns = vec![Column::grouping("host", "host")];
@@ -122,8 +122,8 @@ fn a_group_shows_exactly_its_rows() {
             .iter()
             .map(|row| cells[*row as usize])
             .collect();
-        let wanted = cells.iter().filter(|cell| **cell == cells[first]).count();
-        assert_eq!(shown, vec![cells[first]; wanted], "{}", browse.typed());
+        let expected = cells.iter().filter(|cell| **cell == cells[first]).count();
+        assert_eq!(shown, vec![cells[first]; expected], "{}", browse.typed());
     }
 }
 
@@ -170,7 +170,7 @@ fn the_cursor_stays_on_its_row() {
 }
 
 #[test]
-fn what_is_written_is_read() {
+fn tables_round_trip() {
     let table = staged();
     let mut file = Vec::new();
     write(&table, &mut file).unwrap();
@@ -262,12 +262,12 @@ fn units_are_shown() {
     );
 }
 
-/// The filter as one would write it if time did not matter.
+/// A slow but obviously correct filter.
 fn naive(table: &Table, filter: &Filter) -> Vec<u32> {
     let holds = |row: usize| {
         filter.terms().iter().all(|term| {
             let cell = |column: usize| table.shown(row, column).to_lowercase().replace('\n', " ");
-            let found = match term.column {
+            let is_match = match term.column {
                 Some(column) if term.exact => cell(column) == term.text,
                 Some(column) => cell(column).contains(&term.text),
                 None => {
@@ -275,7 +275,7 @@ fn naive(table: &Table, filter: &Filter) -> Vec<u32> {
                         || table.key(row).to_lowercase().contains(&term.text)
                 }
             };
-            found != term.not
+            is_match != term.not
         })
     };
     (0..table.len())
@@ -294,12 +294,12 @@ proptest! {
     ) {
         let columns = vec![Column::text("a", "a"), Column::text("b", "b")];
         let mut table = Table::new("", columns).unwrap();
-        for (one, two, key) in &rows {
-            table.push(key, [one, two], [""; 0]).unwrap();
+        for (a, b, key) in &rows {
+            table.push(key, [a, b], [""; 0]).unwrap();
         }
         let index = Index::of(&table);
         let mut browse = Browse::of(&table);
-        // As it is typed, letter by letter, so that a filter that grew is tried as well as one that did not.
+        // Type it letter by letter, to test both filters that narrow the last one and filters that do not.
         let typed = typed.join(" ");
         let steps = typed.char_indices().map(|(at, letter)| &typed[..at + letter.len_utf8()]);
         for so_far in steps.chain(["", typed.as_str()]) {
@@ -316,8 +316,8 @@ proptest! {
         }
         let mut file = Vec::new();
         write(&table, &mut file).unwrap();
-        let back = read(&mut file.as_slice()).unwrap();
-        prop_assert_eq!(back, table);
+        let read_back = read(&mut file.as_slice()).unwrap();
+        prop_assert_eq!(read_back, table);
     }
 
     #[test]

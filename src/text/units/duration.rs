@@ -47,8 +47,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_time_is_refused_with_one_that_is() {
-        for (text, said) in [
+    fn invalid_durations_are_refused_with_an_example() {
+        for (text, expected) in [
             ("180", "(did you mean `180s`?)"),
             ("", "`90s`"),
             ("soon", "`90s`"),
@@ -59,7 +59,7 @@ mod tests {
             ("99999999999999999999h", "too long"),
         ] {
             let error = read(text).unwrap_err();
-            assert!(error.contains(said), "{text}: {error}");
+            assert!(error.contains(expected), "{text}: {error}");
         }
     }
 }

@@ -48,13 +48,11 @@ pub fn split(text: &str) -> (&str, Option<&str>) {
 
 /// Returns whether two names mean the same host, without a resolver. Case and a final dot are ignored, and a
 /// name without a domain matches the same name with one.
-pub fn is_same(one: &str, other: &str) -> bool {
-    let (one, other) = (normalized(one), normalized(other));
-    match (one.parse::<IpAddr>(), other.parse::<IpAddr>()) {
-        (Ok(one), Ok(other)) => one == other,
-        (Err(_), Err(_)) => {
-            one == other || is_first_label(&one, &other) || is_first_label(&other, &one)
-        }
+pub fn is_same(a: &str, b: &str) -> bool {
+    let (a, b) = (normalized(a), normalized(b));
+    match (a.parse::<IpAddr>(), b.parse::<IpAddr>()) {
+        (Ok(a), Ok(b)) => a == b,
+        (Err(_), Err(_)) => a == b || is_first_label(&a, &b) || is_first_label(&b, &a),
         _ => false,
     }
 }
@@ -76,7 +74,7 @@ mod tests {
 
     #[test]
     fn a_host_and_its_port() {
-        for (text, again) in [
+        for (text, expected) in [
             ("s1:8081", Some("s1:8081")),
             (" 10.0.0.1:80 ", Some("10.0.0.1:80")),
             ("[::1]:80", Some("[::1]:80")),
@@ -93,7 +91,7 @@ mod tests {
         ] {
             assert_eq!(
                 read(text).map(|at| at.to_string()).as_deref(),
-                again,
+                expected,
                 "{text}"
             );
         }

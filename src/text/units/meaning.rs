@@ -2,17 +2,17 @@
 
 use super::{release, yes_no};
 
-/// Returns whether a text equals the wanted one: literally, as another form of a release (`0.20.0-1` for
+/// Returns whether a text equals the expected one: literally, as another form of a release (`0.20.0-1` for
 /// `0.20.0`), or as another form of yes and no (`True` for `true`).
-pub fn is_same(found: &str, wanted: &str) -> bool {
-    if found == wanted {
+pub fn is_same(actual: &str, expected: &str) -> bool {
+    if actual == expected {
         return true;
     }
     // This needs a plain release: someone who asks for one package means only that one.
-    let release = release::read(wanted).filter(|release| release.to_string() == wanted);
-    match (release, yes_no::read(wanted)) {
-        (Some(release), _) => release::read(found) == Some(release),
-        (None, Some(wanted)) => yes_no::read(found) == Some(wanted),
+    let release = release::read(expected).filter(|release| release.to_string() == expected);
+    match (release, yes_no::read(expected)) {
+        (Some(release), _) => release::read(actual) == Some(release),
+        (None, Some(expected)) => yes_no::read(actual) == Some(expected),
         (None, None) => false,
     }
 }
@@ -23,7 +23,7 @@ mod tests {
 
     #[test]
     fn spellings_do_not_count_and_meaning_does() {
-        for (found, wanted, same) in [
+        for (actual, expected, same) in [
             ("0.20.0-1", "0.20.0", true),
             ("v0.20.0", "0.20.0", true),
             ("0.20", "0.20.0", true),
@@ -38,7 +38,7 @@ mod tests {
             ("Restore", "restore", false),
             ("a", "a", true),
         ] {
-            assert_eq!(is_same(found, wanted), same, "{found} {wanted}");
+            assert_eq!(is_same(actual, expected), same, "{actual} {expected}");
         }
     }
 }

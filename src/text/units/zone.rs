@@ -52,9 +52,9 @@ pub fn read(text: &str) -> Result<TimeZone, String> {
     );
     let ahead = fixed_offset(&zone).map(Offset::seconds);
     let is_utc = UTC.iter().any(|utc| utc.eq_ignore_ascii_case(name));
-    let has_opposite_sign = AHEAD
-        .iter()
-        .any(|(known, hours)| known.eq_ignore_ascii_case(name) && ahead == Some(-hours * HOUR));
+    let has_opposite_sign = AHEAD.iter().any(|(abbreviation, hours)| {
+        abbreviation.eq_ignore_ascii_case(name) && ahead == Some(-hours * HOUR)
+    });
     if is_utc && ahead != Some(0) || has_opposite_sign {
         let hours = hours.trim_start_matches(['+', '-']);
         return Err(format!(
@@ -67,8 +67,8 @@ pub fn read(text: &str) -> Result<TimeZone, String> {
 
 fn unknown_zone(text: &str) -> String {
     match zone_word::several(&text.to_ascii_uppercase()) {
-        Some(several) => {
-            format!("{text} can mean several time zones: {several}. Enter one of them")
+        Some(zones) => {
+            format!("{text} can mean several time zones: {zones}. Enter one of them")
         }
         None => format!(
             "the time zone {text} is unknown on this machine: enter a name such as Europe/Berlin, or +02:00"
@@ -84,7 +84,7 @@ fn named(name: &str) -> Option<TimeZone> {
         .ok()
 }
 
-/// Returns the time zone that a JVM uses with this `TZ` variable, in a form that [`read`] accepts; `None` if
+/// Returns the time zone that a JVM uses with this `TZ` variable, in a form that [`parse`] accepts; `None` if
 /// unknown.
 pub fn of_jvm(variable: &str) -> Option<String> {
     let text = variable.trim().trim_start_matches(':');
@@ -109,8 +109,8 @@ fn fixed_offset(zone: &TimeZone) -> Option<Offset> {
 
 /// Returns the offset on a day of 1970, counted from 0.
 fn offset_on(zone: &TimeZone, day: i64) -> Option<Offset> {
-    let at = Timestamp::from_second(day * 86_400).ok()?;
-    Some(zone.to_offset(at))
+    let time = Timestamp::from_second(day * 86_400).ok()?;
+    Some(zone.to_offset(time))
 }
 
 /// Parses `+02:00`, `+0200`, `+02` and `-3:30`.
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_meant_either_way_is_refused() {
+    fn ambiguous_zones_are_refused() {
         for text in ["UTC+1", "GMT-2", "utc+5:30", "JST+9", "CET+1", "EST-5"] {
             let error = read(text).unwrap_err();
             let hours = text.trim_start_matches(|char: char| !char.is_ascii_digit());
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_of_a_jvm_says_which_way_it_counts() {
+    fn jvm_tz_variables_get_the_right_sign() {
         for (text, zone) in [
             ("JST-9", Some("+09:00")),
             ("UTC+1", Some("-01:00")),
@@ -219,9 +219,9 @@ mod tests {
             ("$(reboot)", None),
             ("", None),
         ] {
-            let found = of_jvm(text);
-            assert_eq!(found.as_deref(), zone, "{text}");
-            assert!(found.is_none_or(|found| read(&found).is_ok()), "{text}");
+            let parsed = of_jvm(text);
+            assert_eq!(parsed.as_deref(), zone, "{text}");
+            assert!(parsed.is_none_or(|parsed| read(&parsed).is_ok()), "{text}");
         }
     }
 }

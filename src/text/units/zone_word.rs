@@ -86,7 +86,7 @@ const WORDS: &[(&[&str], &[Meaning])] = &[
 /// Abbreviations that almost always mean their first zone.
 const USUAL: [&str; 4] = ["EDT", "EST", "MST", "PST"];
 
-/// Meaning of an abbreviation.
+/// The offset from UTC that an abbreviation means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Said {
     /// It has one meaning.
@@ -98,7 +98,7 @@ pub enum Said {
 }
 
 /// Parses an abbreviation; the host's time zone decides if there are several meanings. `None` if it is unknown.
-pub fn read(word: &str, own: &TimeZone) -> Option<Said> {
+pub fn read(word: &str, host_zone: &TimeZone) -> Option<Said> {
     let meanings = meanings(word)?;
     let mut offsets = meanings
         .iter()
@@ -106,7 +106,10 @@ pub fn read(word: &str, own: &TimeZone) -> Option<Said> {
     if meanings.len() == 1 {
         return offsets.next().map(Said::One);
     }
-    if let Some(offset) = offsets.clone().find(|offset| calls(own, word, *offset)) {
+    if let Some(offset) = offsets
+        .clone()
+        .find(|offset| calls(host_zone, word, *offset))
+    {
         return Some(Said::Own(offset));
     }
     let usual = offsets.next().filter(|_| USUAL.contains(&word));
@@ -118,7 +121,7 @@ pub fn several(word: &str) -> Option<String> {
     let meanings = meanings(word).filter(|meanings| meanings.len() > 1)?;
     let zones = meanings
         .iter()
-        .map(|(place, minutes)| format!("{place} ({})", offset_text(minutes * 60)));
+        .map(|(zone_name, minutes)| format!("{zone_name} ({})", offset_text(minutes * 60)));
     Some(zones.collect::<Vec<_>>().join(", "))
 }
 
@@ -127,7 +130,7 @@ pub fn places(word: &str) -> impl Iterator<Item = &'static str> {
     meanings(word)
         .unwrap_or_default()
         .iter()
-        .map(|(place, _)| *place)
+        .map(|(zone_name, _)| *zone_name)
 }
 
 fn meanings(word: &str) -> Option<&'static [Meaning]> {
@@ -143,11 +146,11 @@ fn calls(zone: &TimeZone, word: &str, offset: Offset) -> bool {
     let days: [i64; 2] = [20_470, 20_650];
     days.into_iter()
         .filter_map(|day| Timestamp::from_second(day * 86_400).ok())
-        .any(|at| {
-            let known = zone.to_offset_info(at);
+        .any(|time| {
+            let info = zone.to_offset_info(time);
             // Java writes EST in Sydney, where others write AEST.
-            let name = known.abbreviation();
-            known.offset() == offset
+            let name = info.abbreviation();
+            info.offset() == offset
                 && (name.strip_prefix('A').unwrap_or(name) == word
                     || name == word
                     || name.starts_with(['+', '-']))
@@ -159,15 +162,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_of_several_zones_is_decided_by_the_hosts_own() {
+    fn the_host_zone_decides_ambiguous_abbreviations() {
         let hours = |hours: i8| jiff::tz::offset(hours);
-        for (word, zone, said) in [
+        for (word, zone, expected) in [
             ("UTC", "Asia/Tokyo", Some(Said::One(hours(0)))),
             ("CET", "UTC", Some(Said::One(hours(1)))),
             ("CST", "America/Chicago", Some(Said::Own(hours(-6)))),
             ("CST", "Asia/Shanghai", Some(Said::Own(hours(8)))),
             ("CST", "UTC", Some(Said::Unclear)),
-            // As far from UTC as Dublin in summer, and no Irishman's.
+            // Berlin has the offset of Dublin's summer, but another abbreviation.
             ("IST", "Europe/Berlin", Some(Said::Unclear)),
             ("CST", "Asia/Manila", Some(Said::Unclear)),
             (
@@ -184,7 +187,7 @@ mod tests {
         ] {
             assert_eq!(
                 read(word, &TimeZone::get(zone).unwrap()),
-                said,
+                expected,
                 "{word} {zone}"
             );
         }
@@ -200,7 +203,7 @@ mod tests {
         let places = WORDS
             .iter()
             .flat_map(|(_, meanings)| *meanings)
-            .filter(|(place, _)| !place.is_empty());
-        places.for_each(|(place, _)| assert!(TimeZone::get(place).is_ok(), "{place}"));
+            .filter(|(zone_name, _)| !zone_name.is_empty());
+        places.for_each(|(zone_name, _)| assert!(TimeZone::get(zone_name).is_ok(), "{zone_name}"));
     }
 }

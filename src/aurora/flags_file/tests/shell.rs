@@ -35,11 +35,11 @@ fn bash(argv: &[String], input: &[u8]) -> Output {
 
 fn handed(file: &FlagsFile) -> Result<Handed, FlagsFileError> {
     let question = file.question("/etc/default/aurora-scheduler").unwrap();
-    let said = bash(&question.argv, &question.input);
-    file.handed(&said.stdout, &said.stderr)
+    let output = bash(&question.argv, &question.input);
+    file.handed(&output.stdout, &output.stderr)
 }
 
-/// The arguments that a scheduler really gets: the file is read as the packages read it, or run, with `exec` told.
+/// The arguments that a scheduler really gets: the file is read as the packages read it, or run with an `exec` that prints.
 fn started(text: &[u8]) -> Vec<String> {
     let mut script = b"exec() { shift; printf '%s\\n' \"$@\"; exit; }\n".to_vec();
     script.extend_from_slice(text);
@@ -47,8 +47,8 @@ fn started(text: &[u8]) -> Vec<String> {
         script.extend_from_slice(format!("\n{BY_THE_PACKAGE}exec x \"$@\"\n").as_bytes());
     }
     let argv = ["env", "-i", "PATH=/usr/bin:/bin", "bash", "--norc", "-s"].map(str::to_owned);
-    let said = bash(&argv, &script);
-    let mut lines: Vec<String> = String::from_utf8_lossy(&said.stdout)
+    let output = bash(&argv, &script);
+    let mut lines: Vec<String> = String::from_utf8_lossy(&output.stdout)
         .lines()
         .filter(|line| !line.is_empty())
         .map(str::to_owned)
@@ -111,7 +111,7 @@ fn wanted(text: &[u8]) -> Vec<String> {
 }
 
 #[test]
-fn files_that_are_programs_are_edited_for_what_comes_out() {
+fn shell_programs_are_edited_by_their_result() {
     let script = |body: &str| format!("#!/bin/bash\n{body}\n");
     for text in [
         "CLUSTER_NAME=west\nif [ -d / ]; then\n  MESOS_MASTER=zk://a:2181/m\nelse\n  MESOS_MASTER=zk://b:2181/m\nfi\n".to_owned(),
@@ -134,7 +134,7 @@ fn files_that_are_programs_are_edited_for_what_comes_out() {
         let edited = edited(text.as_bytes()).unwrap_or_else(|error| panic!("{text}: {error}"));
         assert_eq!(started(&edited.bytes), wanted(text.as_bytes()), "{text}\nbecame\n{}", edited.text);
     }
-    // To a shell a comment is bytes, and so they stay.
+    // A comment that is not UTF-8 stays unchanged.
     let latin = b"# Gr\xf6\xdfe\nMESOS_MASTER=a:1\n";
     assert!(
         edited(latin)
@@ -144,9 +144,9 @@ fn files_that_are_programs_are_edited_for_what_comes_out() {
     );
 }
 
-/// A variable of the service's own environment is not here: what it stands in is never written out.
+/// A variable from the service's own environment is unknown here, so a value that uses it is never expanded.
 #[test]
-fn what_comes_from_elsewhere_is_left_to_come_from_there() {
+fn outside_variables_are_not_expanded() {
     let start = |line: &str| format!("#!/bin/bash\n{line}\nexec /x/aurora-scheduler $ALL -y=1\n");
     let plain = start("ALL=\"-backup_dir=$BASE/backups\"");
     assert!(
@@ -162,7 +162,7 @@ fn what_comes_from_elsewhere_is_left_to_come_from_there() {
 }
 
 #[test]
-fn what_would_have_to_be_run_is_not_run_and_that_is_said() {
+fn unknown_commands_are_reported_and_not_run() {
     let dir = std::env::temp_dir().join(format!("firstlight-flags-{}", std::process::id()));
     std::fs::create_dir_all(&dir).unwrap();
     let kept = dir.join("kept");
@@ -175,8 +175,8 @@ fn what_would_have_to_be_run_is_not_run_and_that_is_said() {
     let start = format!(
         "#!/bin/bash\n{body}exec /x/aurora-scheduler -a=1 $(rm -f {home}/kept) 2>> {home}/err\n"
     );
-    let given = handed(&FlagsFile::parse(start.as_bytes()).unwrap()).unwrap();
-    assert_eq!(given.flags.get("a"), Some("1"));
+    let evaluated = handed(&FlagsFile::parse(start.as_bytes()).unwrap()).unwrap();
+    assert_eq!(evaluated.flags.get("a"), Some("1"));
     assert_eq!(std::fs::read_to_string(&kept).unwrap(), "kept");
     assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 1);
     std::fs::remove_dir_all(&dir).unwrap();
@@ -206,17 +206,17 @@ fn what_would_have_to_be_run_is_not_run_and_that_is_said() {
         ("X=-a=1\nexit 3\n", "bash stops before the end of the file"),
         ("ONE=\"-a=1\"\nTWO=\"-b=2\"\n", "both contain flags"),
     ] {
-        let found = FlagsFile::parse(text.as_bytes()).and_then(|file| handed(&file));
+        let result = FlagsFile::parse(text.as_bytes()).and_then(|file| handed(&file));
         assert!(
-            found
+            result
                 .as_ref()
                 .is_err_and(|error| error.to_string().contains(words)),
-            "{text}: {found:?}"
+            "{text}: {result:?}"
         );
     }
 }
 
-/// The program says of the packages' own files what their start scripts hand over.
+/// For the packages' own files, the probe finds the flags that their start scripts pass.
 #[test]
 fn files_of_packages_come_out_as_their_scripts_read_them() {
     for (name, count) in [
@@ -228,10 +228,15 @@ fn files_of_packages_come_out_as_their_scripts_read_them() {
         ("upstart-script.conf", 5),
     ] {
         let file = FlagsFile::parse(data(name).as_bytes()).unwrap();
-        let found = handed(&file).unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(found.flags.flags.len(), count, "{name}: {:?}", found.flags);
+        let result = handed(&file).unwrap_or_else(|error| panic!("{name}: {error}"));
+        assert_eq!(
+            result.flags.flags.len(),
+            count,
+            "{name}: {:?}",
+            result.flags
+        );
         assert!(
-            found
+            result
                 .flags
                 .get("mesos_master_address")
                 .is_some_and(|master| !master.contains('$')),
@@ -240,8 +245,8 @@ fn files_of_packages_come_out_as_their_scripts_read_them() {
     }
     // An init script needs an argument to do anything.
     let text = "#!/bin/sh\nDAEMON=/x/aurora-scheduler\nARGS=-a=1\ncase \"$1\" in\n  start) start-stop-daemon --start --exec $DAEMON -- $ARGS ;;\nesac\n";
-    let found = handed(&FlagsFile::parse(text.as_bytes()).unwrap()).unwrap();
-    assert_eq!(found.flags.get("a"), Some("1"));
+    let result = handed(&FlagsFile::parse(text.as_bytes()).unwrap()).unwrap();
+    assert_eq!(result.flags.get("a"), Some("1"));
 }
 
 /// One flag, written in one of the ways that a shell has.
@@ -304,7 +309,7 @@ proptest! {
 
     /// For any program, bash passes the requested flags after an edit, and all others unchanged.
     #[test]
-    fn an_edit_is_what_bash_hands_over((form, text) in program()) {
+    fn bash_passes_the_edited_flags((form, text) in program()) {
         match edited(text.as_bytes()) {
             Ok(edited) => prop_assert_eq!(started(&edited.bytes), wanted(text.as_bytes()), "{}\nbecame\n{}", text, edited.text),
             Err(why) => prop_assert!(false, "{form:?} was refused: {why}\n{text}"),
@@ -330,13 +335,13 @@ fn nothing_is_started_or_written_to_find_out() {
     ] {
         let text = format!("#!/bin/bash\nset -e\n{line}\ncommand aurora-scheduler -a=1\n");
         let file = FlagsFile::parse_as(text.as_bytes(), Some(Form::Script)).unwrap();
-        let found = handed(&file);
+        let result = handed(&file);
         assert!(
             std::path::Path::new(&pid).exists() && !std::path::Path::new(&made).exists(),
             "{line}"
         );
-        match found {
-            Ok(found) => assert_eq!(found.flags.get("a"), Some("1"), "{line}"),
+        match result {
+            Ok(result) => assert_eq!(result.flags.get("a"), Some("1"), "{line}"),
             Err(error) => assert!(
                 matches!(error, FlagsFileError::Untold(_)),
                 "{line}: {error}"
@@ -346,7 +351,7 @@ fn nothing_is_started_or_written_to_find_out() {
 }
 
 #[test]
-fn what_other_programs_leave_in_a_text_is_named() {
+fn windows_and_typographic_characters_are_reported() {
     for (text, named) in [
         ("MESOS_MASTER=a:1\r\nEXTRA_SCHEDULER_ARGS=-x=1\r\n", "CR LF"),
         ("\u{feff}# Settings\nMESOS_MASTER=a:1\n", "byte-order mark"),
@@ -367,7 +372,7 @@ fn what_other_programs_leave_in_a_text_is_named() {
 }
 
 #[test]
-fn what_another_shell_would_read_otherwise_is_untold() {
+fn bashisms_in_sh_scripts_are_refused() {
     let flags = "#!/bin/sh\nFLAGS=-a=1\nFLAGS+=' -b=2'\nexec aurora-scheduler $FLAGS\n";
     let is_bash = std::fs::canonicalize("/bin/sh").unwrap().ends_with("bash");
     let file = |text: &str| FlagsFile::parse_as(text.as_bytes(), Some(Form::Script)).unwrap();
@@ -407,10 +412,10 @@ fn what_another_shell_would_read_otherwise_is_untold() {
         ("test -r /no/such || A=\"a=b&x>y\"", "a=b&x>y"),
     ] {
         let script = format!("#!/usr/bin/env sh\nA=b\n{line}\nexec aurora-scheduler -a=\"$A\"\n");
-        let found = handed(&file(&script)).unwrap_or_else(|error| panic!("{line}: {error}"));
+        let result = handed(&file(&script)).unwrap_or_else(|error| panic!("{line}: {error}"));
         assert!(
-            is_bash || found.flags.get("a") == Some(a),
-            "{line}: {found:?}"
+            is_bash || result.flags.get("a") == Some(a),
+            "{line}: {result:?}"
         );
     }
     let more = handed(&file(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::tasks::MasterTasks;
+use crate::task_table::MasterTasks;
 
 /// Aurora's framework names: the first up to 0.15, the second since. `-framework_name`, since 0.14, can set any
 /// name.
@@ -67,7 +67,6 @@ pub enum Standing {
 pub struct Framework {
     pub id: String,
     pub name: String,
-    /// Its state.
     pub standing: Standing,
     /// When it first registered, in milliseconds since the epoch.
     pub registered_ms: Option<i64>,
@@ -105,10 +104,10 @@ impl Framework {
             return Some(true);
         }
 
-        let other = OTHER_NAMES
+        let has_other_name = OTHER_NAMES
             .iter()
             .any(|name| self.name.to_lowercase().starts_with(name));
-        (other || !self.tasks.is_empty() || self.completed_tasks > 0).then_some(false)
+        (has_other_name || !self.tasks.is_empty() || self.completed_tasks > 0).then_some(false)
     }
 
     /// Returns when the master removes it if no scheduler returns. `lost_ms` is when the scheduler was lost, if
@@ -121,10 +120,10 @@ impl Framework {
             .failover_timeout_secs
             .filter(|secs| secs.is_finite() && *secs >= 0.0)?;
         let after_ms = (secs * 1000.0) as u64;
-        // The scheduler was there when it last registered.
-        let there_ms = self.reregistered_ms.max(self.registered_ms).max(lost_ms);
+        // The scheduler was connected when it last registered.
+        let connected_ms = self.reregistered_ms.max(self.registered_ms).max(lost_ms);
         let earliest_ms =
-            there_ms.map(|ms| ms.saturating_add(i64::try_from(after_ms).unwrap_or(i64::MAX)));
+            connected_ms.map(|ms| ms.saturating_add(i64::try_from(after_ms).unwrap_or(i64::MAX)));
         Some(Removal {
             after_ms,
             earliest_ms,
@@ -165,9 +164,9 @@ impl MasterState {
 
     /// Returns Aurora's frameworks that are not removed.
     pub fn aurora(&self) -> impl Iterator<Item = &Framework> {
-        self.frameworks
-            .iter()
-            .filter(|one| one.is_aurora() == Some(true) && one.standing != Standing::Removed)
+        self.frameworks.iter().filter(|framework| {
+            framework.is_aurora() == Some(true) && framework.standing != Standing::Removed
+        })
     }
 
     /// Returns whether the counters could show more than this answer, because it has no Aurora framework or no
@@ -179,26 +178,27 @@ impl MasterState {
     fn count(&self, is_counted: fn(Standing) -> bool) -> u64 {
         self.frameworks
             .iter()
-            .filter(|one| is_counted(one.standing))
+            .filter(|framework| is_counted(framework.standing))
             .count() as u64
     }
 
     fn shows_aurora(&self) -> bool {
         self.frameworks
             .iter()
-            .any(|one| one.is_aurora() == Some(true))
+            .any(|framework| framework.is_aurora() == Some(true))
     }
 
     fn shows_tasks(&self) -> bool {
         self.frameworks
             .iter()
-            .any(|one| one.tasks.alive().next().is_some())
+            .any(|framework| framework.tasks.alive().next().is_some())
     }
 
     /// Returns whether the answer lists all frameworks with a scheduler.
     pub fn shows_all_active(&self) -> bool {
         let shown = self.count(|standing| standing == Standing::Active);
-        self.counted.is_some_and(|counted| counted.active <= shown)
+        self.counted
+            .is_some_and(|counters| counters.active <= shown)
     }
 
     /// Returns why the master may have more of Aurora than this answer shows. Since 1.0, a master can hide data
@@ -206,12 +206,12 @@ impl MasterState {
     pub fn hides(&self) -> Option<String> {
         let shown = self.count(|standing| standing != Standing::Removed);
         match self.counted {
-            Some(counted) if !self.shows_aurora() && counted.frameworks > shown => Some(format!(
+            Some(counters) if !self.shows_aurora() && counters.frameworks > shown => Some(format!(
                 "the master has {} frameworks, but shows only {shown} to this user: a hidden one may be Aurora's",
-                counted.frameworks
+                counters.frameworks
             )),
-            Some(counted) if !self.shows_tasks() && counted.running > 0 => {
-                Some(format!("{} tasks are running, but the master shows none of them to this user", counted.running))
+            Some(counters) if !self.shows_tasks() && counters.running > 0 => {
+                Some(format!("{} tasks are running, but the master shows none of them to this user", counters.running))
             }
             Some(_) => None,
             None if self.version.as_deref().is_some_and(|version| version.starts_with("0.")) => None,

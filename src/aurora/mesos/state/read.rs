@@ -17,7 +17,7 @@ use super::{
     model::{Agents, Framework, MasterState, Standing, is_named_by_aurora},
     task_state::TaskState,
 };
-use crate::tasks::{MasterTasks, Task};
+use crate::task_table::{MasterTasks, Task};
 
 /// Maximum length of an id, a name or another text. Mesos itself rejects ids longer than 255.
 pub const TEXT_BYTES_MAX: usize = 4096;
@@ -88,14 +88,18 @@ impl RawState {
         let mut frameworks: Vec<Framework> =
             listed.0.into_iter().map(RawFramework::framework).collect();
         let mut orphans = self.orphan_tasks;
-        let known: BTreeSet<String> = frameworks.iter().map(|one| one.id.clone()).collect();
-        let returning = self
+        let listed_ids: BTreeSet<String> = frameworks
+            .iter()
+            .map(|framework| framework.id.clone())
+            .collect();
+        let recovered_ids = self
             .unregistered_frameworks
             .0
             .into_iter()
             .map(|Text(id)| id);
-        let returning: BTreeSet<String> = returning.chain(orphans.keys().cloned()).collect();
-        for id in returning.difference(&known) {
+        let recovered_ids: BTreeSet<String> =
+            recovered_ids.chain(orphans.keys().cloned()).collect();
+        for id in recovered_ids.difference(&listed_ids) {
             frameworks.push(Framework {
                 id: id.clone(),
                 standing: Standing::Recovered,
@@ -113,7 +117,7 @@ impl RawState {
                 ..raw.framework()
             });
         // A framework that was removed, and then registered with the same id, counts as present.
-        frameworks.extend(removed.filter(|one| !known.contains(&one.id)));
+        frameworks.extend(removed.filter(|framework| !listed_ids.contains(&framework.id)));
         Ok(MasterState {
             version: text(self.version),
             id: text(self.id),
@@ -196,11 +200,11 @@ struct Text(String);
 
 impl<'de> Deserialize<'de> for Text {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let found = Borrowed::<'de>::deserialize(deserializer)?.0;
-        if found.len() > TEXT_BYTES_MAX {
-            return Err(D::Error::custom(format!("a text of {} bytes", found.len())));
+        let text = Borrowed::<'de>::deserialize(deserializer)?.0;
+        if text.len() > TEXT_BYTES_MAX {
+            return Err(D::Error::custom(format!("a text of {} bytes", text.len())));
         }
-        Ok(Self(found.into_owned()))
+        Ok(Self(text.into_owned()))
     }
 }
 
@@ -298,8 +302,8 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Several<T> {
             deserializer,
             "frameworks",
             FRAMEWORKS_MAX,
-            |all: &mut Self, one| {
-                all.0.push(one);
+            |all: &mut Self, item| {
+                all.0.push(item);
                 Ok(())
             },
         )
@@ -414,7 +418,7 @@ impl RawTask<'_> {
             state: TaskState::from_word(&self.state.0),
             agent_id: &self.slave_id.0,
             amount: resources
-                .map(|of| (of.cpus, of.mem, of.disk))
+                .map(|used| (used.cpus, used.mem, used.disk))
                 .unwrap_or_default(),
             newest_status_ms: millis(self.statuses),
             ..Task::default()
@@ -438,14 +442,14 @@ fn orphans<'de, D: Deserializer<'de>>(list: D) -> Result<Orphans, D::Error> {
         "tasks",
         TASKS_MAX,
         |all: &mut Orphans, task: RawTask<'_>| {
-            let of = &task.framework_id.0;
-            if let Some(tasks) = all.get_mut(of.as_ref()) {
+            let framework_id = &task.framework_id.0;
+            if let Some(tasks) = all.get_mut(framework_id.as_ref()) {
                 return task.add_to(tasks);
             }
-            if of.len() > TEXT_BYTES_MAX || all.len() >= FRAMEWORKS_MAX {
+            if framework_id.len() > TEXT_BYTES_MAX || all.len() >= FRAMEWORKS_MAX {
                 return Err("tasks of more frameworks than any cluster has".to_owned());
             }
-            task.add_to(all.entry(of.to_string()).or_default())
+            task.add_to(all.entry(framework_id.to_string()).or_default())
         },
     )
 }

@@ -52,10 +52,10 @@ impl TaskState {
     ];
 
     /// Parses the name of a state.
-    pub fn from_word(word: &str) -> Self {
+    pub fn from_word(name: &str) -> Self {
         Self::WORDS
             .iter()
-            .find(|(known, _)| *known == word)
+            .find(|(known, _)| *known == name)
             .map_or(Self::Other, |(_, state)| *state)
     }
 
@@ -64,7 +64,7 @@ impl TaskState {
         Self::WORDS
             .iter()
             .find(|(_, state)| *state == self)
-            .map_or("", |(word, _)| word)
+            .map_or("", |(name, _)| name)
     }
 
     /// Returns whether its process is running or starting, according to the master.

@@ -3,7 +3,7 @@
 //! The tasks of a backup, of a scheduler and of the Mesos master differ only in the type of their state, `S`.
 
 use crate::brief::TaskBrief;
-use crate::mesos::names::{Amount, Amounts, Full, Names, Sym};
+use crate::interner::{Amount, Amounts, Full, Names, Sym};
 use crate::mesos::state::TaskState;
 use crate::types::{FlatAmounts, ScheduleStatus};
 
@@ -27,7 +27,7 @@ pub struct Task<'a, S> {
     pub newest_status_ms: Option<i64>,
 }
 
-/// A [`Task`] without its id, and with numbers in place of texts.
+/// A [`TaskView`] without its id, and with interned texts.
 #[derive(Debug, Clone, PartialEq)]
 struct Row<S> {
     name: Sym,
@@ -96,7 +96,7 @@ impl<S: Copy> Tasks<S> {
     }
 
     pub fn iter(&self) -> impl Iterator<Item = Task<'_, S>> {
-        (0..self.len()).filter_map(|at| self.at(at))
+        (0..self.len()).filter_map(|position| self.at(position))
     }
 
     /// Adds a task. If its id is known, the earlier task stays, unless `replaces` is true for that task's state.

@@ -1,4 +1,4 @@
-//! Stores many texts in one, each only once, and identifies them by number.
+//! Interns texts and resource amounts: stores each only once, and identifies it by a number.
 //!
 //! This holds a million task ids or host names in a single text with a hash table, which needs about 30 bytes
 //! per text besides the text itself. Numbers are assigned in order, from 0. Entries are never removed.
@@ -11,7 +11,7 @@ use hashbrown::HashTable;
 /// Does not depend on the process, so that the same input gives the same result.
 const HASH: FixedState = FixedState::with_seed(0x6e61_6d65);
 
-/// Number of a text in one [`Names`].
+/// Number of a text in one [`Interner`].
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Sym(pub u32);
 
@@ -22,12 +22,12 @@ impl Sym {
     }
 }
 
-/// There is no room for another text.
+/// There is no space for another text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("more than {} bytes of names", u32::MAX)]
 pub struct Full;
 
-/// Texts, each once.
+/// Texts without duplicates.
 #[derive(Debug, Clone, Default)]
 pub struct Names {
     text: String,
@@ -51,10 +51,12 @@ impl Names {
 
     #[inline]
     fn range(&self, sym: Sym) -> Range<usize> {
-        let at = sym.index();
-        let before = at.checked_sub(1).and_then(|before| self.ends.get(before));
+        let index = sym.index();
+        let before = index
+            .checked_sub(1)
+            .and_then(|before| self.ends.get(before));
         let start = before.copied().unwrap_or(0);
-        start as usize..self.ends.get(at).copied().unwrap_or(start) as usize
+        start as usize..self.ends.get(index).copied().unwrap_or(start) as usize
     }
 
     /// Returns the number of this text, if it exists.
@@ -63,11 +65,11 @@ impl Names {
     }
 
     fn find_hashed(&self, text: &str, hash: u64) -> Option<Sym> {
-        let found = self.index.find(hash, |known| {
-            known.0 == hash
-                && self.text.as_bytes().get(self.range(known.1)) == Some(text.as_bytes())
+        let hit = self.index.find(hash, |entry| {
+            entry.0 == hash
+                && self.text.as_bytes().get(self.range(entry.1)) == Some(text.as_bytes())
         })?;
-        Some(found.1)
+        Some(hit.1)
     }
 
     /// Adds a text if it is new, and returns its number.
@@ -81,13 +83,13 @@ impl Names {
         let sym = Sym(self.ends.len() as u32);
         self.text.push_str(text);
         self.ends.push(end);
-        self.index.insert_unique(hash, (hash, sym), |known| known.0);
+        self.index.insert_unique(hash, (hash, sym), |entry| entry.0);
         Ok(sym)
     }
 
     /// Every text, in the order of the numbers.
     pub fn iter(&self) -> impl Iterator<Item = &str> {
-        (0..self.ends.len()).map(|at| self.get(Sym(at as u32)))
+        (0..self.ends.len()).map(|index| self.get(Sym(index as u32)))
     }
 }
 
@@ -109,7 +111,7 @@ impl Amounts {
 
     /// The number of this amount.
     pub fn put(&mut self, amount: Amount) -> Result<Sym, Full> {
-        let key = [amount.0, amount.1, amount.2].map(|one| one.map_or(u64::MAX, f64::to_bits));
+        let key = [amount.0, amount.1, amount.2].map(|value| value.map_or(u64::MAX, f64::to_bits));
         if let Some(sym) = self.known.get(&key) {
             return Ok(*sym);
         }

@@ -22,15 +22,17 @@ const SIGNS: [(usize, &[u8], Packed); 6] = [
 ];
 
 impl Packed {
-    /// The format of a file with these first bytes. Six bytes are enough for compressed files.
-    pub fn told(begin: &[u8]) -> Option<Self> {
+    /// Detects the format of a file from its first bytes. Six bytes are enough for compressed files.
+    pub fn told(head: &[u8]) -> Option<Self> {
         SIGNS
             .into_iter()
-            .find(|(at, sign, _)| begin.get(*at..).is_some_and(|rest| rest.starts_with(sign)))
-            .map(|(.., packed)| packed)
+            .find(|(offset, magic, _)| {
+                head.get(*offset..)
+                    .is_some_and(|rest| rest.starts_with(magic))
+            })
+            .map(|(.., format)| format)
     }
 
-    /// The command that unpacks it.
     pub fn unpack(self) -> &'static str {
         match self {
             Self::Gzip => "gunzip",

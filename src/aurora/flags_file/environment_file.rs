@@ -7,29 +7,29 @@ use super::tokens::{Quote, Region, is_name, part};
 
 /// Returns the values of its variables. If one is set twice, the last value counts.
 pub(super) fn regions(text: &str) -> Vec<Region> {
-    let mut found: Vec<Region> = Vec::new();
-    let mut at = 0;
-    while at < text.len() {
-        let comment = text
-            .get(at..)
+    let mut variables: Vec<Region> = Vec::new();
+    let mut pos = 0;
+    while pos < text.len() {
+        let is_comment = text
+            .get(pos..)
             .is_some_and(|rest| rest.trim_start_matches([' ', '\t']).starts_with(['#', ';']));
-        let end = line_end(text, at, !comment);
-        if let Some(region) = variable(text, at, end).filter(|_| !comment) {
-            found.retain(|old| old.name != region.name);
-            found.push(region);
+        let end = line_end(text, pos, !is_comment);
+        if let Some(region) = variable(text, pos, end).filter(|_| !is_comment) {
+            variables.retain(|old| old.name != region.name);
+            variables.push(region);
         }
-        at = end + 1;
+        pos = end + 1;
     }
-    found
+    variables
 }
 
 /// Returns the end of a line, including its continuation lines.
-fn line_end(text: &str, from: usize, goes_on: bool) -> usize {
+fn line_end(text: &str, from: usize, can_continue: bool) -> usize {
     let rest = part(text, from..);
     rest.match_indices('\n')
-        .map(|(at, _)| at)
-        .find(|at| !goes_on || !rest.get(..*at).is_some_and(|line| line.ends_with('\\')))
-        .map_or(text.len(), |at| from + at)
+        .map(|(pos, _)| pos)
+        .find(|pos| !can_continue || !rest.get(..*pos).is_some_and(|line| line.ends_with('\\')))
+        .map_or(text.len(), |pos| from + pos)
 }
 
 fn variable(text: &str, start: usize, end: usize) -> Option<Region> {
@@ -48,11 +48,15 @@ fn variable(text: &str, start: usize, end: usize) -> Option<Region> {
         span.start + 1..span.start + 1 + inner.len()
     });
     // Text with inner quotes or a backslash is not split.
-    let plain = !quoted
+    let is_plain = !quoted
         .unwrap_or(raw)
         .replace("\\\n", "")
         .contains(['"', '\'', '\\']);
-    let quote = if plain { Quote::Whole } else { Quote::Pieces };
+    let quote = if is_plain {
+        Quote::Whole
+    } else {
+        Quote::Pieces
+    };
     Some(Region {
         name: name.trim().to_owned(),
         statement: start..(end + 1).min(text.len()),

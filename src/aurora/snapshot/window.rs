@@ -30,9 +30,9 @@ pub(super) struct Source<'r> {
 }
 
 impl<'r> Source<'r> {
-    pub(super) fn new(read: &'r mut dyn Read) -> Self {
+    pub(super) fn new(reader: &'r mut dyn Read) -> Self {
         Self {
-            read: Unpack::New(read),
+            read: Unpack::New(reader),
             buffer: vec![0; BUFFER_BYTES],
             start: 0,
             end: 0,
@@ -66,8 +66,8 @@ impl<'r> Source<'r> {
 
     /// Extends the window by the next bytes. Returns false at the end of the stream.
     pub(super) fn more(&mut self) -> Result<bool, WalkError> {
-        if let Some(failed) = &self.failed {
-            return Err(failed.clone());
+        if let Some(error) = &self.failed {
+            return Err(error.clone());
         }
         if self.over {
             return Ok(false);
@@ -91,19 +91,19 @@ impl<'r> Source<'r> {
 
     /// Reads until the buffer is full, so that an element is not read again after each small read.
     fn fill(&mut self) -> Result<bool, WalkError> {
-        let had = self.end;
-        while let Some(room) = self
+        let old_end = self.end;
+        while let Some(free) = self
             .buffer
             .get_mut(self.end..)
-            .filter(|room| !room.is_empty())
+            .filter(|free| !free.is_empty())
         {
-            let room_bytes = room.len();
-            match self.read.read(room) {
+            let free_bytes = free.len();
+            match self.read.read(free) {
                 Ok(0) => {
                     self.over = true;
                     break;
                 }
-                Ok(count) => self.end += count.min(room_bytes),
+                Ok(count) => self.end += count.min(free_bytes),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => {
                     self.failed = Some(WalkError::Read {
@@ -120,8 +120,8 @@ impl<'r> Source<'r> {
             });
         }
         match &self.failed {
-            Some(failed) if self.end == had => Err(failed.clone()),
-            _ => Ok(self.end > had),
+            Some(failed) if self.end == old_end => Err(failed.clone()),
+            _ => Ok(self.end > old_end),
         }
     }
 

@@ -9,7 +9,7 @@ use super::{
     outcome::Outcome,
     reverted::{Change, Section},
 };
-use ::text::{
+use text::{
     clean, hang,
     words::{capitalized, moment},
 };
@@ -34,13 +34,13 @@ impl Impact {
     pub fn to_text(&self, width: usize) -> String {
         let mut text = Text::new(width);
         text.head(self);
-        for (word, notes) in [
+        for (label, notes) in [
             ("STOP", &self.stops),
             ("UNKNOWN", &self.unknowns),
             ("NOTE", &self.warnings),
         ] {
             for note in notes {
-                text.line("  ", &format!("{word}: {}", sentence(&note.message)));
+                text.line("  ", &format!("{label}: {}", sentence(&note.message)));
             }
         }
         text.counts(self);
@@ -52,7 +52,7 @@ impl Impact {
         text.out
     }
 
-    /// Returns what may be killed besides: tasks after the first implicit reconciliation, and tasks of updates and
+    /// Describes what else may be killed: tasks after the first implicit reconciliation, and tasks of updates and
     /// drains that resume. Each text begins with a space, or is empty.
     pub fn besides(&self) -> (String, String) {
         let later = self.counts.of(Fate::PendingRuns);
@@ -70,21 +70,21 @@ impl Impact {
                 )
             }
         };
-        let going_on: Vec<String> = [
+        let resumed: Vec<String> = [
             ("updating", &self.reverted.updates),
             ("draining", &self.reverted.maintenance),
         ]
         .into_iter()
         .filter_map(|(verb, section)| Some(format!("{verb} {}", resumed_names(section)?)))
         .collect();
-        if going_on.is_empty() {
+        if resumed.is_empty() {
             return (later, String::new());
         }
-        let going_on = format!(
+        let resumed = format!(
             " Aurora will resume {}, which may kill more tasks (see `firstlight manual pause`).",
-            going_on.join(" and ")
+            resumed.join(" and ")
         );
-        (later, going_on)
+        (later, resumed)
     }
 
     /// Returns how many running tasks are killed at the first implicit reconciliation and later. People confirm the first
@@ -123,17 +123,17 @@ impl Impact {
             counted(jobs as u64, "job"),
             amounts(&self.killed_resources)
         );
-        let (later, going_on) = self.besides();
+        let (later, resumed) = self.besides();
         match self.verdict {
             Verdict::KillsNone if later.is_empty() => {
-                format!("No running task will be killed.{going_on}")
+                format!("No running task will be killed.{resumed}")
             }
             Verdict::KillsNone => {
                 format!(
-                    "No running task will be killed at the first implicit reconciliation.{later}{going_on}"
+                    "No running task will be killed at the first implicit reconciliation.{later}{resumed}"
                 )
             }
-            Verdict::Kills => format!("{killed}.{later}{going_on}"),
+            Verdict::Kills => format!("{killed}.{later}{resumed}"),
             Verdict::MustNotRestore => "This backup MUST NOT be restored.".to_owned(),
             Verdict::Unknown if kills > 0 => format!("At least {killed}; the rest is unknown."),
             Verdict::Unknown => "The number of killed tasks is UNKNOWN.".to_owned(),
@@ -145,22 +145,23 @@ impl Outcome {
     /// Returns the text with lines of at most `width` columns.
     pub fn to_text(&self, width: usize) -> String {
         let mut text = Text::new(width);
-        for words in self.words() {
-            text.line("", &words);
+        for line in self.words() {
+            text.line("", &line);
         }
-        for (what, seen) in [
+        for (label, sample) in [
             ("gone", &self.gone_unpredicted),
             ("alive", &self.still_alive),
             ("without successor", &self.not_restarted),
             ("new", &self.new),
         ] {
-            for id in seen.ids.iter().take(ITEMS_MAX) {
-                text.line("  ", &format!("{what}: {id}"));
+            for id in sample.ids.iter().take(ITEMS_MAX) {
+                text.line("  ", &format!("{label}: {id}"));
             }
             text.more(
-                seen.count
-                    .saturating_sub(ITEMS_MAX.min(seen.ids.len()) as u64),
-                what,
+                sample
+                    .count
+                    .saturating_sub(ITEMS_MAX.min(sample.ids.len()) as u64),
+                label,
             );
         }
         text.out
@@ -182,20 +183,23 @@ impl Text {
 
     fn head(&mut self, impact: &Impact) {
         let backup = &impact.backup;
-        let taken = backup.timestamp_ms.map_or_else(
+        let backup_time = backup.timestamp_ms.map_or_else(
             || "without a time".to_owned(),
             |ms| format!("of {}", moment(ms)),
         );
-        let by = backup
+        let writer = backup
             .build_version
             .as_deref()
-            .map(|by| format!(" (written by Aurora {by})"))
+            .map(|writer| format!(" (written by Aurora {writer})"))
             .unwrap_or_default();
-        self.line("", &format!("Effect of restoring the backup {taken}{by}"));
+        self.line(
+            "",
+            &format!("Effect of restoring the backup {backup_time}{writer}"),
+        );
         self.line("", &impact.headline());
         self.out.push('\n');
         let live = &impact.live;
-        let seen = live
+        let live_time = live
             .at_ms
             .map(|ms| format!(" at {}", moment(ms)))
             .unwrap_or_default();
@@ -203,7 +207,7 @@ impl Text {
             .running
             .map_or("unknown".to_owned(), |count| count.to_string());
         let active = backup.active_tasks;
-        let from = match (live.master, live.scheduler) {
+        let source = match (live.master, live.scheduler) {
             (true, true) => "the Mesos master and a scheduler",
             (true, false) => "the Mesos master",
             (false, true) => "a scheduler, NOT the Mesos master",
@@ -211,7 +215,7 @@ impl Text {
         };
         self.line(
             "",
-            &format!("Active tasks in the backup: {active}. Running tasks{seen}: {running} (source: {from})."),
+            &format!("Active tasks in the backup: {active}. Running tasks{live_time}: {running} (source: {source})."),
         );
         self.line("", &sentence(&impact.framework.words));
         if let Some(removal) = &impact.framework.removal {
@@ -244,23 +248,23 @@ impl Text {
             } else {
                 &job.job
             };
-            let mut words = format!("{name}: {}", job.counts.of(fate));
+            let mut line = format!("{name}: {}", job.counts.of(fate));
             if let Some(instances) = job
                 .instances
                 .get(&fate)
                 .filter(|instances| !instances.0.is_empty())
             {
-                let _ = write!(words, ", instances {}", shortened(&instances.0));
+                let _ = write!(line, ", instances {}", shortened(&instances.0));
             }
             if !job.owners.is_empty() {
-                let of = if job.owners_by_role {
+                let label = if job.owners_by_role {
                     "role's owners"
                 } else {
                     "owner"
                 };
-                let _ = write!(words, " ({of} {})", job.owners.join(", "));
+                let _ = write!(line, " ({label} {})", job.owners.join(", "));
             }
-            self.line("  ", &words);
+            self.line("  ", &line);
         }
         self.more(jobs.len().saturating_sub(JOBS_MAX) as u64, "jobs");
     }
@@ -288,15 +292,15 @@ impl Text {
         if section.items.is_empty() {
             return;
         }
-        let how = if section.compared {
+        let caveat = if section.compared {
             ""
         } else {
             "; the current ones are unknown"
         };
-        self.title(&format!("{title} ({in_backup} in the backup{how})"));
+        self.title(&format!("{title} ({in_backup} in the backup{caveat})"));
         for item in section.items.iter().take(ITEMS_MAX) {
-            let (word, words) = (change_word(item.change), &item.words);
-            self.line("  ", &format!("{word} {}: {words}", item.name));
+            let (label, description) = (change_word(item.change), &item.words);
+            self.line("  ", &format!("{label} {}: {description}", item.name));
         }
         self.more(
             section.more + section.items.len().saturating_sub(ITEMS_MAX) as u64,
@@ -330,8 +334,8 @@ impl Text {
                     .filter(|(fate, _)| *fate != Fate::History)
                     .map(|(fate, count)| format!("{count} {}", fate.name()))
                     .collect();
-                let of = counted(group.jobs, "job");
-                self.line("  ", &format!("{name}: {of}: {}", counts.join(", ")));
+                let jobs = counted(group.jobs, "job");
+                self.line("  ", &format!("{name}: {jobs}: {}", counts.join(", ")));
             }
             self.more(groups.len().saturating_sub(GROUPS_MAX) as u64, "groups");
         }
@@ -342,24 +346,24 @@ impl Text {
         self.line("", title);
     }
 
-    fn more(&mut self, more: u64, what: &str) {
+    fn more(&mut self, more: u64, noun: &str) {
         if more > 0 {
-            self.line("  ", &format!("and {more} more {what}"));
+            self.line("  ", &format!("and {more} more {noun}"));
         }
     }
 
     /// Adds a paragraph; all lines but the first are indented by two more columns.
-    fn line(&mut self, indent: &str, words: &str) {
-        let words = &clean::line(words);
+    fn line(&mut self, indent: &str, text: &str) {
+        let text = &clean::line(text);
         // There is a number before the indentation.
-        let (first, below) = if words.starts_with(' ') || indent.len() > 2 {
+        let (first_prefix, other_prefix) = if text.starts_with(' ') || indent.len() > 2 {
             (String::new(), indent.to_owned())
         } else {
             (indent.to_owned(), format!("{indent}  "))
         };
-        let lead = words.len() - words.trim_start().len();
-        let first = first + words.get(..lead).unwrap_or_default();
-        for line in hang(&first, &below, words, self.width) {
+        let padding = text.len() - text.trim_start().len();
+        let first_prefix = first_prefix + text.get(..padding).unwrap_or_default();
+        for line in hang(&first_prefix, &other_prefix, text, self.width) {
             self.out.push_str(&line);
             self.out.push('\n');
         }
@@ -407,8 +411,8 @@ fn resumed_names(section: &Section) -> Option<String> {
 }
 
 /// Returns a number with its noun. Unlike `words::count`, it does not group the digits.
-fn counted(count: u64, one: &str) -> String {
-    format!("{count} {one}{}", if count == 1 { "" } else { "s" })
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn change_word(change: Change) -> &'static str {
@@ -423,12 +427,12 @@ fn change_word(change: Change) -> &'static str {
     }
 }
 
-fn amounts(of: &Resources) -> String {
+fn amounts(resources: &Resources) -> String {
     format!(
         "{} CPUs, {:.1} GiB RAM, {:.1} GiB disk",
-        rounded(of.cpus),
-        of.ram_mb / MIB_PER_GIB,
-        of.disk_mb / MIB_PER_GIB
+        rounded(resources.cpus),
+        resources.ram_mb / MIB_PER_GIB,
+        resources.disk_mb / MIB_PER_GIB
     )
 }
 
@@ -436,8 +440,8 @@ fn rounded(number: f64) -> f64 {
     (number * 100.0).round() / 100.0
 }
 
-fn sentence(words: &str) -> String {
-    capitalized(words) + "."
+fn sentence(text: &str) -> String {
+    capitalized(text) + "."
 }
 
 fn shortened(text: &str) -> String {

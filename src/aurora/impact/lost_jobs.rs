@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{assess::instance_in, fate::Fate, prediction::Prediction};
-use crate::tasks::MasterTasks;
+use crate::task_table::MasterTasks;
 
 /// Lost tasks of one job.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -53,23 +53,23 @@ pub(super) struct Gone {
 impl Gone {
     pub fn add(&mut self, job: &str, id: &str) {
         match job_instance(job, id) {
-            Some(place) => *self.places.entry(place).or_default() += 1,
+            Some(instance) => *self.places.entry(instance).or_default() += 1,
             None => *self.unplaced.entry(job.to_owned()).or_default() += 1,
         }
     }
 
     /// Returns the jobs, those with most lost tasks first.
     pub fn by_job(self, prediction: &Prediction, tasks: &MasterTasks) -> Vec<LostJob> {
-        let runs = self.running(prediction, tasks);
+        let running = self.running(prediction, tasks);
         let to_start = self.to_start(prediction);
         let mut jobs: BTreeMap<String, LostJob> = BTreeMap::new();
-        for (place, count) in self.places {
-            let lost = jobs.entry(place.0.clone()).or_default();
+        for (instance, count) in self.places {
+            let lost = jobs.entry(instance.0.clone()).or_default();
             lost.tasks += count;
-            if let Some(since_ms) = runs.get(&place) {
+            if let Some(since_ms) = running.get(&instance) {
                 lost.again += count;
                 lost.since_ms = lost.since_ms.max(*since_ms);
-            } else if to_start.contains(&place) {
+            } else if to_start.contains(&instance) {
                 lost.awaited += count;
             }
         }
@@ -94,27 +94,27 @@ impl Gone {
         tasks: &MasterTasks,
     ) -> BTreeMap<JobInstance, Option<i64>> {
         // A task that will still be killed does not count.
-        let ends = prediction.marks(tasks, |fate| fate.kills() || fate == Fate::PendingRuns);
-        let mut runs = BTreeMap::new();
-        for (task, ends) in tasks.iter().zip(ends) {
-            if !ends
+        let is_doomed = prediction.marks(tasks, |fate| fate.kills() || fate == Fate::PendingRuns);
+        let mut running = BTreeMap::new();
+        for (task, is_doomed) in tasks.iter().zip(is_doomed) {
+            if !is_doomed
                 && task.state.is_alive()
-                && let Some(place) = self.lost_instance(task.name, task.id)
+                && let Some(instance) = self.lost_instance(task.name, task.id)
             {
-                runs.insert(place, task.newest_status_ms);
+                running.insert(instance, task.newest_status_ms);
             }
         }
-        runs
+        running
     }
 
     /// Returns the instance of a task, if it is one of the lost ones.
     fn lost_instance(&self, job: &str, id: &str) -> Option<JobInstance> {
-        job_instance(job, id).filter(|place| self.places.contains_key(place))
+        job_instance(job, id).filter(|instance| self.places.contains_key(instance))
     }
 
     /// Returns which of these instances the scheduler will restart, once it notices that they are gone.
     fn to_start(&self, prediction: &Prediction) -> BTreeSet<JobInstance> {
-        let mut found = BTreeSet::new();
+        let mut instances = BTreeSet::new();
         prediction.each(|job, id, fate| {
             let starts = fate.starts()
                 || fate.keeps()
@@ -126,9 +126,9 @@ impl Gone {
                         | Fate::EndedMeanwhile
                 );
             if starts {
-                found.extend(self.lost_instance(job, id));
+                instances.extend(self.lost_instance(job, id));
             }
         });
-        found
+        instances
     }
 }

@@ -27,25 +27,25 @@ pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
     let mut commands: Vec<Region> = Vec::new();
     let mut variables: Vec<Region> = Vec::new();
     for setting in settings(text) {
-        let empty = part(text, setting.value.clone()).trim().is_empty();
+        let is_empty = part(text, setting.value.clone()).trim().is_empty();
         match setting.name.as_str() {
-            "ExecStart" if empty => commands.clear(),
+            "ExecStart" if is_empty => commands.clear(),
             "ExecStart" => commands.push(Region::of(setting.value, Quote::Unit)),
-            "Environment" if empty => variables.clear(),
+            "Environment" if is_empty => variables.clear(),
             "Environment" => {
                 // If a variable is set twice, the last value counts.
                 let new = variables_in(text, &setting.value);
-                variables.retain(|old| new.iter().all(|one| one.name != old.name));
+                variables.retain(|old| new.iter().all(|variable| variable.name != old.name));
                 variables.extend(new);
             }
             _ => {}
         }
     }
-    let several = commands.len() > 1
+    let has_several_commands = commands.len() > 1
         || commands
             .iter()
             .any(|region| words(text, region).iter().any(|word| word.text == ";"));
-    if several {
+    if has_several_commands {
         return Err(cannot_edit("it starts several commands"));
     }
     variables.append(&mut commands);
@@ -67,58 +67,58 @@ pub(super) fn environment_files(text: &str) -> Vec<String> {
 
 /// Returns the settings of `[Service]`, in order.
 fn settings(text: &str) -> Vec<Setting> {
-    let mut found = Vec::new();
-    let mut service = false;
-    let mut at = 0;
-    while at < text.len() {
-        let end = setting_end(text, at);
-        let whole = part(text, at..end);
-        let trimmed = whole.trim();
+    let mut settings = Vec::new();
+    let mut is_in_service = false;
+    let mut pos = 0;
+    while pos < text.len() {
+        let end = setting_end(text, pos);
+        let raw = part(text, pos..end);
+        let trimmed = raw.trim();
         if trimmed.starts_with(['#', ';']) {
             // A comment ends with its line, even after a backslash.
-            at += whole.find('\n').map_or(whole.len(), |end| end + 1);
+            pos += raw.find('\n').map_or(raw.len(), |end| end + 1);
             continue;
         }
         if trimmed.starts_with('[') {
-            service = trimmed == "[Service]";
-        } else if let Some((name, value)) = whole.split_once('=')
-            && service
+            is_in_service = trimmed == "[Service]";
+        } else if let Some((name, value)) = raw.split_once('=')
+            && is_in_service
         {
-            let from = at + name.len() + 1;
+            let from = pos + name.len() + 1;
             let to = from + value.trim_end_matches(['\n', '\r']).len();
-            found.push(Setting {
+            settings.push(Setting {
                 name: name.trim().to_owned(),
                 value: from..to,
             });
         }
-        at = end;
+        pos = end;
     }
-    found
+    settings
 }
 
 /// Returns the end of a setting: after the first line without a continuation.
 fn setting_end(text: &str, from: usize) -> usize {
-    let mut at = from;
-    let mut goes_on = false;
+    let mut pos = from;
+    let mut is_continued = false;
     for line in part(text, from..).split_inclusive('\n') {
         let bare = line.trim_end_matches(['\n', '\r']);
-        let comment = goes_on && bare.trim_start().starts_with(['#', ';']);
-        at += line.len();
-        if !comment {
-            goes_on = bare.ends_with('\\');
+        let is_comment = is_continued && bare.trim_start().starts_with(['#', ';']);
+        pos += line.len();
+        if !is_comment {
+            is_continued = bare.ends_with('\\');
         }
-        if !goes_on {
-            return at;
+        if !is_continued {
+            return pos;
         }
     }
-    at
+    pos
 }
 
 /// Returns the variables that one `Environment=` sets.
 fn variables_in(text: &str, value: &Range<usize>) -> Vec<Region> {
     let list = Region::of(value.clone(), Quote::Unit);
     let bytes = text.as_bytes();
-    let mut found = Vec::new();
+    let mut variables = Vec::new();
     for word in words(text, &list) {
         let raw = part(text, word.span.clone());
         let quoted = raw
@@ -136,7 +136,7 @@ fn variables_in(text: &str, value: &Range<usize>) -> Vec<Region> {
             Some(_) => (from..from + inner.len(), Quote::Whole),
             None => quoting(bytes, from, unit_word_end(bytes, from, word.span.end)),
         };
-        found.push(Region {
+        variables.push(Region {
             name: name.to_owned(),
             statement: word.span.clone(),
             value: word.span,
@@ -144,5 +144,5 @@ fn variables_in(text: &str, value: &Range<usize>) -> Vec<Region> {
             quote: quote.without_shell(),
         });
     }
-    found
+    variables
 }

@@ -1,12 +1,12 @@
-//! Counts the elements of a snapshot.
+//! Counts the elements of a snapshot, and builds its summary.
 
 use super::duplicate_ids::DuplicateIds;
-use super::groups::Groups;
-use super::judge;
+use super::problems;
 use super::summary::{
     BackupCounts, BackupLists, BackupSummary, CronBrief, HostBrief, JobCount, LISTED_BYTES_MAX,
     LISTED_MAX, LockBrief, MaintenanceBrief, NotListed, QuotaBrief, UpdateBrief, Writer,
 };
+use super::task_counts::Groups;
 use super::walk::{BriefSink, walk_from};
 use crate::brief::{TaskBrief, job_name};
 use crate::types::{
@@ -18,34 +18,34 @@ use std::collections::BTreeMap;
 use std::io::Read;
 
 /// Reads a backup file from a stream and judges it.
-pub fn read_backup_from(read: impl Read) -> BackupSummary {
+pub fn read_backup_from(reader: impl Read) -> BackupSummary {
     let mut tally = Tally::default();
     let mut bits = Bits {
-        from: read,
+        from: reader,
         seen: 0,
     };
-    let walked = walk_from(&mut bits, &mut tally);
+    let info = walk_from(&mut bits, &mut tally);
     tally.finish();
-    let fit = judge::fit(&walked, &tally, bits.seen);
-    let warnings = judge::warnings(&walked, &tally);
-    let (in_sql, tasks_in_sql) = (walked.db_statements > 0, walked.has_tasks_in_sql());
-    let metadata = walked.metadata.unwrap_or_default();
+    let fit = problems::fit(&info, &tally, bits.seen);
+    let warnings = problems::warnings(&info, &tally);
+    let (in_sql, tasks_in_sql) = (info.db_statements > 0, info.has_tasks_in_sql());
+    let metadata = info.metadata.unwrap_or_default();
     BackupSummary {
-        size: walked.size,
-        timestamp_ms: walked.timestamp_ms,
+        size: info.size,
+        timestamp_ms: info.timestamp_ms,
         writer: Writer {
             version: metadata.build_version().map(str::to_owned),
             made_by_restore: metadata.is_restored(),
             build: metadata.details.unwrap_or_default(),
         },
         framework_id: metadata.framework_id,
-        sql_statements: walked.db_statements,
+        sql_statements: info.db_statements,
         tasks_in_sql,
         counts: tally.counts(in_sql),
         newest_event_ms: tally.newest_event_ms,
         lists: tally.lists(),
-        unknown_fields: walked.unknown,
-        mistyped_fields: walked.mistyped,
+        unknown_fields: info.unknown,
+        mistyped_fields: info.mistyped,
         fit,
         warnings,
     }
@@ -58,10 +58,10 @@ struct Bits<R> {
 }
 
 impl<R: Read> Read for Bits<R> {
-    fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
-        let count = self.from.read(into)?;
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        let count = self.from.read(buffer)?;
         // A build for size does not vectorize a loop over single bytes.
-        let (words, rest) = into.get(..count).unwrap_or_default().as_chunks();
+        let (words, rest) = buffer.get(..count).unwrap_or_default().as_chunks();
         let word = words
             .iter()
             .fold(0, |seen, word| seen | u128::from_ne_bytes(*word));
@@ -146,24 +146,24 @@ impl BriefSink for Tally {
         self.tasks += 1;
         self.active_tasks += u64::from(active);
         self.count_status(task.status);
-        if let Some(why) = incomplete(task) {
+        if let Some(missing) = incomplete(task) {
             self.incomplete += 1;
             self.incomplete_first
-                .get_or_insert_with(|| format!("{:?} has no {why}", shortened(task.id)));
+                .get_or_insert_with(|| format!("{:?} has no {missing}", shortened(task.id)));
         }
-        let one = JobCount {
+        let count = JobCount {
             active: u64::from(active),
             total: 1,
         };
         if !self
             .by_job
-            .add((task.role, task.environment, task.name), one)
+            .add((task.role, task.environment, task.name), count)
         {
-            self.by_role.add(("", "", task.role), one);
-            self.by_environment.add(("", "", task.environment), one);
+            self.by_role.add(("", "", task.role), count);
+            self.by_environment.add(("", "", task.environment), count);
         }
         if let Some(host) = task.host {
-            self.by_host.add(("", "", host), one);
+            self.by_host.add(("", "", host), count);
         }
         self.newest_event_ms = self.newest_event_ms.max(task.newest_event_ms);
         // Tasks without an id are reported as incomplete.
@@ -262,14 +262,14 @@ const STATUSES_MAX: usize = 64;
 impl Tally {
     #[inline]
     fn count_status(&mut self, status: ScheduleStatus) {
-        let room = self.by_status.len() < STATUSES_MAX;
+        let has_space = self.by_status.len() < STATUSES_MAX;
         match self
             .by_status
             .iter_mut()
-            .find(|(known, _)| *known == status)
+            .find(|(counted, _)| *counted == status)
         {
             Some((_, count)) => *count += 1,
-            None if room => self.by_status.push((status, 1)),
+            None if has_space => self.by_status.push((status, 1)),
             None => self.other_statuses += 1,
         }
     }

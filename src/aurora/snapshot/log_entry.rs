@@ -8,7 +8,7 @@ use crate::cursor::{Cursor, Skimmed};
 use crate::value::TType;
 use std::io::Read;
 
-/// Facts about an entry, besides its elements.
+/// Facts about an entry, without its elements.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct WalkedEntry {
     /// The facts about the state, and the reason if reading ended early.
@@ -36,44 +36,44 @@ impl WalkedEntry {
 }
 
 /// Reads an inflated entry to its end or to the first byte that cannot be decoded, and then the rest of the stream.
-pub fn walk_entry_from(mut read: impl Read, sink: &mut dyn BriefSink) -> WalkedEntry {
-    let mut walk = Walk::new(&mut read, sink);
+pub fn walk_entry_from(mut reader: impl Read, sink: &mut dyn BriefSink) -> WalkedEntry {
+    let mut walker = Walk::new(&mut reader, sink);
     let mut entry = WalkedEntry::default();
-    let error = union(&mut walk, &mut entry).err();
-    entry.walked = walk.finish(error);
+    let error = union(&mut walker, &mut entry).err();
+    entry.walked = walker.finish(error);
     entry
 }
 
-fn union(walk: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
-    let Some((member, ttype)) = walk.field()? else {
+fn union(walker: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
+    let Some((member, ttype)) = walker.field()? else {
         return Ok(());
     };
     entry.member = member;
     match (member, ttype) {
-        (1, TType::Struct) => walk.fields()?,
-        (6, TType::Struct) => deduplicated(walk, entry)?,
-        _ => return walk.skip(ttype),
+        (1, TType::Struct) => walker.fields()?,
+        (6, TType::Struct) => deduplicated(walker, entry)?,
+        _ => return walker.skip(ttype),
     }
     // A union has only one member.
-    match walk.field()? {
+    match walker.field()? {
         None => Ok(()),
-        Some((_, ttype)) => walk.skip(ttype),
+        Some((_, ttype)) => walker.skip(ttype),
     }
 }
 
-fn deduplicated(walk: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
-    while let Some((id, ttype)) = walk.field()? {
+fn deduplicated(walker: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), WalkError> {
+    while let Some((id, ttype)) = walker.field()? {
         match (id, ttype) {
-            (1, TType::Struct) => walk.fields()?,
+            (1, TType::Struct) => walker.fields()?,
             (2, TType::List) => {
-                for _ in 0..walk.head(id, TType::Struct)? {
-                    let config = walk.element(partial_task)?;
+                for _ in 0..walker.head(id, TType::Struct)? {
+                    let config = walker.element(partial_task)?;
                     let (lowest, highest) = entry.named_configs.unwrap_or((config, config));
                     entry.named_configs = Some((lowest.min(config), highest.max(config)));
                 }
             }
-            (3, TType::List) => entry.configs += walk.skip_list(id, TType::Struct)?,
-            _ => walk.skip(ttype)?,
+            (3, TType::List) => entry.configs += walker.skip_list(id, TType::Struct)?,
+            _ => walker.skip(ttype)?,
         }
     }
     Ok(())
@@ -82,18 +82,18 @@ fn deduplicated(walk: &mut Walk<'_>, entry: &mut WalkedEntry) -> Result<(), Walk
 /// Passes the task on, and returns the configuration that it names.
 fn partial_task(
     cursor: &mut Cursor<'_>,
-    odd: &mut UnusualFields,
+    unusual: &mut UnusualFields,
     sink: &mut dyn BriefSink,
 ) -> Skimmed<i32> {
-    let (mut found, mut config) = (None, 0);
+    let (mut brief, mut config) = (None, 0);
     while let Some(field) = cursor.field()? {
         match field {
-            (1, TType::Struct) => found = Some(task::task(cursor, odd)?),
+            (1, TType::Struct) => brief = Some(task::task(cursor, unusual)?),
             (2, TType::I32) => config = cursor.i32()?,
             (_, ttype) => cursor.skip(ttype, 1)?,
         }
     }
-    if let Some(task) = &found {
+    if let Some(task) = &brief {
         sink.task(task);
     }
     Ok(config)

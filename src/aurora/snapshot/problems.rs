@@ -1,11 +1,11 @@
-//! The verdict on a backup.
+//! Finds the problems of a backup, and decides whether it can be restored.
 
+use super::summarize::Tally;
 use super::summary::{Fit, Problem, ProblemCode};
-use super::tally::Tally;
 use super::walk::{WalkError, Walked};
 use crate::tbinary::TBinaryError;
 
-/// Tasks from which on a backup surely has bytes with every bit.
+/// A backup with this many tasks certainly has a byte with the highest bit set.
 const TASKS_WITH_ALL_BITS: u64 = 5;
 
 #[derive(Default)]
@@ -21,51 +21,51 @@ impl ProblemList {
 }
 
 /// `bits` are those that are set in any byte of the file.
-pub(super) fn fit(walked: &Walked, tally: &Tally, bits: u8) -> Fit {
-    if let Some(error) = &walked.error {
-        return unreadable(walked, error);
+pub(super) fn fit(info: &Walked, tally: &Tally, bits: u8) -> Fit {
+    if let Some(error) = &info.error {
+        return unreadable(info, error);
     }
-    let mut found = ProblemList::default();
-    if walked.starts_with_end {
-        found.add(
+    let mut problems = ProblemList::default();
+    if info.starts_with_end {
+        problems.add(
             ProblemCode::EmptySnapshot,
             "the first byte ends the snapshot; committing it would empty the cluster",
         );
-        return Fit::Unfit(found.0);
+        return Fit::Unfit(problems.0);
     }
-    of_the_whole(&mut found, walked);
-    of_the_tasks(&mut found, walked, tally);
-    // Times alone have such bytes.
+    of_the_whole(&mut problems, info);
+    of_the_tasks(&mut problems, info, tally);
+    // The timestamps alone would contain such bytes.
     if bits < 0x80 && tally.tasks >= TASKS_WITH_ALL_BITS {
         let message = "a 7-bit transfer has changed its numbers. Copy it again, in binary mode";
-        found.add(ProblemCode::DamagedText, message);
+        problems.add(ProblemCode::DamagedText, message);
     }
-    if found.0.is_empty() {
+    if problems.0.is_empty() {
         Fit::Fit
     } else {
-        Fit::Unfit(found.0)
+        Fit::Unfit(problems.0)
     }
 }
 
 /// Judges a file that was not read to its end. Only its own bytes can make it unsafe.
-fn unreadable(walked: &Walked, error: &WalkError) -> Fit {
-    let stops = format!(
+fn unreadable(info: &Walked, error: &WalkError) -> Fit {
+    let stop_message = format!(
         "decoding stops after {} of {} bytes: {error}",
-        walked.end, walked.size
+        info.end, info.size
     );
     let (code, message) = match error {
         WalkError::Read { .. } => (ProblemCode::ReadFailed, error.to_string()),
         WalkError::TooLong { .. } => (ProblemCode::TooLarge, error.to_string()),
         WalkError::ElementTooLarge { .. } | WalkError::TooManyValues { .. } => {
-            (ProblemCode::TooLarge, stops)
+            (ProblemCode::TooLarge, stop_message)
         }
-        WalkError::Bytes(_) if walked.size == 0 => {
+        WalkError::Bytes(_) if info.size == 0 => {
             (ProblemCode::EmptyFile, "the file has no bytes".to_owned())
         }
         WalkError::Bytes(TBinaryError::Truncated { .. } | TBinaryError::LengthBeyondEnd { .. }) => {
-            (ProblemCode::Truncated, stops)
+            (ProblemCode::Truncated, stop_message)
         }
-        WalkError::Bytes(_) => (ProblemCode::Undecodable, stops),
+        WalkError::Bytes(_) => (ProblemCode::Undecodable, stop_message),
     };
     let problems = vec![Problem { code, message }];
     match error {
@@ -74,52 +74,54 @@ fn unreadable(walked: &Walked, error: &WalkError) -> Fit {
     }
 }
 
-fn of_the_whole(found: &mut ProblemList, walked: &Walked) {
-    if walked.trailing > 0 {
-        found.add(
+fn of_the_whole(problems: &mut ProblemList, info: &Walked) {
+    if info.trailing > 0 {
+        problems.add(
             ProblemCode::TrailingBytes,
             format!(
                 "{} bytes follow after the end of the snapshot at byte {}",
-                walked.trailing, walked.end
+                info.trailing, info.end
             ),
         );
     }
-    match walked.timestamp_ms {
+    match info.timestamp_ms {
         Some(timestamp) if timestamp > 0 => {}
-        Some(timestamp) => found.add(ProblemCode::NoTimestamp, format!("its time is {timestamp}")),
-        None => found.add(ProblemCode::NoTimestamp, "its time is missing"),
+        Some(timestamp) => {
+            problems.add(ProblemCode::NoTimestamp, format!("its time is {timestamp}"));
+        }
+        None => problems.add(ProblemCode::NoTimestamp, "its time is missing"),
     }
-    if walked.metadata.is_none() {
-        found.add(
+    if info.metadata.is_none() {
+        problems.add(
             ProblemCode::NoMetadata,
             "the name of the scheduler that wrote it is missing",
         );
     }
-    if walked.not_utf8 > 0 {
-        found.add(
+    if info.not_utf8 > 0 {
+        problems.add(
             ProblemCode::DamagedText,
             format!(
                 "{} texts are not UTF-8: the file was changed",
-                walked.not_utf8
+                info.not_utf8
             ),
         );
     }
-    if !walked.strange_fields.is_empty() || walked.mistyped.total > 0 {
+    if !info.strange_fields.is_empty() || info.mistyped.total > 0 {
         let mut message = format!(
             "top-level fields {:?} and {} inner fields have a form that no release writes",
-            walked.strange_fields, walked.mistyped.total
+            info.strange_fields, info.mistyped.total
         );
-        let places = walked.mistyped.words();
+        let places = info.mistyped.words();
         if !places.is_empty() {
             message.extend([": ", &places]);
         }
-        found.add(ProblemCode::StrangeFields, message);
+        problems.add(ProblemCode::StrangeFields, message);
     }
 }
 
-fn of_the_tasks(found: &mut ProblemList, walked: &Walked, tally: &Tally) {
+fn of_the_tasks(problems: &mut ProblemList, info: &Walked, tally: &Tally) {
     if let Some(example) = &tally.incomplete_first {
-        found.add(
+        problems.add(
             ProblemCode::IncompleteTasks,
             format!(
                 "{} tasks are incomplete, the first: {example}",
@@ -128,66 +130,66 @@ fn of_the_tasks(found: &mut ProblemList, walked: &Walked, tally: &Tally) {
         );
     }
     if tally.duplicates > 0 {
-        found.add(
+        problems.add(
             ProblemCode::DuplicateTasks,
             format!("{} task ids are repeated", tally.duplicates),
         );
     }
     if tally.tasks == 0
         && tally.cron_jobs == 0
-        && walked.framework_id().is_none()
-        && walked.db_statements == 0
+        && info.framework_id().is_none()
+        && info.db_statements == 0
     {
-        found.add(
+        problems.add(
             ProblemCode::NothingInIt,
             "it has no task, no cron job and no framework id",
         );
     }
 }
 
-pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
-    let mut found = ProblemList::default();
-    let in_sql = walked.db_statements > 0;
-    if walked.packed {
+pub(super) fn warnings(info: &Walked, tally: &Tally) -> Vec<Problem> {
+    let mut problems = ProblemList::default();
+    let in_sql = info.db_statements > 0;
+    if info.packed {
         let message = "it is compressed with gzip: unpack it (gunzip) before you stage it. The size here is the unpacked one";
-        found.add(ProblemCode::Compressed, message);
+        problems.add(ProblemCode::Compressed, message);
     }
-    if walked.framework_id().is_none() {
+    if info.framework_id().is_none() {
         let mut message =
             "it has no framework id; running tasks would be orphans of the old framework"
                 .to_owned();
         if in_sql {
             message.push_str(", unless its SQL statements contain one");
         }
-        found.add(ProblemCode::NoFrameworkId, message);
+        problems.add(ProblemCode::NoFrameworkId, message);
     }
     if tally.tasks == 0 {
-        found.add(ProblemCode::NoTasks, "it holds no task");
+        problems.add(ProblemCode::NoTasks, "it holds no task");
     }
     if in_sql {
         let message = format!(
             "{} SQL statements hold part of the state (kept in SQL, not counted); only releases 0.13 to 0.18 load them, \
              and take hosts, quotas, locks and job updates from them alone",
-            walked.db_statements
+            info.db_statements
         );
-        found.add(ProblemCode::KeptInSql, message);
+        problems.add(ProblemCode::KeptInSql, message);
     }
-    if walked.has_tasks_in_sql() {
-        found.add(
+    if info.has_tasks_in_sql() {
+        problems.add(
             ProblemCode::TasksInSql,
             "the scheduler loads tasks and cron jobs from the SQL statements, not the ones that are counted here",
         );
     }
-    if walked.unknown.total > 0 {
+    if info.unknown.total > 0 {
         let message = format!(
             "{} fields are unknown up to release 0.23: {}",
-            walked.unknown.total,
-            walked.unknown.words()
+            info.unknown.total,
+            info.unknown.words()
         );
-        found.add(ProblemCode::UnknownTaskFields, message);
+        problems.add(ProblemCode::UnknownTaskFields, message);
     }
-    if walked.is_restored() {
-        found.add(
+    if info.is_restored() {
+        problems.add(
             ProblemCode::MadeByRestore,
             "it was written by the commit of a staged backup: it has the time of that backup, and does not name its writer",
         );
@@ -197,14 +199,14 @@ pub(super) fn warnings(walked: &Walked, tally: &Tally) -> Vec<Problem> {
             "{} tasks were not checked for repeated ids",
             tally.duplicates_not_sought
         );
-        found.add(ProblemCode::DuplicatesNotSought, message);
+        problems.add(ProblemCode::DuplicatesNotSought, message);
     }
     if tally.jobs_not_cron > 0 {
         let message = format!(
             "{} stored jobs have no schedule: only releases up to 0.7 have such jobs",
             tally.jobs_not_cron
         );
-        found.add(ProblemCode::StoredJobs, message);
+        problems.add(ProblemCode::StoredJobs, message);
     }
-    found.0
+    problems.0
 }

@@ -90,7 +90,7 @@ impl Groups {
             names
                 .get(group.name as usize)
                 .and_then(Name::parts)
-                .map_or(0, |of| HIGH.hash_one(of))
+                .map_or(0, |name_parts| HIGH.hash_one(name_parts))
         });
         true
     }

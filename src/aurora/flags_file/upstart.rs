@@ -37,47 +37,47 @@ enum Stanza {
 }
 
 fn stanzas(text: &str) -> Vec<Stanza> {
-    let mut found = Vec::new();
-    let mut at = 0;
-    while at < text.len() {
-        let mut next = next_line(text, at);
-        let line = part(text, at..next).trim_end();
+    let mut stanzas = Vec::new();
+    let mut pos = 0;
+    while pos < text.len() {
+        let mut next = next_line(text, pos);
+        let line = part(text, pos..next).trim_end();
         let trimmed = line.trim_start();
-        let start = at + line.len() - trimmed.len();
+        let start = pos + line.len() - trimmed.len();
         if trimmed == "script" || trimmed.ends_with(" script") && !trimmed.starts_with(['#', 'e']) {
             let end = script_end(text, next);
-            // `pre-start script` and its like run before or after the service itself.
+            // `pre-start script` and similar stanzas run before or after the service itself.
             if trimmed == "script" {
-                found.push(Stanza::Script(next..end));
+                stanzas.push(Stanza::Script(next..end));
             }
             next = next_line(text, end);
         } else if trimmed.starts_with("exec ") {
             let from = start + "exec ".len();
             let end = command_end(text.as_bytes(), from, text.len());
             next = next_line(text, end);
-            found.push(Stanza::Exec {
+            stanzas.push(Stanza::Exec {
                 command: from..end,
-                lines: at..next,
+                lines: pos..next,
             });
         } else if trimmed.starts_with("env ") {
-            found.push(Stanza::Env(start + "env ".len()..at + line.len()));
+            stanzas.push(Stanza::Env(start + "env ".len()..pos + line.len()));
         }
-        at = next;
+        pos = next;
     }
-    found
+    stanzas
 }
 
 /// Returns the places of flags in a job: the command of `exec` or of the main `script`, and variables.
 pub(super) fn regions(text: &str) -> Result<Vec<Region>, FlagsFileError> {
-    let mut found = Vec::new();
+    let mut regions = Vec::new();
     for stanza in stanzas(text) {
         match stanza {
-            Stanza::Script(lines) => found.extend(in_shell(text, lines)),
-            Stanza::Exec { command, .. } => found.push(Region::of(command, Quote::Command)),
-            Stanza::Env(statement) => found.extend(variable(text, statement)),
+            Stanza::Script(lines) => regions.extend(in_shell(text, lines)),
+            Stanza::Exec { command, .. } => regions.push(Region::of(command, Quote::Command)),
+            Stanza::Env(statement) => regions.extend(variable(text, statement)),
         }
     }
-    one_command(text, found)
+    one_command(text, regions)
 }
 
 /// Converts a job to a start script that does the same.
@@ -99,96 +99,96 @@ pub(super) fn script_regions(text: &str) -> Result<Vec<Region>, FlagsFileError> 
     one_command(text, in_shell(text, 0..text.len()))
 }
 
-fn one_command(text: &str, mut found: Vec<Region>) -> Result<Vec<Region>, FlagsFileError> {
-    let several = found
+fn one_command(text: &str, mut regions: Vec<Region>) -> Result<Vec<Region>, FlagsFileError> {
+    let with_flags = regions
         .iter()
         .filter(|region| region.quote == Quote::Command && region.has_flags(text))
         .count();
-    if several > 1 {
+    if with_flags > 1 {
         return Err(FlagsFileError::Unsafe(format!(
-            "{several} of its commands have flags"
+            "{with_flags} of its commands have flags"
         )));
     }
-    if several == 1 {
-        found.retain(|region| region.quote != Quote::Command || region.has_flags(text));
+    if with_flags == 1 {
+        regions.retain(|region| region.quote != Quote::Command || region.has_flags(text));
     }
-    Ok(found)
+    Ok(regions)
 }
 
 /// Returns the start of the line `end script`.
 fn script_end(text: &str, from: usize) -> usize {
-    let mut at = from;
+    let mut pos = from;
     for line in part(text, from..).split_inclusive('\n') {
         if line.trim() == "end script" {
-            return at;
+            return pos;
         }
-        at += line.len();
+        pos += line.len();
     }
-    at
+    pos
 }
 
 /// Returns the assignments and the commands that name the scheduler in lines of a shell.
 fn in_shell(text: &str, lines: Range<usize>) -> Vec<Region> {
-    let mut found = Vec::new();
-    let mut at = lines.start;
-    while at < lines.end {
-        let end = next_line(text, at);
+    let mut regions = Vec::new();
+    let mut pos = lines.start;
+    while pos < lines.end {
+        let end = next_line(text, pos);
         if let Some(region) =
-            assignment(text, at).filter(|region| region.statement.end <= lines.end)
+            assignment(text, pos).filter(|region| region.statement.end <= lines.end)
         {
-            at = region.statement.end;
-            found.push(region);
+            pos = region.statement.end;
+            regions.push(region);
             continue;
         }
-        let line = part(text, at..end);
+        let line = part(text, pos..end);
         let trimmed = line.trim_start();
         if trimmed.is_empty() || trimmed.starts_with('#') {
-            at = end;
+            pos = end;
             continue;
         }
-        let from = at + (line.len() - trimmed.len());
+        let from = pos + (line.len() - trimmed.len());
         let command_end = command_end(text.as_bytes(), from, lines.end);
         let region = Region::of(from..command_end, Quote::Command);
-        let starts_it = words(text, &region)
+        let starts_scheduler = words(text, &region)
             .iter()
             .any(|word| names_scheduler(&word.text))
             || trimmed.starts_with("exec ");
-        if starts_it {
-            found.push(region);
+        if starts_scheduler {
+            regions.push(region);
         }
-        at = next_line(text, command_end).min(lines.end).max(at + 1);
+        pos = next_line(text, command_end).min(lines.end).max(pos + 1);
     }
-    found
+    regions
 }
 
 /// Returns the end of a command: the end of its line, with continuation lines, or the start of a list, pipe or
 /// redirection.
 fn command_end(bytes: &[u8], from: usize, limit: usize) -> usize {
-    let mut at = from;
+    let mut pos = from;
     let mut end = from;
-    while at < limit {
-        let byte = bytes.get(at).copied().unwrap_or(b'\n');
-        let next = bytes.get(at + 1);
+    while pos < limit {
+        let byte = bytes.get(pos).copied().unwrap_or(b'\n');
+        let next = bytes.get(pos + 1);
         match byte {
             b'\n' | b';' | b'|' | b'&' | b'<' | b'>' | b')' | b'#' => return end,
-            b'\\' if next == Some(&b'\n') => at += 2,
-            _ if byte.is_ascii_whitespace() => at += 1,
+            b'\\' if next == Some(&b'\n') => pos += 2,
+            _ if byte.is_ascii_whitespace() => pos += 1,
             b'0'..=b'9' if matches!(next, Some(b'<' | b'>')) => return end,
             _ => {
-                let word_end = shell_word_end(bytes, at, limit);
+                let word_end = shell_word_end(bytes, pos, limit);
                 // A separator needs no space before it. Quoted characters are not separators.
-                let cut = (at..word_end)
-                    .find(|at| bytes.get(*at).is_none_or(|byte| b"|&<>".contains(byte)));
+                let cut = (pos..word_end)
+                    .find(|pos| bytes.get(*pos).is_none_or(|byte| b"|&<>".contains(byte)));
                 let quoted = bytes
-                    .get(at..word_end)
+                    .get(pos..word_end)
                     .unwrap_or_default()
                     .iter()
                     .any(|byte| b"\"'\\".contains(byte));
                 match cut {
-                    Some(cut) if !quoted => return if cut == at { end } else { cut },
+                    Some(cut) if !quoted => return if cut == pos { end } else { cut },
                     _ => {
-                        at = word_end.max(at + 1);
-                        end = at.min(limit);
+                        pos = word_end.max(pos + 1);
+                        end = pos.min(limit);
                     }
                 }
             }
