@@ -287,17 +287,16 @@ impl Struct {
     pub fn get(&self, id: i16) -> Option<&Value> {
         self.fields
             .iter()
-            .rev()
-            .find(|(field, _)| *field == id)
+            .rfind(|(field, _)| *field == id)
             .map(|(_, value)| value)
     }
 
-    /// Text of the field, if it is there and text.
+    /// Returns the field if it is a text.
     pub fn str(&self, id: i16) -> Option<&str> {
         self.get(id).and_then(Value::as_str)
     }
 
-    /// Struct in the field, if it is there and a struct.
+    /// Returns the field if it is a struct.
     pub fn rec(&self, id: i16) -> Option<&Struct> {
         self.get(id).and_then(Value::as_struct)
     }
@@ -305,15 +304,9 @@ impl Struct {
     /// Removes the struct in the field and returns it; the last one if the field is repeated. For data that is too
     /// large to copy.
     pub fn take_rec(self, id: i16) -> Option<Self> {
-        let last = self
-            .fields
-            .into_iter()
-            .rev()
-            .find(|(field, _)| *field == id);
-        if let Some((_, Value::Struct(fields))) = last {
-            Some(fields)
-        } else {
-            None
+        match self.fields.into_iter().rfind(|(field, _)| *field == id)? {
+            (_, Value::Struct(fields)) => Some(fields),
+            _ => None,
         }
     }
 
@@ -377,7 +370,7 @@ pub enum MessageKind {
     Call = 1,
     /// The answer to a request.
     Reply = 2,
-    /// A [`ApplicationException`] in place of the answer.
+    /// An [`ApplicationException`] in place of the answer.
     Exception = 3,
     /// A request that gets no answer. Aurora has none.
     Oneway = 4,
