@@ -217,8 +217,7 @@ pub(super) fn open(path: &Path) -> Result<File> {
     let flags = rustix::fs::OFlags::NONBLOCK.bits().cast_signed();
     let opened = OpenOptions::new().read(true).custom_flags(flags).open(path);
     let file = opened.map_err(io_error("read", path))?;
-    let found = file.metadata().map_err(io_error("read", path))?;
-    if found.is_file() {
+    if file.metadata().map_err(io_error("read", path))?.is_file() {
         return Ok(file);
     }
     Err(HostError::io("read", path.display(), NOT_A_FILE))

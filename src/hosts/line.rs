@@ -82,7 +82,7 @@ impl LocalLine {
     /// Creates it; `stub` is the program that knows [`super::EXEC_STUB`], by default the running one.
     pub fn new(stub: Option<&Path>) -> Self {
         Self {
-            stub: stub.map_or_else(local::own_binary, Path::to_path_buf),
+            stub: local::stub_path(stub),
         }
     }
 }

@@ -43,7 +43,7 @@ impl LocalHost {
     pub fn new(name: HostName, stub: Option<&Path>) -> Self {
         Self {
             shell: ShellHost::local(name, stub),
-            stub: stub.map_or_else(own_binary, Path::to_path_buf),
+            stub: stub_path(stub),
             off: None,
             full: None,
         }
@@ -86,9 +86,12 @@ impl LocalHost {
     }
 }
 
-/// Returns the path of the running program, which remains valid after an upgrade. The test program of cargo is
-/// in `deps`, next to the directory of the real one.
-pub(super) fn own_binary() -> PathBuf {
+/// Returns `stub`, or else a path of the running program that remains valid after an upgrade. The test program of
+/// cargo is in `deps`, next to the directory of the real one.
+pub(super) fn stub_path(stub: Option<&Path>) -> PathBuf {
+    if let Some(stub) = stub {
+        return stub.to_owned();
+    }
     let own = std::env::current_exe().unwrap_or_default();
     match own.parent() {
         Some(directory) if directory.file_name().is_some_and(|name| name == "deps") => {

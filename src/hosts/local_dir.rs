@@ -7,7 +7,10 @@
 
 use std::{
     fs::File,
-    os::unix::fs::FileExt as _,
+    os::{
+        fd::{AsFd as _, BorrowedFd, OwnedFd},
+        unix::fs::FileExt as _,
+    },
     path::{Path, PathBuf},
     sync::{Arc, Mutex},
 };
@@ -47,12 +50,8 @@ impl Disk {
     }
 
     /// Opens the directory, through links, without changing its access time if possible.
-    fn directory(&self) -> Result<rustix::fd::OwnedFd, SourceError> {
-        without_access_time(|more| {
-            let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC | more;
-            openat(CWD, &self.path, flags, Mode::empty())
-        })
-        .map_err(|error| match source_error(error) {
+    fn directory(&self) -> Result<OwnedFd, SourceError> {
+        open_read_only(CWD, &self.path, OFlags::DIRECTORY).map_err(|error| match error {
             SourceError::NotFound if !self.has_parent() => SourceError::NoParent,
             other => other,
         })
@@ -88,11 +87,11 @@ impl Disk {
                 "the service locks this file, so Firstlight never opens it".to_owned(),
             ));
         }
-        let file = without_access_time(|more| {
-            let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC | more;
-            openat(&directory, name, flags, Mode::empty())
-        })
-        .map_err(source_error)?;
+        let file = open_read_only(
+            directory.as_fd(),
+            Path::new(name),
+            OFlags::NONBLOCK | OFlags::NOCTTY,
+        )?;
         // Another file may have got the name since the check.
         regular(&fstat(&file).map_err(source_error)?)?;
         let file = Arc::new(File::from(file));
@@ -138,11 +137,17 @@ impl Disk {
 }
 
 /// Opens without changing access times if this user may do that, otherwise normally.
-fn without_access_time<T>(open: impl Fn(OFlags) -> rustix::io::Result<T>) -> rustix::io::Result<T> {
-    match open(OFlags::NOATIME) {
-        Err(Errno::PERM) => open(OFlags::empty()),
+fn open_read_only(
+    directory: BorrowedFd,
+    path: &Path,
+    flags: OFlags,
+) -> Result<OwnedFd, SourceError> {
+    let flags = flags | OFlags::RDONLY | OFlags::CLOEXEC;
+    match openat(directory, path, flags | OFlags::NOATIME, Mode::empty()) {
+        Err(Errno::PERM) => openat(directory, path, flags, Mode::empty()),
         other => other,
     }
+    .map_err(source_error)
 }
 
 fn same(one: &Stat, other: &Stat) -> bool {

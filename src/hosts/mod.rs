@@ -8,7 +8,6 @@
 mod bytes;
 mod capture;
 mod child;
-
 mod disk;
 mod exec_stub;
 pub mod file_locks;
@@ -28,7 +27,6 @@ mod stop;
 pub mod tls;
 
 pub use child::{DetachedId, End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
-
 pub use disk::{Attributes, Entry, FileContent, FileKind, Stat, Written, bytes_of, user_name};
 pub use exec_stub::{EXEC_STUB, exec_stub};
 pub use host::{Answer, Aside, Host, HostError, Replacement, Site, above};

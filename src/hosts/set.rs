@@ -124,7 +124,7 @@ impl Hosts {
         let mut by_name = BTreeMap::from([(own.clone(), local_host(inventory, &own, stub))]);
         let shared = shared.unwrap_or_else(|| {
             Arc::new(ssh::Shared {
-                stub: stub.map_or_else(local::own_binary, Path::to_path_buf),
+                stub: local::stub_path(stub),
                 config: inventory.ssh.config.clone(),
                 control: ssh::ControlDir::default(),
                 beginnings: Arc::new(Semaphore::new(at_once)),
@@ -249,12 +249,11 @@ impl Hosts {
         let mut said = Vec::new();
         for Reached { name, found, .. } in reached {
             let Ok(identity) = found else { continue };
-            let same = known
-                .iter()
-                .filter(|(_, other)| other.same_machine(identity));
-            for (other, _) in
-                same.filter(|(other, _)| !(self.may_share(name) && self.may_share(other)))
-            {
+            for (other, machine) in &known {
+                let is_intended = self.may_share(name) && self.may_share(other);
+                if is_intended || !machine.same_machine(identity) {
+                    continue;
+                }
                 said.push(format!(
                     "{name} and {other} are the same machine ({}, machine-id {}): every step would run there twice. \
                      If this is intended, add `same_machine: true` below `reach: ssh:` of both hosts in the inventory",

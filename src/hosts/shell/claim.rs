@@ -95,8 +95,7 @@ pub(super) async fn take(
         .replace("OPEN_TO_ALL", OPEN_TO_ALL);
     let script = format!("{}fill() {{ {fill}; }}\n{take}", places(claim)?);
     host.change(&script, Operation::moment("take", &claim.path))
-        .await?
-        .success()
+        .await
         .map(drop)
 }
 
@@ -108,7 +107,7 @@ pub(super) async fn let_go(host: &ShellHost, claim: &Claim) -> Result<bool> {
         places(claim)?
     );
     let operation = Operation::moment("release", &claim.path);
-    let said = host.change(&script, operation).await?.success()?;
+    let said = host.change(&script, operation).await?;
     Ok(said.starts_with(b"removed"))
 }
 

@@ -118,7 +118,7 @@ impl ShellHost {
             return Ok(());
         }
         let operation = Operation::moment("look at", "the conditions");
-        self.change(":", operation).await?.success().map(drop)
+        self.change(":", operation).await.map(drop)
     }
 
     /// Returns the sessions of the programs that we currently run there.
@@ -171,12 +171,11 @@ impl ShellHost {
         ))
     }
 
-    pub(super) async fn change<'a>(
-        &self,
-        body: &str,
-        operation: Operation<'a>,
-    ) -> Result<ScriptOutput<'a>> {
-        self.change_with(body, operation, Feed::Nothing).await
+    /// Returns the output of a script that changes something and must succeed.
+    pub(super) async fn change(&self, body: &str, operation: Operation<'_>) -> Result<Vec<u8>> {
+        self.change_with(body, operation, Feed::Nothing)
+            .await?
+            .success()
     }
 
     pub(super) async fn change_with<'a>(
@@ -196,19 +195,15 @@ impl ShellHost {
         let operation = Operation::moment("clear", "what is kept of programs").within(CLEAR_MAX);
         let said = async {
             self.change(&detached_scripts::clear(session)?, operation)
-                .await?
-                .success()
+                .await
         };
         match timeout(CLEAR_MAX, said).await {
-            Ok(Ok(said)) => {
-                let lines = clean::lines(&said, LEFT_LINES);
-                lines
-                    .into_iter()
-                    .map(|line| {
-                        format!("{name}: a program of this session is still running there: {line}")
-                    })
-                    .collect()
-            }
+            Ok(Ok(said)) => clean::lines(&said, LEFT_LINES)
+                .into_iter()
+                .map(|line| {
+                    format!("{name}: a program of this session is still running there: {line}")
+                })
+                .collect(),
             Ok(Err(error)) => vec![format!(
                 "{name}: files of this session may still be there: {error}"
             )],
@@ -419,7 +414,9 @@ impl Host for ShellHost {
         let (from, to) = (disk::guard(from)?, disk::guard(to)?);
         let script = write::rename_script(&word(from)?, &word(to)?, [""; 2]);
         let operation = Operation::moment("rename", from);
-        write::renamed(self.change(&script, operation).await?, to).map(drop)
+        write::run_rename(self, &script, operation, Feed::Nothing, to)
+            .await
+            .map(drop)
     }
 
     async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()> {
@@ -427,7 +424,7 @@ impl Host for ShellHost {
     }
 
     async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool> {
-        write::put_back(self, from, to, [aside, manifest]).await
+        write::put_back(self, from, to, aside, manifest).await
     }
 
     async fn remove(&self, path: &str) -> Result<bool> {
@@ -436,7 +433,7 @@ impl Host for ShellHost {
         let said = self
             .change(&write::remove_script(&word(path)?), operation)
             .await?;
-        Ok(said.success()?.starts_with(b"removed"))
+        Ok(said.starts_with(b"removed"))
     }
 
     async fn make_dir(&self, path: &str, like: &Attributes) -> Result<()> {
@@ -446,7 +443,7 @@ impl Host for ShellHost {
             "{SYNC}p={p}\n( umask 077; mkdir -- \"$p\" ) || exit 1\n{}\nsync_dir_of \"$p\"",
             write::give(like)
         );
-        self.change(&script, operation).await?.success().map(|_| ())
+        self.change(&script, operation).await.map(drop)
     }
 
     async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<()> {

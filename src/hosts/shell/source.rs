@@ -65,10 +65,10 @@ impl Copied {
         }
     }
 
-    fn found(&self) -> Result<&Vec<File>, SourceError> {
+    fn found(&self) -> Result<&[File], SourceError> {
         self.found
             .get_or_init(|| self.fetched())
-            .as_ref()
+            .as_deref()
             .map_err(Clone::clone)
     }
 

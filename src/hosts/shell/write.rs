@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, BufReader, ReadBuf};
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation, ScriptOutput},
+    ask::{Feed, Operation},
     mount_point::{is_within, put_back_script, set_aside_script},
     text::{
         ALREADY_THERE, CHANGED, OTHER_DIGEST, OTHER_FILE_SYSTEM, OVERWRITTEN, reading_script, word,
@@ -91,8 +91,15 @@ v=$(printf '%02x:%02x' \"${v%:*}\" \"${v#*:}\")
 x=$(cat /proc/locks) || exit 1; case $x in *\" $k:$l \"* | *\" $v:$l \"*) exit 89;; esac; fi
 ";
 
-/// Interprets the result of a rename, and returns its answer.
-pub(super) fn renamed(said: ScriptOutput, to: &str) -> Result<Vec<u8>> {
+/// Runs a script that renames something to `to`, and returns its output.
+pub(super) async fn run_rename(
+    host: &ShellHost,
+    script: &str,
+    operation: Operation<'_>,
+    feed: Feed<'_>,
+    to: &str,
+) -> Result<Vec<u8>> {
+    let said = host.change_with(script, operation, feed).await?;
     let to = to.to_owned();
     match said.code {
         ALREADY_THERE => Err(HostError::AlreadyThere(to)),
@@ -125,7 +132,9 @@ pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &Aside<'_>) -
         write = write_script(&manifest, &private, &digest, ""),
     );
     let feed = Feed::Bytes(aside.text.as_bytes());
-    renamed(host.change_with(&script, operation, feed).await?, to).map(drop)
+    run_rename(host, &script, operation, feed, to)
+        .await
+        .map(drop)
 }
 
 /// Renames something back in one script. An empty directory at the destination is removed last.
@@ -133,7 +142,8 @@ pub(super) async fn put_back(
     host: &ShellHost,
     from: &str,
     to: &str,
-    [aside, manifest]: [&str; 2],
+    aside: &str,
+    manifest: &str,
 ) -> Result<bool> {
     let (from, to) = (disk::guard(from)?, disk::guard(to)?);
     disk::guard(aside)?;
@@ -144,7 +154,7 @@ pub(super) async fn put_back(
     if is_within(from, to) {
         let back = put_back_script(&f, &t, &w);
         let script = format!("( {back} ) || exit\nrm -f -- {m}\n[ ! -e {w} ] || echo {STAYS}");
-        let said = host.change(&script, operation).await?.success()?;
+        let said = host.change(&script, operation).await?;
         return Ok(said.starts_with(STAYS.as_bytes()));
     }
     let script = format!(
@@ -154,7 +164,7 @@ pub(super) async fn put_back(
         clear = rename_script(&t, &w, [UNLOCKED, ""]),
         rename = rename_script(&f, &t, [""; 2]),
     );
-    let said = renamed(host.change(&script, operation).await?, to)?;
+    let said = run_rename(host, &script, operation, Feed::Nothing, to).await?;
     Ok(said.starts_with(STAYS.as_bytes()))
 }
 

@@ -30,8 +30,8 @@ impl ControlDir {
     pub fn socket(&self, name: &str) -> Result<PathBuf> {
         let mut made = lock(&self.made);
         let dir = match &*made {
-            Some(dir) => dir.clone(),
-            None => made.insert(make(name.len())?).clone(),
+            Some(dir) => dir,
+            None => made.insert(make(name.len())?),
         };
         Ok(dir.join(name))
     }

@@ -172,8 +172,7 @@ pub fn sudo_refusal(said: &[u8], user: &str, login: &str) -> Option<String> {
     let said = clean::lines(said, usize::MAX);
     let line = said
         .iter()
-        .rev()
-        .find(|line| line.starts_with("sudo:") || line.contains("not allowed to execute"))?;
+        .rfind(|line| line.starts_with("sudo:") || line.contains("not allowed to execute"))?;
     let rule = format!("{login} ALL=({user}) NOPASSWD: ALL");
     if line.contains("must have a tty") {
         return Some(format!(

@@ -268,7 +268,7 @@ impl Script {
     /// Handles a connection that does not answer. An account that runs no commands may have printed the reason.
     async fn without_a_start(mut self, why: String) -> ScriptEnd {
         let (out, err) = self.give_up().await;
-        let said = said_instead(out.as_ref(), err.as_ref());
+        let said = said_instead(&out, &err);
         if said.is_empty() {
             return ScriptEnd::Lost { why };
         }
@@ -313,15 +313,14 @@ impl Script {
             .flatten()
             .and_then(Result::ok);
         let (out, err) = self.give_up().await;
-        let begun =
-            out.as_ref().is_some_and(Frame::begun) || err.as_ref().is_some_and(Frame::begun);
-        let words = diagnostics::in_brackets(&said_instead(out.as_ref(), err.as_ref()));
-        let err = err.as_ref().map(Frame::noise).unwrap_or_default();
+        let begun = out.begun() || err.begun();
+        let words = diagnostics::in_brackets(&said_instead(&out, &err));
+
         let to = self.line.master.to();
         if !begun
             && let Some(user) = &self.line.sudo
             && matches!(over, Some(SessionEnd::Exited(_)))
-            && let Some(why) = diagnostics::sudo_refusal(err, user, login(to))
+            && let Some(why) = diagnostics::sudo_refusal(err.noise(), user, login(to))
         {
             return ScriptEnd::NotStarted {
                 why: format!("{to}: {why}"),
@@ -350,7 +349,7 @@ impl Script {
     }
 
     /// Ends the session and returns the text of both streams.
-    async fn give_up(&mut self) -> (Option<Frame>, Option<Frame>) {
+    async fn give_up(&mut self) -> (Frame, Frame) {
         self.over.shutdown().await;
         (
             last_frame(&mut self.out).await,
@@ -359,15 +358,18 @@ impl Script {
     }
 }
 
-async fn last_frame(pumped: &mut Pumped) -> Option<Frame> {
-    let (frame, _) = timeout(HELD_MAX, pumped).await.ok()?.ok()?;
-    Some(frame)
+/// Returns the parser of a stream that has ended; an empty one if the stream stays open.
+async fn last_frame(pumped: &mut Pumped) -> Frame {
+    match timeout(HELD_MAX, pumped).await {
+        Ok(Ok((frame, _))) => frame,
+        _ => Frame::default(),
+    }
 }
 
 /// Returns the text that came instead of the script's output, in one line: from the login shell, or from a
 /// forced command of the account.
-fn said_instead(out: Option<&Frame>, err: Option<&Frame>) -> String {
-    let [out, err] = [out, err].map(|frame| frame.map(Frame::noise).unwrap_or_default());
+fn said_instead(out: &Frame, err: &Frame) -> String {
+    let (out, err) = (out.noise(), err.noise());
     diagnostics::words(if err.is_empty() { out } else { err })
 }
 

@@ -391,18 +391,15 @@ impl Master {
             Ok(socket) => self.open_at(socket, person).await,
             Err(error) => Err(NotOpened::new(Trouble::Other, error)),
         };
-        match opened {
+        match &opened {
             Ok(link) => {
                 (state.up, state.failed, state.kept_open) = (Some(link.clone()), None, None);
-                Ok(link)
             }
             // The jump host remembers its own errors.
-            Err(error) if error.jump_host.is_some() => Err(error),
-            Err(error) => {
-                state.failed = Some((Instant::now(), error.clone()));
-                Err(error)
-            }
+            Err(error) if error.jump_host.is_some() => {}
+            Err(error) => state.failed = Some((Instant::now(), error.clone())),
         }
+        opened
     }
 
     fn next_socket(&self, state: &mut State) -> Result<PathBuf> {

@@ -28,7 +28,6 @@ pub struct Destination {
 pub struct Route {
     /// The login user.
     pub user: String,
-
     /// Identifies the server whose limit of simultaneous logins applies (`MaxStartups`).
     pub server: String,
     /// The jump host, if there is one.
@@ -75,7 +74,6 @@ pub fn route(printed: &str, from: &Destination) -> Route {
     let shared = !matches!(value(printed, "controlpath"), "" | "none");
     Route {
         user: user.to_owned(),
-
         server,
         jump,
         relay: relay.flatten(),
