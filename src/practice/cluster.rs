@@ -164,10 +164,8 @@ impl Cluster {
 
     /// Returns whether the program that started it still runs, and will stop it.
     pub fn is_looked_after(&self) -> bool {
-        self.is_supervised()
-            && Pids::read(&self.layout)
-                .starter
-                .is_some_and(StartedProcess::alive)
+        let pids = Pids::read(&self.layout);
+        pids.is_supervised() && pids.starter.is_some_and(StartedProcess::alive)
     }
 
     /// What runs.

@@ -7,7 +7,8 @@
 //! It does not make offers and has no agents that could refuse anything.
 
 use std::{
-    cell::RefCell, collections::BTreeMap, io::Write as _, path::Path, rc::Rc, time::Duration,
+    cell::RefCell, collections::BTreeMap, fmt::Display, io::Write as _, path::Path, rc::Rc,
+    time::Duration,
 };
 
 use hyper::{Method, StatusCode};
@@ -284,19 +285,25 @@ impl Master {
                 _ => web::empty(StatusCode::NOT_FOUND),
             };
         }
-        let answered = match path {
-            "/practice/register" => parse(&asked).and_then(|ask| self.register(ask)),
-            "/practice/reconcile" => parse(&asked).map(|ask| web::json(&self.reconcile(&ask))),
-            "/practice/kill" => parse(&asked).and_then(|ask| self.kill(&ask)),
-            "/practice/launch" => parse(&asked).and_then(|ask| self.launch(ask)),
+        self.post(path, &asked)
+            .await
+            .unwrap_or_else(|(status, why)| web::plain(status, "text/plain", why))
+    }
+
+    async fn post(
+        self: &Rc<Self>,
+        path: &str,
+        asked: &HttpRequest,
+    ) -> Result<HttpResponse, Refused> {
+        match path {
+            "/practice/register" => self.register(parse(asked)?),
+            "/practice/reconcile" => Ok(web::json(&self.reconcile(&parse(asked)?))),
+            "/practice/kill" => self.kill(&parse(asked)?),
+            "/practice/launch" => self.launch(parse(asked)?),
+            "/practice/link" => self.hold(parse(asked)?).await,
             "/teardown" => self.tear_down(&asked.body),
-            "/practice/link" => match parse::<String>(&asked) {
-                Ok(id) => self.hold(id).await,
-                Err(refused) => Err(refused),
-            },
             _ => Err((StatusCode::NOT_FOUND, String::new())),
-        };
-        answered.unwrap_or_else(|(status, why)| web::plain(status, "text/plain", why))
+        }
     }
 
     /// Frameworks whose scheduler is there.
@@ -314,8 +321,7 @@ impl Master {
     }
 
     fn save(&self) -> Result<(), Refused> {
-        write_json(&self.layout.master_state(), &*self.state.borrow())
-            .map_err(|error| refuse(&error.to_string()))
+        write_json(&self.layout.master_state(), &*self.state.borrow()).map_err(refuse)
     }
 
     fn register(&self, ask: Register) -> Result<HttpResponse, Refused> {
@@ -411,7 +417,7 @@ impl Master {
         let Some(mut task) = self.state.borrow_mut().tasks.remove(&ask.task_id) else {
             return Ok(web::empty(StatusCode::OK));
         };
-        "TASK_KILLED".clone_into(&mut task.state);
+        task.state = "TASK_KILLED".to_owned();
         task.until = Some(seconds());
         task.reason = Some(ask.reason.clone());
         let line = json!({
@@ -433,7 +439,7 @@ impl Master {
             .append(true)
             .open(self.layout.master_kills())
             .and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()))
-            .map_err(|error| refuse(&error.to_string()))?;
+            .map_err(refuse)?;
         Ok(web::empty(StatusCode::OK))
     }
 
@@ -446,7 +452,7 @@ impl Master {
                 refused.push(TaskStatus::new(&task.id, "TASK_ERROR"));
                 continue;
             }
-            "TASK_RUNNING".clone_into(&mut task.state);
+            task.state = "TASK_RUNNING".to_owned();
             task.since = seconds();
             state.tasks.insert(task.id.clone(), task);
         }
@@ -581,15 +587,15 @@ fn task_json(task: &MasterTask) -> Value {
 }
 
 fn parse<T: serde::de::DeserializeOwned>(asked: &HttpRequest) -> Result<T, Refused> {
-    asked.json().map_err(|why| bad_request(&why))
+    asked.json().map_err(bad_request)
 }
 
-fn bad_request(why: &str) -> Refused {
-    (StatusCode::BAD_REQUEST, why.to_owned())
+fn bad_request(why: impl Display) -> Refused {
+    (StatusCode::BAD_REQUEST, why.to_string())
 }
 
-fn refuse(why: &str) -> Refused {
-    (StatusCode::CONFLICT, why.to_owned())
+fn refuse(why: impl Display) -> Refused {
+    (StatusCode::CONFLICT, why.to_string())
 }
 
 fn seconds() -> f64 {

@@ -319,7 +319,7 @@ impl Generator {
         let instructions = field(1, set(vec![before]))
             .with(2, config)
             .with(3, settings);
-        let summary = field(3, format!("{}-team", job.role))
+        let summary = field(3, team(job))
             .with(5, update_key(job))
             .with(6, set(Vec::new()));
         let update = field(1, summary).with(2, instructions);
@@ -435,13 +435,9 @@ impl Generator {
             let Some(task) = find(state, job, instance) else {
                 continue;
             };
-            let ancestor = task
-                .rec(1)
-                .and_then(|assigned| assigned.str(1))
-                .unwrap_or_default();
             let mut successor = self.task(job, instance, at_ms + 4000);
             if rescheduled {
-                successor = replaced(&successor, 5, ancestor);
+                successor = replaced(&successor, 5, task_id(task));
             }
             changed.extend([with_status(task, over, at_ms + 3000, Some(why)), successor]);
         }
@@ -507,9 +503,7 @@ fn update_key(job: &Job) -> Struct {
 }
 
 fn update_event(job: &Job, status: i32, at_ms: i64) -> Struct {
-    let event = field(1, status)
-        .with(2, at_ms)
-        .with(3, format!("{}-team", job.role));
+    let event = field(1, status).with(2, at_ms).with(3, team(job));
     save_update_event(update_key(job), event)
 }
 
@@ -520,7 +514,11 @@ fn no_sla() -> Struct {
 }
 
 fn owner(job: &Job) -> Struct {
-    field(2, format!("{}-team", job.role))
+    field(2, team(job))
+}
+
+fn team(job: &Job) -> String {
+    format!("{}-team", job.role)
 }
 
 fn host_attributes(host: &str, agent: &str, mode: i32) -> Struct {
@@ -551,6 +549,11 @@ fn task_config(job: &Job, service: bool) -> Struct {
         },
     });
     let container = field(1, Struct::new());
+    let tier = if production {
+        "preferred"
+    } else {
+        "preemptible"
+    };
     field(7, Value::Bool(service))
         .with(11, 0_i32)
         .with(13, 1_i32)
@@ -562,14 +565,7 @@ fn task_config(job: &Job, service: bool) -> Struct {
         .with(27, set(Vec::new()))
         .with(28, key(job))
         .with(29, container)
-        .with(
-            30,
-            if production {
-                "preferred"
-            } else {
-                "preemptible"
-            },
-        )
+        .with(30, tier)
         .with(32, resources(job.cpus, job.ram_mb, 1024))
         .with(33, set(Vec::new()))
 }

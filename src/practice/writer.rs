@@ -19,7 +19,7 @@ use super::{
     replica_store::{ReplicaStore, StoreError},
     scheduler::{
         file_name, master_task, noop, snapshot,
-        state::{BuildInfo, State, status, task_status},
+        state::{status, task_status},
         thrift::text,
         transaction,
     },
@@ -141,11 +141,7 @@ fn actions(history: &History) -> Vec<(ActionKind, Vec<u8>)> {
     // Two snapshots are enough for a log with a truncated beginning.
     for backup in history.backups.iter().rev().take(2).rev() {
         let first = actions.len() as u64;
-        let state = State::from_snapshot(&backup.snapshot);
-        let frames = snapshot(
-            &state.to_snapshot(backup.at_ms, BuildInfo::Own),
-            FRAME_BYTES,
-        );
+        let frames = snapshot(&backup.snapshot, FRAME_BYTES);
         actions.extend(frames.into_iter().map(append_action));
         actions.push((ActionKind::Truncate { to: first }, Vec::new()));
     }

@@ -9,7 +9,7 @@ use aurora::{
 };
 
 use super::{
-    auth::{Allowed, Who},
+    auth::{Allowed, MANAGED, Who},
     changes,
     core::{Core, Wish},
     log_output::{log_info, log_warn},
@@ -18,6 +18,9 @@ use super::{
     summaries,
     thrift::{field, i32_of, list, replaced, set, set_of, string_map, struct_of, structs},
 };
+
+/// The error of a message that ends too early.
+pub const TRANSPORT_EXCEPTION: &str = "org.apache.thrift.transport.TTransportException";
 
 /// `ResponseCode`
 mod code {
@@ -55,9 +58,8 @@ pub async fn call(
 ) -> Result<Vec<u8>, NoAnswer> {
     let message = match asked {
         Form::Json => tjson::decode_message(body).map_err(|_| NoAnswer::Garbage(no_json(body)))?,
-        Form::Binary => tbinary::decode_message(body).map_err(|_| {
-            NoAnswer::Garbage("org.apache.thrift.transport.TTransportException".to_owned())
-        })?,
+        Form::Binary => tbinary::decode_message(body)
+            .map_err(|_| NoAnswer::Garbage(TRANSPORT_EXCEPTION.to_owned()))?,
     };
     let reply = match who.may(&message) {
         Allowed::Yes => answer(core, &message).await?,
@@ -77,7 +79,7 @@ pub async fn call(
 /// Returns the real scheduler's error for a text that is not a message.
 fn no_json(body: &[u8]) -> String {
     match body.first() {
-        None => "org.apache.thrift.transport.TTransportException".to_owned(),
+        None => TRANSPORT_EXCEPTION.to_owned(),
         Some(b'[') => "org.apache.thrift.protocol.TProtocolException".to_owned(),
         Some(first) => {
             format!(
@@ -90,7 +92,8 @@ fn no_json(body: &[u8]) -> String {
 
 async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
     let name = message.name.as_str();
-    if message.kind != MessageKind::Call || !(METHODS.contains(&name) || REFUSED.contains(&name)) {
+    let is_known = METHODS.contains(&name) || REFUSED.contains(&name) || MANAGED.contains(&name);
+    if message.kind != MessageKind::Call || !is_known {
         let exception = ApplicationException {
             message: format!("Invalid method name: '{name}'"),
             code: ApplicationException::UNKNOWN_METHOD,
@@ -167,8 +170,8 @@ const METHODS: [&str; 24] = [
     "setQuota",
     "createJob",
 ];
-/// Calls that it knows, but refuses.
-const REFUSED: [&str; 21] = [
+/// Calls that it knows, but refuses. It also refuses those of [`MANAGED`] that it does not answer.
+const REFUSED: [&str; 8] = [
     "pruneTasks",
     "forceTaskState",
     "startMaintenance",
@@ -177,19 +180,6 @@ const REFUSED: [&str; 21] = [
     "endMaintenance",
     "populateJobConfig",
     "getJobUpdateDiff",
-    "scheduleCronJob",
-    "descheduleCronJob",
-    "startCronJob",
-    "restartShards",
-    "killTasks",
-    "addInstances",
-    "replaceCronTemplate",
-    "startJobUpdate",
-    "pauseJobUpdate",
-    "resumeJobUpdate",
-    "abortJobUpdate",
-    "rollbackJobUpdate",
-    "pulseJobUpdate",
 ];
 
 /// Performs a call. Returns the `Result` union, if the call has a result.
@@ -222,7 +212,7 @@ async fn perform(core: &Core, name: &str, args: &Struct) -> Result<Option<Struct
         "getTierConfigs" => return Ok(Some(field(27, tiers()))),
         _ => {
             core.ready()?;
-            if REFUSED.contains(&name) {
+            if !METHODS.contains(&name) {
                 return Err(CallError::Invalid(format!(
                     "A practice cluster has no {name}."
                 )));
@@ -272,13 +262,8 @@ fn read(state: &State, name: &str, args: &Struct) -> Struct {
                 query.str(2),
                 query.rec(3).map(|key| job_key(Some(key))),
             );
-            field(
-                23,
-                field(
-                    1,
-                    list(found.iter().filter_map(summaries::update_summary).collect()),
-                ),
-            )
+            let found = found.iter().filter_map(summaries::update_summary);
+            field(23, field(1, list(found.collect())))
         }
         _ => {
             let job = args.rec(1).map(|key| job_key(key.rec(1)));

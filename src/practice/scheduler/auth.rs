@@ -11,7 +11,7 @@ const MANAGER: &str = "thrift.AuroraSchedulerManager";
 /// The domain of the administrator's calls.
 const ADMIN: &str = "thrift.AuroraAdmin";
 /// Calls that change jobs; the administrator's domain has the rest.
-const MANAGED: [&str; 14] = [
+pub const MANAGED: [&str; 14] = [
     "createJob",
     "scheduleCronJob",
     "descheduleCronJob",

@@ -179,6 +179,12 @@ impl Core {
         let _ = self.end.try_send(why);
     }
 
+    /// Tells the process to end after a failure that was logged already, and never returns.
+    pub async fn fail<T>(&self) -> T {
+        self.end(End::Failed);
+        std::future::pending().await
+    }
+
     /// Sends a request to the driver, if there is one.
     pub fn wish(&self, wish: Wish) {
         if let Some(sender) = self.driver.get() {

@@ -172,8 +172,7 @@ impl Driver {
                 &format!("Received error message: {why}"),
             );
             log_exit();
-            self.core.end(End::Failed);
-            return std::future::pending().await;
+            return self.core.fail().await;
         }
         web::decode(response).await
     }

@@ -54,9 +54,9 @@ pub fn read(payloads: &[Vec<u8>], mut odd: impl FnMut(Oddity)) -> Result<Vec<Ent
     let mut entries = Vec::new();
     for payload in payloads {
         let step = frames.push(payload).map_err(words)?;
-        step.skipped
-            .into_iter()
-            .for_each(|skipped| odd(Oddity::Skipped(skipped)));
+        if let Some(skipped) = step.skipped {
+            odd(Oddity::Skipped(skipped));
+        }
         let Some(entry) = step.entry else { continue };
         if let LogEntry::Deflated(data) = &entry {
             odd(Oddity::Inflating(data.len()));
@@ -70,10 +70,9 @@ pub fn read(payloads: &[Vec<u8>], mut odd: impl FnMut(Oddity)) -> Result<Vec<Ent
             },
         });
     }
-    frames
-        .finish()
-        .into_iter()
-        .for_each(|skipped| odd(Oddity::Skipped(skipped)));
+    if let Some(skipped) = frames.finish() {
+        odd(Oddity::Skipped(skipped));
+    }
     Ok(entries)
 }
 

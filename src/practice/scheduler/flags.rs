@@ -3,7 +3,7 @@
 //! It returns the checked flags, or the real parser's error. The table has all flags and defaults that a real
 //! scheduler prints at its start.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
 use Kind::{Bool, Data, Endpoints, Int, Required, Text, Time};
 
@@ -240,9 +240,9 @@ impl Flags {
         shown_amount(self.text(name))
     }
 
-    /// A whole number.
-    pub fn int(&self, name: &str) -> u64 {
-        self.text(name).parse().unwrap_or(0)
+    /// A whole number; 0 if the type cannot hold it.
+    pub fn int<T: FromStr + Default>(&self, name: &str) -> T {
+        self.text(name).parse().unwrap_or_default()
     }
 
     /// A size in bytes.

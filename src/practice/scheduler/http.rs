@@ -7,7 +7,7 @@ use http_body_util::BodyExt as _;
 use hyper::{Method, StatusCode};
 
 use super::{
-    api::{self, Form, NoAnswer},
+    api::{self, Form, NoAnswer, TRANSPORT_EXCEPTION},
     auth::{self, Who},
     core::{Core, End, Life},
     election::Advertised,
@@ -128,19 +128,21 @@ async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpRespon
             core.end(End::Abort);
             return None;
         }
-        "health" if get => web::plain(StatusCode::OK, TEXT, "OK\n"),
-        "leaderhealth" if get => leader_health(core).await,
-        "vars" if get => web::plain(StatusCode::OK, TEXT, vars::lines(core)),
-        "vars.json" if get => web::json(&vars::collect(core)),
         "health" | "leaderhealth" | "vars" | "vars.json" | "services" | "threads"
-        | "contention" | "logconfig" => {
-            if get {
-                pages::own(core, first)
-            } else {
-                not_allowed("HEAD, GET, OPTIONS")
-            }
+        | "contention" | "logconfig"
+            if !get =>
+        {
+            not_allowed("HEAD, GET, OPTIONS")
         }
-        "" | "graphdata" | "structdump" if get => pages::own(core, first),
+        "health" => web::plain(StatusCode::OK, TEXT, "OK\n"),
+        "leaderhealth" => leader_health(core).await,
+        "vars" => web::plain(StatusCode::OK, TEXT, vars::lines(core)),
+        "vars.json" => web::json(&vars::collect(core)),
+        "" | "services" | "threads" | "contention" | "logconfig" | "graphdata" | "structdump"
+            if get =>
+        {
+            pages::own(core, first)
+        }
         _ => web::empty(StatusCode::NOT_FOUND),
     })
 }
@@ -211,9 +213,7 @@ async fn led(core: &Core, asked: &HttpRequest, first: &str) -> HttpResponse {
         ),
         "api" if asked.method == Method::GET || asked.method == Method::HEAD => {
             // It reads a message from a request that has none.
-            pages::failed(&format!(
-                "{SERVLET}: org.apache.thrift.transport.TTransportException"
-            ))
+            pages::failed(&format!("{SERVLET}: {TRANSPORT_EXCEPTION}"))
         }
         "api" => web::empty(StatusCode::METHOD_NOT_ALLOWED),
         "apibeta" if asked.path.trim_end_matches('/') != "/apibeta" => not_allowed("POST, OPTIONS"),

@@ -38,6 +38,7 @@ use crate::{
 
 /// The class whose arguments the flags are.
 pub const CLASS: &str = "org.apache.aurora.scheduler.app.SchedulerMain";
+const LEADER_THREAD: &str = "LeaderSelector-0";
 /// The time limit for leaving the election.
 const LEAVE_WAIT: Duration = Duration::from_millis(900);
 /// An engineer sets a limit of an hour or more to have time for the recovery, so it is not shortened.
@@ -73,24 +74,19 @@ async fn live(core: Rc<Core>, mut ends: mpsc::Receiver<End>) -> Result<i32> {
         signal(SignalKind::terminate()).context("watching signals in", core.home.dir())?;
     let ports = open_ports(&core).await?;
     let mut log_server = None;
-    let end = {
-        let living = begin(&core, &mut log_server);
-        tokio::pin!(living);
-        tokio::select! {
-            Some(end) = ends.recv() => end,
-            _ = term.recv() => End::Signal,
-            failed = &mut living => {
-                if let Err(error) = failed {
-                    fail(&error);
-                }
-                End::Failed
+    let end = tokio::select! {
+        Some(end) = ends.recv() => end,
+        _ = term.recv() => End::Signal,
+        failed = begin(&core, &mut log_server) => {
+            if let Err(error) = failed {
+                fail(&error);
             }
+            End::Failed
         }
     };
-    if end == End::Abort {
-        return Ok(0);
+    if end != End::Abort {
+        finish(&core, end, ports, term).await;
     }
-    finish(&core, end, ports, term).await;
     Ok(0)
 }
 
@@ -132,7 +128,7 @@ async fn open_ports(core: &Rc<Core>) -> Result<[Task; 2]> {
             "Running without ZooKeeper digest credentials. ZooKeeper ACLs are disabled.",
         );
     }
-    let port = u16::try_from(core.flags.int("http_port")).unwrap_or(0);
+    let port = core.flags.int("http_port");
     // On a separate machine no other scheduler needs the port, and a firewall controls it.
     let shared = core.plan.machines.is_none();
     let address = if shared { &core.own.address } else { "0.0.0.0" };
@@ -201,7 +197,7 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     };
     let members = Rc::new(members);
     let path = PathBuf::from(core.flags.text("native_log_file_path"));
-    let quorum = usize::try_from(core.flags.int("native_log_quorum_size")).unwrap_or(1);
+    let quorum = core.flags.int("native_log_quorum_size");
     let (log, server) = NativeLog::open(&path, &core.own, quorum, Rc::clone(&members)).await?;
     *log_server = Some(server);
     let log = core.log.get_or_init(|| log);
@@ -219,32 +215,28 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     tokio::select! {
         led = async { election.win().await?; lead(core).await } => led,
         () = election.lost() => {
-            log_error("LeaderSelector-0", "SchedulerLifecycle", "Lost leadership, committing suicide.");
-            core.end(End::Failed);
-            pending().await
+            log_error(LEADER_THREAD, "SchedulerLifecycle", "Lost leadership, committing suicide.");
+            core.fail().await
         }
     }
 }
 
 /// Leads until there is a reason to end.
 async fn lead(core: &Rc<Core>) -> Result<()> {
-    let thread = "LeaderSelector-0";
-    core.live(thread, Life::LeaderAwaitingRegistration);
+    core.live(LEADER_THREAD, Life::LeaderAwaitingRegistration);
     log_info(
-        thread,
+        LEADER_THREAD,
         "SchedulerLifecycle",
         "Elected as leading scheduler!",
     );
     if !start_storage(core).await {
-        core.end(End::Failed);
-        return pending().await;
+        return core.fail().await;
     }
-    core.store(thread, Storage::Ready);
+    core.store(LEADER_THREAD, Storage::Ready);
     let driver = Driver::new(Rc::clone(core))?;
     if !driver.begin() {
         log_exit();
-        core.end(End::Failed);
-        return pending().await;
+        return core.fail().await;
     }
     let (sender, asked) = mpsc::channel(4);
     core.driver.get_or_init(|| sender);
@@ -252,7 +244,7 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
         "Giving up on registration in {}",
         core.flags.time_text("max_registration_delay")
     );
-    log_info(thread, "SchedulerLifecycle", &text);
+    log_info(LEADER_THREAD, "SchedulerLifecycle", &text);
 
     tokio::select! {
         () = driver.run(asked) => {}
@@ -308,7 +300,7 @@ async fn start_storage(core: &Rc<Core>) -> bool {
     }
     if core.append(&entry::noop()).await.is_err() {
         log_error(
-            "LeaderSelector-0",
+            LEADER_THREAD,
             "LogPersistence",
             "Error writing noop prior to a read",
         );
@@ -321,7 +313,7 @@ async fn start_storage(core: &Rc<Core>) -> bool {
                 "Caught unchecked exception: org.apache.aurora.scheduler.storage.Storage$StorageException: \
                  org.apache.aurora.scheduler.storage.DistributedSnapshotStore$RecoveryFailedException: {why}"
             );
-            log_error("LeaderSelector-0", "SchedulerLifecycle", &text);
+            log_error(LEADER_THREAD, "SchedulerLifecycle", &text);
             false
         }
     }
@@ -331,7 +323,7 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
     let timeout = core
         .plan
         .wait(core.flags.time("native_log_election_timeout"));
-    for _ in 0..core.flags.int("native_log_election_retries").max(1) {
+    for _ in 0..core.flags.int::<u32>("native_log_election_retries").max(1) {
         mesos_info("log.cpp:549", "Attempting to start the writer");
         let until = Instant::now() + timeout;
         match time::timeout_at(until.max(Instant::now() + FLUSH), log.elect()).await {
@@ -350,12 +342,11 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
     }
     let text = "Caught unchecked exception: org.apache.aurora.scheduler.log.Log$Stream$StreamAccessException: \
                 Problem writing to log: Retry limit has been reached during election";
-    log_error("LeaderSelector-0", "SchedulerLifecycle", text);
+    log_error(LEADER_THREAD, "SchedulerLifecycle", text);
     false
 }
 
 fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
-    let thread = "LeaderSelector-0";
     let appended = log.read();
     let bytes: usize = appended.iter().map(Vec::len).sum();
     core.count("scheduler_log_bytes_read", bytes as i64);
@@ -364,14 +355,14 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
         Oddity::Inflating(size) => {
             core.count("scheduler_log_deflated_entries_read", 1);
             log_info(
-                thread,
+                LEADER_THREAD,
                 "Entries",
                 &format!("Inflating deflated log entry of size {size}"),
             );
         }
         Oddity::Skipped(Skipped::ChunkWithoutHeader) => {
             log_warn(
-                thread,
+                LEADER_THREAD,
                 "StreamManagerImpl",
                 "Found a frame with no preceding header, skipping.",
             );
@@ -381,7 +372,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             let text = format!(
                 "Found an aborted transaction, required {required} frames and found {found}"
             );
-            log_info(thread, "StreamManagerImpl", &text);
+            log_info(LEADER_THREAD, "StreamManagerImpl", &text);
         }
     })?;
     let mut state = State::default();
@@ -391,12 +382,12 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             Entry::Snapshot(snapshot) => {
                 state = State::from_snapshot(&snapshot);
                 log_info(
-                    thread,
+                    LEADER_THREAD,
                     "LogPersistence",
                     &format!("Applying snapshot taken on {}", java_date(state.timestamp)),
                 );
-                log_info(thread, "SnapshotterImpl", "Restoring snapshot.");
-                log_info(thread, "Loader", "Resetting storage");
+                log_info(LEADER_THREAD, "SnapshotterImpl", "Restoring snapshot.");
+                log_info(LEADER_THREAD, "Loader", "Resetting storage");
             }
             Entry::Transaction(ops) => ops.iter().try_for_each(|op| state.apply(op))?,
         }

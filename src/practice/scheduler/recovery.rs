@@ -316,7 +316,7 @@ fn prune(core: &Core) {
     let mut names = list(core);
     names.retain(|name| name.starts_with("scheduler-backup-"));
     names.sort();
-    let keep = usize::try_from(core.flags.int("max_saved_backups")).unwrap_or(usize::MAX);
+    let keep = core.flags.int("max_saved_backups");
     let outdated = names.len().saturating_sub(keep);
     let old: Vec<String> = names
         .iter()

@@ -208,13 +208,12 @@ impl Replica {
             "Replica received implicit promise request from {from} with proposal {proposal}"
         );
         mesos_info("replica.cpp:493", &text);
-        let promised = self.promised;
-        if proposal <= promised {
+        if proposal <= self.promised {
             mesos_info(
                 "replica.cpp:511",
                 &format!("Replica denying promise request with proposal {proposal}"),
             );
-            return Ok(self.deny(promised));
+            return Ok(self.deny(self.promised));
         }
         self.metadata(Status::Voting, proposal)?;
         mesos_info(
@@ -235,14 +234,12 @@ impl Replica {
         );
         mesos_info("replica.cpp:391", &text);
         if position < self.begin {
-            let promised = self.promised;
-            let carried = Carried::Tombstone;
             let gone = Performed {
                 position,
-                promised,
-                performed: promised,
+                promised: self.promised,
+                performed: self.promised,
                 learned: true,
-                carried,
+                carried: Carried::Tombstone,
             };
             return Ok(self.answer(Vote::Accept, proposal, Some(gone)));
         }

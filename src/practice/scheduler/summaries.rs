@@ -110,8 +110,12 @@ fn count(tasks: &[&Struct], statuses: &[i32]) -> i32 {
 
 /// `GetQuotaResult` of a role.
 pub fn quota(state: &State, role: &str) -> Struct {
-    let mut shared = [Sum::default(); 2];
-    let mut dedicated = [Sum::default(); 2];
+    let [
+        mut prod,
+        mut non_prod,
+        mut prod_dedicated,
+        mut non_prod_dedicated,
+    ] = [Sum::default(); 4];
     let counted = state.tasks.values().filter(|task| {
         let key = task_job(task);
         key.0 == role && is_active(task) && !state.crons.contains_key(&key)
@@ -125,15 +129,14 @@ pub fn quota(state: &State, role: &str) -> Struct {
     for (config, times) in configs.chain(crons) {
         let production = matches!(config.get(18), Some(Value::Bool(true)));
         let is_dedicated = structs(config, 20).any(|constraint| text(constraint, 1) == "dedicated");
-        let [prod, other] = if is_dedicated {
-            &mut dedicated
-        } else {
-            &mut shared
+        let sum = match (production, is_dedicated) {
+            (true, false) => &mut prod,
+            (false, false) => &mut non_prod,
+            (true, true) => &mut prod_dedicated,
+            (false, true) => &mut non_prod_dedicated,
         };
-        if production { prod } else { other }.add(config, times);
+        sum.add(config, times);
     }
-    let [prod, non_prod] = shared;
-    let [prod_dedicated, non_prod_dedicated] = dedicated;
     field(
         1,
         state
