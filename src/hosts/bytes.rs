@@ -5,8 +5,8 @@ use std::str::FromStr;
 /// Splits bytes at the first separator, like `str::split_once`.
 pub fn split_once(bytes: &[u8], separator: impl AsRef<[u8]>) -> Option<(&[u8], &[u8])> {
     let separator = separator.as_ref();
-    let at = memchr::memmem::find(bytes, separator)?;
-    Some((bytes.get(..at)?, bytes.get(at + separator.len()..)?))
+    let index = memchr::memmem::find(bytes, separator)?;
+    Some((bytes.get(..index)?, bytes.get(index + separator.len()..)?))
 }
 
 /// Returns the first line without its line end, and the rest.
@@ -28,9 +28,9 @@ pub fn number<T: FromStr>(bytes: &[u8]) -> Option<T> {
 }
 
 /// Appends bytes, and keeps only the last `limit` of all.
-pub fn keep_last(kept: &mut Vec<u8>, bytes: &[u8], limit: usize) {
-    kept.extend_from_slice(bytes);
-    kept.drain(..kept.len().saturating_sub(limit));
+pub fn keep_last(buffer: &mut Vec<u8>, bytes: &[u8], limit: usize) {
+    buffer.extend_from_slice(bytes);
+    buffer.drain(..buffer.len().saturating_sub(limit));
 }
 
 /// Returns an unpredictable text that marks places in the output of a script.

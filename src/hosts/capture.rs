@@ -25,9 +25,9 @@ pub struct Pipe<R> {
 }
 
 impl<R: AsyncRead + Unpin> Pipe<R> {
-    pub fn new(from: Option<R>) -> Self {
+    pub fn new(reader: Option<R>) -> Self {
         Self {
-            from,
+            from: reader,
             buffer: vec![0; READ_BYTES],
         }
     }
@@ -39,7 +39,7 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
     /// Reads some bytes; none at the end. A read error counts as the end, because the exit code is more important.
     pub async fn read(&mut self) -> &[u8] {
         let count = match &mut self.from {
-            Some(from) => from.read(&mut self.buffer).await.unwrap_or(0),
+            Some(reader) => reader.read(&mut self.buffer).await.unwrap_or(0),
             None => 0,
         };
         if count == 0 {
@@ -75,9 +75,9 @@ impl<'a> Capture<'a> {
             return;
         }
         self.output.take(Stream::Out, bytes);
-        let room = self.keep_bytes.saturating_sub(self.stdout.len());
-        self.stdout.extend(bytes.iter().take(room));
-        self.stdout_cut |= bytes.len() > room;
+        let space = self.keep_bytes.saturating_sub(self.stdout.len());
+        self.stdout.extend(bytes.iter().take(space));
+        self.stdout_cut |= bytes.len() > space;
     }
 
     pub fn err(&mut self, bytes: &[u8]) {
@@ -99,13 +99,13 @@ impl<'a> Capture<'a> {
     }
 
     /// Returns how it ended, with the captured output.
-    pub fn ran(&mut self, end: End, held: bool) -> Ran {
+    pub fn ran(&mut self, end: End, output_left_open: bool) -> Ran {
         Ran {
             end,
             stdout: std::mem::take(&mut self.stdout),
             stdout_cut: self.stdout_cut,
             stderr: self.take_err(),
-            held,
+            held: output_left_open,
         }
     }
 }

@@ -176,8 +176,8 @@ pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop
         Stdio::null()
     };
     let mut child = spawn(stub, run, stdin)?;
-    let listed = Listed::of(&child);
-    let feeding = child
+    let tracked = Listed::of(&child);
+    let stdin_writer = child
         .stdin
         .take()
         .zip(run.stdin.clone())
@@ -187,21 +187,21 @@ pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop
                 let _ = pipe.write_all(&bytes).await;
             })
         });
-    let watch = Watch {
+    let monitor = Watch {
         run,
-        pid: listed.as_ref().map(|listed| listed.pid),
+        pid: tracked.as_ref().map(|tracked| tracked.pid),
         output: Capture::new(run, output),
         ending: None,
         killed: false,
     };
-    let ran = watch.until_end(&mut child, stop).await;
-    if let Some(feeding) = feeding {
-        feeding.abort();
+    let result = monitor.until_end(&mut child, stop).await;
+    if let Some(stdin_writer) = stdin_writer {
+        stdin_writer.abort();
     }
-    if let Some(listed) = listed {
-        listed.ended();
+    if let Some(tracked) = tracked {
+        tracked.ended();
     }
-    ran
+    result
 }
 
 /// Starts a program through the helper program, with pipes for its output.
@@ -291,24 +291,24 @@ struct Watch<'a> {
 impl Watch<'_> {
     async fn until_end(mut self, child: &mut Child, stop: &Stop) -> Result<Ran> {
         let deadline = Instant::now() + self.run.timeout;
-        let (mut out, mut err) = (
+        let (mut stdout, mut stderr) = (
             Pipe::new(child.stdout.take()),
             Pipe::new(child.stderr.take()),
         );
         let mut status = None;
-        let mut held = false;
-        let mut leak = deadline;
-        while status.is_none() || out.is_open() || err.is_open() {
+        let mut output_left_open = false;
+        let mut pipe_deadline = deadline;
+        while status.is_none() || stdout.is_open() || stderr.is_open() {
             let kill_at = self.ending.map_or(deadline, |(_, at)| at);
             tokio::select! {
-                found = child.wait(), if status.is_none() => {
-                    status = Some(found.map_err(|error| HostError::io("wait for", self.run.program(), error))?);
-                    leak = Instant::now() + LEAK;
+                exit = child.wait(), if status.is_none() => {
+                    status = Some(exit.map_err(|error| HostError::io("wait for", self.run.program(), error))?);
+                    pipe_deadline = Instant::now() + LEAK;
                 }
-                bytes = out.read(), if out.is_open() => self.output.out(bytes),
-                bytes = err.read(), if err.is_open() => self.output.err(bytes),
-                () = sleep_until(leak), if status.is_some() => {
-                    held = true;
+                bytes = stdout.read(), if stdout.is_open() => self.output.out(bytes),
+                bytes = stderr.read(), if stderr.is_open() => self.output.err(bytes),
+                () = sleep_until(pipe_deadline), if status.is_some() => {
+                    output_left_open = true;
                     break;
                 }
                 () = sleep_until(deadline), if self.ending.is_none() && status.is_none() => self.end(End::TimedOut),
@@ -324,7 +324,7 @@ impl Watch<'_> {
                 .map_or_else(|| End::Signalled(status.signal().unwrap_or(0)), End::Exited),
             (None, None) => End::Stopped,
         };
-        Ok(self.output.ran(end, held))
+        Ok(self.output.ran(end, output_left_open))
     }
 
     fn end(&mut self, why: End) {
@@ -352,8 +352,8 @@ impl Watch<'_> {
         let (Some(pid), Some((_, kill_at))) = (self.pid, self.ending) else {
             return;
         };
-        let give_up = kill_at + GRACE;
-        while test_kill_process_group(pid).is_ok() && Instant::now() < give_up {
+        let deadline = kill_at + GRACE;
+        while test_kill_process_group(pid).is_ok() && Instant::now() < deadline {
             if Instant::now() >= kill_at && !self.killed {
                 self.killed = true;
                 let _ = kill_process_group(pid, Signal::KILL);

@@ -103,14 +103,17 @@ pub struct Written {
 }
 
 /// Converts a system error.
-pub(super) fn io_error(doing: &'static str, path: &Path) -> impl Fn(io::Error) -> HostError {
+pub(super) fn io_error(operation: &'static str, path: &Path) -> impl Fn(io::Error) -> HostError {
     move |error| {
         let path = path.display().to_string();
         match error.kind() {
             ErrorKind::NotFound => HostError::NotFound(path),
-            ErrorKind::PermissionDenied => HostError::Denied { doing, path },
+            ErrorKind::PermissionDenied => HostError::Denied {
+                doing: operation,
+                path,
+            },
             ErrorKind::AlreadyExists => HostError::AlreadyThere(path),
-            _ => HostError::io(doing, path, error),
+            _ => HostError::io(operation, path, error),
         }
     }
 }
@@ -119,9 +122,9 @@ pub(super) fn stat(path: &Path) -> Result<Option<Stat>> {
     stat_of(path, fs::symlink_metadata(path))
 }
 
-fn stat_of(path: &Path, found: io::Result<Metadata>) -> Result<Option<Stat>> {
-    match found {
-        Ok(found) => Ok(Some(facts(&found))),
+fn stat_of(path: &Path, metadata: io::Result<Metadata>) -> Result<Option<Stat>> {
+    match metadata {
+        Ok(metadata) => Ok(Some(facts(&metadata))),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
@@ -129,12 +132,12 @@ fn stat_of(path: &Path, found: io::Result<Metadata>) -> Result<Option<Stat>> {
     }
 }
 
-fn facts(found: &Metadata) -> Stat {
-    let kind = if found.is_file() {
+fn facts(metadata: &Metadata) -> Stat {
+    let kind = if metadata.is_file() {
         FileKind::File
-    } else if found.is_dir() {
+    } else if metadata.is_dir() {
         FileKind::Directory
-    } else if found.is_symlink() {
+    } else if metadata.is_symlink() {
         FileKind::Link
     } else {
         FileKind::Other
@@ -142,27 +145,27 @@ fn facts(found: &Metadata) -> Stat {
 
     Stat {
         kind,
-        len: found.len(),
+        len: metadata.len(),
         attributes: Attributes {
-            uid: found.uid(),
-            gid: found.gid(),
-            mode: found.mode() & 0o7777,
+            uid: metadata.uid(),
+            gid: metadata.gid(),
+            mode: metadata.mode() & 0o7777,
         },
-        owner: user_name(found.uid()).unwrap_or_else(|| found.uid().to_string()),
-        modified_ms: found
+        owner: user_name(metadata.uid()).unwrap_or_else(|| metadata.uid().to_string()),
+        modified_ms: metadata
             .mtime()
             .saturating_mul(1000)
-            .saturating_add(found.mtime_nsec() / 1_000_000)
+            .saturating_add(metadata.mtime_nsec() / 1_000_000)
             .max(0),
-        device: found.dev(),
-        inode: found.ino(),
+        device: metadata.dev(),
+        inode: metadata.ino(),
     }
 }
 
 /// Returns the name of a user id from `/etc/passwd`.
 pub fn user_name(uid: u32) -> Option<String> {
-    let list = fs::read_to_string("/etc/passwd").ok()?;
-    list.lines().find_map(|line| {
+    let passwd = fs::read_to_string("/etc/passwd").ok()?;
+    passwd.lines().find_map(|line| {
         let mut fields = line.split(':');
         let name = fields.next()?;
         (fields.nth(1)?.parse::<u32>().ok()? == uid).then(|| name.to_owned())
@@ -177,7 +180,7 @@ pub(super) fn read_file(path: &Path, limit: u64) -> Result<Vec<u8>> {
         .map_err(io_error("read", path))?;
     let len = bytes.len() as u64;
     if len > limit {
-        let len = fs::metadata(path).map_or(len, |found| found.len());
+        let len = fs::metadata(path).map_or(len, |metadata| metadata.len());
         return Err(HostError::TooLarge {
             path: path.display().to_string(),
             len,
@@ -201,11 +204,11 @@ pub(super) fn read_end(path: &Path, limit: u64) -> Result<Vec<u8>> {
 }
 
 fn end_of(mut file: File, limit: u64) -> io::Result<Vec<u8>> {
-    let from = file.metadata()?.len().saturating_sub(limit);
-    file.seek(SeekFrom::Start(from))?;
+    let start = file.metadata()?.len().saturating_sub(limit);
+    file.seek(SeekFrom::Start(start))?;
     let mut bytes = Vec::new();
     file.take(limit).read_to_end(&mut bytes)?;
-    if from > 0 {
+    if start > 0 {
         // The first line is probably incomplete.
         return Ok(split_line(&bytes).1.to_vec());
     }
@@ -255,66 +258,66 @@ pub(super) fn list(path: &Path, limit: usize) -> Result<Vec<Entry>> {
 
 /// Lists a directory, each entry with its real path, because the text of a name is not always a valid path.
 fn listed(path: &Path, limit: usize) -> Result<Vec<(PathBuf, Entry)>> {
-    let mut found = Vec::new();
-    for name in fs::read_dir(path).map_err(io_error("list", path))? {
-        let name = name.map_err(io_error("list", path))?;
-        if found.len() >= limit {
+    let mut entries = Vec::new();
+    for entry in fs::read_dir(path).map_err(io_error("list", path))? {
+        let entry = entry.map_err(io_error("list", path))?;
+        if entries.len() >= limit {
             return Err(HostError::too_many(path.display(), limit));
         }
         // A name that disappeared in between is skipped.
-        if let Some(stat) = stat(&name.path())? {
-            let text = name_text(name.file_name().as_encoded_bytes());
-            found.push((name.path(), Entry::new(text, stat)));
+        if let Some(stat) = stat(&entry.path())? {
+            let name = name_text(entry.file_name().as_encoded_bytes());
+            entries.push((entry.path(), Entry::new(name, stat)));
         }
     }
-    Ok(found)
+    Ok(entries)
 }
 
-fn sorted(listed: Vec<(PathBuf, Entry)>) -> Vec<Entry> {
-    let mut entries: Vec<_> = listed.into_iter().map(|(_, entry)| entry).collect();
+fn sorted(listing: Vec<(PathBuf, Entry)>) -> Vec<Entry> {
+    let mut entries: Vec<_> = listing.into_iter().map(|(_, entry)| entry).collect();
     sort_by_name(&mut entries);
     entries
 }
 
 pub(super) fn sort_by_name(entries: &mut [Entry]) {
-    entries.sort_by(|one, other| one.name.cmp(&other.name));
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
 }
 
-pub(super) fn tree(top: &Path, limit: usize, digested: u64) -> Result<Vec<Entry>> {
-    let Some(own) = stat(top)? else {
-        return Err(HostError::NotFound(top.display().to_string()));
+pub(super) fn tree(root: &Path, limit: usize, digest_limit: u64) -> Result<Vec<Entry>> {
+    let Some(root_stat) = stat(root)? else {
+        return Err(HostError::NotFound(root.display().to_string()));
     };
-    let mut found: Vec<(PathBuf, Entry)> = Vec::new();
-    if own.kind == FileKind::Directory {
-        let mut open = vec![(top.to_path_buf(), String::new(), 0)];
-        while let Some((directory, prefix, depth)) = open.pop() {
+    let mut entries: Vec<(PathBuf, Entry)> = Vec::new();
+    if root_stat.kind == FileKind::Directory {
+        let mut pending = vec![(root.to_path_buf(), String::new(), 0)];
+        while let Some((directory, prefix, depth)) = pending.pop() {
             for (path, mut entry) in listed(&directory, limit)? {
                 // Usually only root can read `lost+found`.
                 let follow = entry.name != super::shell::LOST_AND_FOUND && depth < DEPTH_MAX;
                 entry.name = format!("{prefix}{}", entry.name);
                 if entry.stat.kind == FileKind::Directory && follow {
-                    open.push((path.clone(), format!("{}/", entry.name), depth + 1));
+                    pending.push((path.clone(), format!("{}/", entry.name), depth + 1));
                 }
-                if found.len() >= limit {
-                    return Err(HostError::too_many(top.display(), limit));
+                if entries.len() >= limit {
+                    return Err(HostError::too_many(root.display(), limit));
                 }
-                found.push((path, entry));
+                entries.push((path, entry));
             }
         }
     } else {
-        found.push((top.to_path_buf(), Entry::new(String::new(), own)));
+        entries.push((root.to_path_buf(), Entry::new(String::new(), root_stat)));
     }
-    let mut files: Vec<_> = found
+    let mut files: Vec<_> = entries
         .iter_mut()
         .filter(|(_, entry)| entry.is_file())
         .collect();
     let bytes: u64 = files.iter().map(|(_, entry)| entry.stat.len).sum();
-    if digested > 0 && bytes <= digested {
+    if digest_limit > 0 && bytes <= digest_limit {
         for (path, entry) in &mut files {
             entry.sha256 = Some(sha256(path)?);
         }
     }
-    Ok(sorted(found))
+    Ok(sorted(entries))
 }
 
 /// Returns the total size of all files.
@@ -342,17 +345,17 @@ pub(super) fn guard(text: &str) -> Result<&str> {
 }
 
 /// Appends to a file, as described for [`super::Host::append`]. A session does that before every change.
-pub(super) fn append(path: &Path, at: u64, bytes: &[u8]) -> Result<()> {
-    let failed = io_error("write", path);
+pub(super) fn append(path: &Path, expected_len: u64, bytes: &[u8]) -> Result<()> {
+    let write_error = io_error("write", path);
     let mut file = OpenOptions::new()
         .append(true)
         .open(path)
-        .map_err(&failed)?;
-    let found = file.metadata().map_err(&failed)?;
-    if found.len() != at {
+        .map_err(&write_error)?;
+    let metadata = file.metadata().map_err(&write_error)?;
+    if metadata.len() != expected_len {
         return Err(HostError::Changed(path.display().to_string()));
     }
-    file.write_all(bytes).map_err(&failed)?;
+    file.write_all(bytes).map_err(&write_error)?;
     let now = Timespec {
         tv_sec: 0,
         tv_nsec: UTIME_NOW,
@@ -361,10 +364,12 @@ pub(super) fn append(path: &Path, at: u64, bytes: &[u8]) -> Result<()> {
         last_access: now,
         last_modification: now,
     };
-    futimens(&file, &times).map_err(|errno| failed(errno.into()))?;
-    file.sync_all().map_err(&failed)?;
+    futimens(&file, &times).map_err(|errno| write_error(errno.into()))?;
+    file.sync_all().map_err(&write_error)?;
     match stat(path)? {
-        Some(still) if (still.device, still.inode) == (found.dev(), found.ino()) => Ok(()),
+        Some(current) if (current.device, current.inode) == (metadata.dev(), metadata.ino()) => {
+            Ok(())
+        }
         Some(_) | None => Err(HostError::NotFound(path.display().to_string())),
     }
 }

@@ -9,14 +9,14 @@ pub fn numbers(device: u64) -> Option<(u32, u32)> {
 /// `/proc/self/mountinfo`. On btrfs, files have other device numbers than the file system, and locks are listed
 /// with the file system's.
 pub fn mounted(mounts: &str, path: &str) -> Option<(u32, u32)> {
-    let found = mounts.lines().filter_map(|line| {
+    let candidates = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(2);
-        let (numbers, at) = (fields.next()?, fields.nth(1)?.replace("\\040", " "));
-        let below = path.strip_prefix(at.trim_end_matches('/'))?;
-        (below.is_empty() || below.starts_with('/')).then_some((at.len(), numbers))
+        let (numbers, mount_point) = (fields.next()?, fields.nth(1)?.replace("\\040", " "));
+        let rest = path.strip_prefix(mount_point.trim_end_matches('/'))?;
+        (rest.is_empty() || rest.starts_with('/')).then_some((mount_point.len(), numbers))
     });
     // If two are mounted at the same place, the later one counts.
-    let (_, numbers) = found.max_by_key(|(len, _)| *len)?;
+    let (_, numbers) = candidates.max_by_key(|(len, _)| *len)?;
     let (major, minor) = numbers.split_once(':')?;
     Some((major.parse().ok()?, minor.parse().ok()?))
 }
@@ -24,7 +24,7 @@ pub fn mounted(mounts: &str, path: &str) -> Option<(u32, u32)> {
 /// Returns the process that holds a lock on this inode on one of these devices, from the text of `/proc/locks`.
 /// Its sixth field is `major:minor:inode`, with hexadecimal device numbers.
 pub fn holder_in(locks: &str, inode: u64, devices: &[Option<(u32, u32)>]) -> Option<i32> {
-    let wanted: Vec<String> = devices
+    let ids: Vec<String> = devices
         .iter()
         .flatten()
         .map(|(major, minor)| format!("{major:02x}:{minor:02x}:{inode}"))
@@ -35,7 +35,7 @@ pub fn holder_in(locks: &str, inode: u64, devices: &[Option<(u32, u32)>]) -> Opt
             .filter(|field| *field != "->")
             .collect();
         let file = fields.get(5)?;
-        wanted.iter().find(|wanted| wanted == file)?;
+        ids.iter().find(|ids| ids == file)?;
         fields.get(4)?.parse().ok()
     })
 }

@@ -78,10 +78,10 @@ enum At {
 
 impl Frame {
     /// Creates the parser of a new stream.
-    pub fn new(marks: &Marks) -> Self {
+    pub fn new(markers: &Marks) -> Self {
         Self {
-            begin: marks.begin(),
-            end: marks.end(),
+            begin: markers.begin(),
+            end: markers.end(),
             ..Self::default()
         }
     }
@@ -89,7 +89,7 @@ impl Frame {
     /// Adds received bytes and returns those that certainly belong to the script.
     pub fn take(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.pending.extend_from_slice(bytes);
-        let mut own = Vec::new();
+        let mut output = Vec::new();
         loop {
             let before = self.at;
             match self.at {
@@ -97,7 +97,7 @@ impl Frame {
                     let noise = self.until(self.begin.clone(), At::Inside);
                     keep_last(&mut self.noise, &noise, NOISE_BYTES);
                 }
-                At::Inside => own.extend(self.until(self.end.clone(), At::Code)),
+                At::Inside => output.extend(self.until(self.end.clone(), At::Code)),
                 At::Code => match cut(&mut self.pending, "\n") {
                     Some(line) => (self.code, self.at) = (number(&line), At::After),
                     None if self.pending.len() > CODE_BYTES => self.at = At::After,
@@ -109,24 +109,25 @@ impl Frame {
                 }
             }
             if before == self.at {
-                return own;
+                return output;
             }
         }
     }
 
     /// Removes and returns the bytes before a marker, and goes to the next part if the marker is there. Otherwise
     /// it holds back a possible beginning of the marker.
-    fn until(&mut self, mark: Vec<u8>, next: At) -> Vec<u8> {
-        if let Some(before) = cut(&mut self.pending, &mark) {
+    fn until(&mut self, marker: Vec<u8>, next: At) -> Vec<u8> {
+        if let Some(before) = cut(&mut self.pending, &marker) {
             self.at = next;
             return before;
         }
-        let held = (1..mark.len()).rev().find(|len| {
-            mark.get(..*len)
+        let partial_len = (1..marker.len()).rev().find(|len| {
+            marker
+                .get(..*len)
                 .is_some_and(|start| self.pending.ends_with(start))
         });
         self.pending
-            .drain(..self.pending.len() - held.unwrap_or(0))
+            .drain(..self.pending.len() - partial_len.unwrap_or(0))
             .collect()
     }
 
@@ -171,20 +172,20 @@ mod tests {
     use super::*;
 
     /// A stream in pieces of one size; what is the script's, and the exit code.
-    fn taken(marks: &Marks, stream: &[u8], piece: usize) -> (Vec<u8>, Option<i32>, Vec<u8>) {
-        let mut frame = Frame::new(marks);
-        let mut own = Vec::new();
+    fn taken(markers: &Marks, stream: &[u8], piece: usize) -> (Vec<u8>, Option<i32>, Vec<u8>) {
+        let mut frame = Frame::new(markers);
+        let mut output = Vec::new();
         for piece in stream.chunks(piece) {
-            own.extend(frame.take(piece));
+            output.extend(frame.take(piece));
         }
-        own.extend(frame.rest());
-        (own, frame.exit_code(), frame.noise().to_vec())
+        output.extend(frame.rest());
+        (output, frame.exit_code(), frame.noise().to_vec())
     }
 
     #[test]
     fn only_what_stands_between_the_marks_is_the_scripts_however_it_arrives() {
-        let marks = Marks::new(7);
-        let (begin, end) = (marks.begin(), marks.end());
+        let markers = Marks::new(7);
+        let (begin, end) = (markers.begin(), markers.end());
         let half = &end[..20];
         let cases: &[(Vec<u8>, &[u8], Option<i32>)] = &[
             (
@@ -228,12 +229,12 @@ mod tests {
             (b"only noise".to_vec(), b"", None),
             (Vec::new(), b"", None),
         ];
-        for (stream, own, code) in cases {
+        for (stream, output, code) in cases {
             for piece in [1, 2, 3, 7, 4096] {
-                let found = taken(&marks, stream, piece);
+                let result = taken(&markers, stream, piece);
                 assert_eq!(
-                    (found.0.as_slice(), found.1),
-                    (*own, *code),
+                    (result.0.as_slice(), result.1),
+                    (*output, *code),
                     "{}",
                     String::from_utf8_lossy(stream)
                 );
@@ -243,9 +244,9 @@ mod tests {
 
     #[test]
     fn bytes_are_held_up_only_while_they_may_begin_a_mark() {
-        let marks = Marks::new(7);
-        let mut frame = Frame::new(&marks);
-        assert_eq!(frame.take(&marks.begin()), b"");
+        let markers = Marks::new(7);
+        let mut frame = Frame::new(&markers);
+        assert_eq!(frame.take(&markers.begin()), b"");
         assert!(frame.begun());
         assert_eq!(frame.take(b"question?"), b"question?");
         assert_eq!(frame.take(b"a\x1e"), b"a");

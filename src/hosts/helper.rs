@@ -44,9 +44,9 @@ pub struct Packed {
 
 impl Binary {
     /// Returns the program that the inventory requests; `own` is the running program.
-    pub fn wanted(helper: &Helper, own: &Path) -> Option<Self> {
+    pub fn wanted(helper: &Helper, current_exe: &Path) -> Option<Self> {
         let (path, only_static) = match helper {
-            Helper::Bring => (own.to_path_buf(), true),
+            Helper::Bring => (current_exe.to_path_buf(), true),
             Helper::Never => return None,
             Helper::At(path) => (PathBuf::from(path), false),
         };
@@ -73,10 +73,10 @@ impl Binary {
 }
 
 fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
-    let said = |error: std::io::Error| format!("{}: {error}", path.display());
-    let mut file = File::open(path).map_err(said)?;
-    let found = file.metadata().map_err(said)?;
-    if !found.is_file() || found.len() > BYTES_MAX {
+    let describe_error = |error: std::io::Error| format!("{}: {error}", path.display());
+    let mut file = File::open(path).map_err(describe_error)?;
+    let metadata = file.metadata().map_err(describe_error)?;
+    if !metadata.is_file() || metadata.len() > BYTES_MAX {
         return Err(format!(
             "{}: not a file, or larger than {BYTES_MAX} bytes",
             path.display()
@@ -86,7 +86,7 @@ fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
     (&file)
         .take(HEAD_BYTES)
         .read_to_end(&mut head)
-        .map_err(said)?;
+        .map_err(describe_error)?;
     let program = Program::of(&head);
     if only_static && !program.as_ref().is_some_and(|program| program.is_static) {
         return Ok(None);
@@ -97,16 +97,16 @@ fn pack(path: &Path, only_static: bool) -> Result<Option<Packed>, String> {
     let mut bytes = head;
     while !bytes.is_empty() {
         digest.update(&bytes);
-        gzip.write_all(&bytes).map_err(said)?;
+        gzip.write_all(&bytes).map_err(describe_error)?;
         bytes.resize(READ_BYTES, 0);
-        let count = file.read(&mut bytes).map_err(said)?;
+        let count = file.read(&mut bytes).map_err(describe_error)?;
         bytes.truncate(count);
     }
-    let gzip = gzip.finish().map_err(said)?;
+    let gzip = gzip.finish().map_err(describe_error)?;
     let machine = program.and_then(|program| program.machine);
     Ok(Some(Packed {
         sha256: digest.hex(),
-        len: found.len(),
+        len: metadata.len(),
         machine,
         gzip,
     }))
@@ -134,14 +134,14 @@ impl Program {
             183 => Some("aarch64"),
             _ => None,
         };
-        let (parts, part_bytes, count) = (
+        let (segments, segment_bytes, count) = (
             number(head, 32, 8)?,
             number(head, 54, 2)?,
             number(head, 56, 2)?,
         );
         let is_static = (0..count).all(|at| {
-            let kind = parts
-                .checked_add(at * part_bytes)
+            let kind = segments
+                .checked_add(at * segment_bytes)
                 .and_then(|at| number(head, at, 4));
             kind.is_some_and(|kind| kind != Self::LOADER)
         });
@@ -162,12 +162,12 @@ mod tests {
     use super::*;
 
     /// A header with parts of these types.
-    fn elf(machine: u8, parts: &[u8]) -> Vec<u8> {
-        let mut head = vec![0; 64 + parts.len() * 56];
+    fn elf(machine: u8, segments: &[u8]) -> Vec<u8> {
+        let mut head = vec![0; 64 + segments.len() * 56];
         head[..6].copy_from_slice(b"\x7fELF\x02\x01");
         (head[18], head[32], head[54], head[56]) =
-            (machine, 64, 56, u8::try_from(parts.len()).unwrap());
-        parts
+            (machine, 64, 56, u8::try_from(segments.len()).unwrap());
+        segments
             .iter()
             .enumerate()
             .for_each(|(at, kind)| head[64 + at * 56] = *kind);
@@ -202,11 +202,11 @@ mod tests {
         let binary =
             Binary::wanted(&Helper::At(path.display().to_string()), Path::new("/none")).unwrap();
         let packed = binary.packed().await.unwrap().unwrap();
-        let mut found = String::new();
+        let mut unpacked = String::new();
         flate2::read::GzDecoder::new(packed.gzip.as_slice())
-            .read_to_string(&mut found)
+            .read_to_string(&mut unpacked)
             .unwrap();
-        assert!(found == text && packed.sha256 == text::digest::sha256_hex(&text));
+        assert!(unpacked == text && packed.sha256 == text::digest::sha256_hex(&text));
         // The running binary is brought only if it is static.
         assert!(
             Binary::wanted(&Helper::Bring, &path)

@@ -160,17 +160,17 @@ pub struct Aside<'a> {
 }
 
 impl HostError {
-    pub(crate) fn io(doing: &'static str, path: impl Display, why: impl Display) -> Self {
+    pub(crate) fn io(operation: &'static str, path: impl Display, why: impl Display) -> Self {
         Self::Io {
-            doing,
+            doing: operation,
             path: path.to_string(),
             why: why.to_string(),
         }
     }
 
-    pub(crate) fn lost(doing: &'static str, path: &str, why: impl Display) -> Self {
+    pub(crate) fn lost(operation: &'static str, path: &str, why: impl Display) -> Self {
         Self::Lost {
-            doing,
+            doing: operation,
             path: path.to_owned(),
             why: why.to_string(),
         }
@@ -213,7 +213,7 @@ pub trait Host: Debug + Send + Sync {
     /// Returns the same host with conditions. The command of the first change tests them again, and changes
     /// nothing if one is no longer met. Later changes do not test them, because a partial action would be
     /// worse. `None` if this is not supported.
-    fn guarded(&self, _still: Vec<Precondition>) -> Option<Arc<dyn Host>> {
+    fn guarded(&self, _preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         None
     }
 
@@ -221,18 +221,18 @@ pub trait Host: Debug + Send + Sync {
     async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran>;
 
     /// Returns the time on the host's clock in milliseconds, if it answers within this time.
-    async fn now_ms(&self, within: Duration) -> Option<i64> {
-        let run = Run::of(&["date", "+%s"], within);
-        let ran = self.exec(&run, &Quiet, &Stop::never()).await.ok()?;
-        number::<i64>(&ran.stdout)?.checked_mul(1000)
+    async fn now_ms(&self, time_limit: Duration) -> Option<i64> {
+        let run = Run::of(&["date", "+%s"], time_limit);
+        let result = self.exec(&run, &Quiet, &Stop::never()).await.ok()?;
+        number::<i64>(&result.stdout)?.checked_mul(1000)
     }
 
     /// Sends a request to the copy of Firstlight on the host, to avoid transferring large files. `None` if no
     /// copy is used, and on this machine. Its progress messages go to `output`.
     async fn ask_helper(
         &self,
-        _question: &[u8],
-        _within: Duration,
+        _request: &[u8],
+        _time_limit: Duration,
         _output: &dyn Output,
         _stop: &Stop,
     ) -> Result<Option<Vec<u8>>> {
@@ -254,8 +254,8 @@ pub trait Host: Debug + Send + Sync {
     async fn write_atomic(
         &self,
         path: &str,
-        from: &mut (dyn AsyncRead + Send + Unpin),
-        like: &Attributes,
+        source: &mut (dyn AsyncRead + Send + Unpin),
+        attributes: &Attributes,
         sha256: Option<&str>,
     ) -> Result<Written>;
 
@@ -265,7 +265,7 @@ pub trait Host: Debug + Send + Sync {
 
     /// Replaces a file's content like [`Host::write_atomic`], but only if it is still as it was read. Saves the
     /// old content first if requested, and reads the new content back.
-    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<()>;
+    async fn replace(&self, path: &str, replacement: &Replacement<'_>) -> Result<()>;
 
     /// Returns the metadata of a path without following links; `None` if it does not exist.
     async fn stat(&self, path: &str) -> Result<Option<Stat>>;
@@ -275,7 +275,7 @@ pub trait Host: Debug + Send + Sync {
 
     /// Lists all files below a path, sorted by relative path. Includes SHA-256 if all files together have at
     /// most `digested` bytes; 0 turns that off. More than `limit` entries are an error.
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>>;
+    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>>;
 
     /// Renames within one file system; never overwrites.
     async fn rename(&self, from: &str, to: &str) -> Result<()>;
@@ -286,23 +286,23 @@ pub trait Host: Debug + Send + Sync {
     async fn remove(&self, path: &str) -> Result<bool>;
 
     /// Creates one directory with this owner and mode; its parent must exist.
-    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<()>;
+    async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()>;
 
     /// Examines two paths in one round trip; `limit` and `digested` are those of [`Host::tree`].
-    async fn survey(&self, path: &str, to: &str, limit: usize, digested: u64) -> Result<Site> {
-        let found = self.stat(path).await?;
-        let entries = if found.is_some() {
-            self.tree(path, limit, digested).await?
+    async fn survey(&self, path: &str, to: &str, limit: usize, digest_limit: u64) -> Result<Site> {
+        let stat = self.stat(path).await?;
+        let entries = if stat.is_some() {
+            self.tree(path, limit, digest_limit).await?
         } else {
             Vec::new()
         };
         let (target, is_mount_point) = (self.stat(to).await?, self.is_mount_point(path).await?);
-        let beside = self.list(above(path), limit).await.unwrap_or_default();
+        let siblings = self.list(above(path), limit).await.unwrap_or_default();
         Ok(Site {
-            found,
+            found: stat,
             entries,
             target,
-            beside,
+            beside: siblings,
             is_mount_point,
         })
     }
@@ -323,16 +323,16 @@ pub trait Host: Debug + Send + Sync {
     /// Creates a claim with these small files (name and text) in one step, so that only one of several attempts
     /// succeeds. [`HostError::AlreadyThere`] if it has an owner. It gets the owner and the write permissions of
     /// its parent directory, but refuses if everybody can write there.
-    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<()>;
+    async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()>;
 
     /// Removes a claim with all files of the owner; false if somebody else owns it now. A takeover renames the
     /// owner's directory.
-    async fn let_go(&self, claim: &Claim) -> Result<bool>;
+    async fn let_go(&self, lock_dir: &Claim) -> Result<bool>;
 
     /// Appends to a file of exactly this length and syncs it; [`HostError::Changed`] if the length differs.
     /// [`HostError::NotFound`] also if the file was renamed in the meantime. Updates the file's time even if
     /// there are no bytes to append.
-    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<()>;
+    async fn append(&self, path: &str, expected_len: u64, bytes: &[u8]) -> Result<()>;
 
     /// Returns the SHA-256 of a file, in hex.
     async fn sha256(&self, path: &str) -> Result<String>;
@@ -347,7 +347,7 @@ pub trait Host: Debug + Send + Sync {
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>>;
 
     /// Connects to `address:port` from this host, and disconnects.
-    async fn connect(&self, at: &str, within: Duration) -> Answer;
+    async fn connect(&self, address: &str, time_limit: Duration) -> Answer;
 
     /// Returns a directory for readers that need random access to its files.
     fn log_source(&self, path: &str) -> Box<dyn text::directory::Source + Send>;

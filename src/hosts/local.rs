@@ -51,11 +51,11 @@ impl LocalHost {
 
     /// Returns an error if the disk is full.
     fn has_space(&self, path: &str) -> Result<()> {
-        match self.full.as_ref().filter(|full| full.exists()) {
-            Some(full) => {
+        match self.full.as_ref().filter(|full_file| full_file.exists()) {
+            Some(full_file) => {
                 let why = format!(
                     "No space left on device. This is practice: delete {} to free space",
-                    full.display()
+                    full_file.display()
                 );
                 Err(HostError::io("write", path, why))
             }
@@ -81,8 +81,8 @@ impl LocalHost {
     ) -> Result<T> {
         self.shell()?;
         let owned = PathBuf::from(path);
-        let done = tokio::task::spawn_blocking(move || work(&owned)).await;
-        done.map_err(|error| HostError::io("work on", path, error))?
+        let result = tokio::task::spawn_blocking(move || work(&owned)).await;
+        result.map_err(|error| HostError::io("work on", path, error))?
     }
 }
 
@@ -92,8 +92,8 @@ pub(super) fn stub_path(stub: Option<&Path>) -> PathBuf {
     if let Some(stub) = stub {
         return stub.to_owned();
     }
-    let own = std::env::current_exe().unwrap_or_default();
-    match own.parent() {
+    let current_exe = std::env::current_exe().unwrap_or_default();
+    match current_exe.parent() {
         Some(directory) if directory.file_name().is_some_and(|name| name == "deps") => {
             directory.with_file_name("firstlight")
         }
@@ -111,9 +111,9 @@ impl Host for LocalHost {
         self.blocking("/proc", |_| Ok(identity::own())).await
     }
 
-    fn guarded(&self, still: Vec<Precondition>) -> Option<Arc<dyn Host>> {
+    fn guarded(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
         Some(Arc::new(Self {
-            shell: self.shell.with_preconditions(still),
+            shell: self.shell.with_preconditions(preconditions),
             ..self.clone()
         }))
     }
@@ -136,14 +136,14 @@ impl Host for LocalHost {
     }
 
     async fn read_files(&self, paths: &[&str], limit: u64) -> Result<Vec<Option<FileContent>>> {
-        let mut found = Vec::new();
+        let mut files = Vec::new();
         for path in paths {
-            found.push(
+            files.push(
                 self.blocking(path, move |path| disk::read_with_stat(path, limit))
                     .await?,
             );
         }
-        Ok(found)
+        Ok(files)
     }
 
     async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
@@ -159,17 +159,19 @@ impl Host for LocalHost {
     async fn write_atomic(
         &self,
         path: &str,
-        from: &mut (dyn AsyncRead + Send + Unpin),
-        like: &Attributes,
+        source: &mut (dyn AsyncRead + Send + Unpin),
+        attributes: &Attributes,
         sha256: Option<&str>,
     ) -> Result<Written> {
         self.has_space(path)?;
-        self.shell()?.write_atomic(path, from, like, sha256).await
+        self.shell()?
+            .write_atomic(path, source, attributes, sha256)
+            .await
     }
 
-    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<()> {
+    async fn replace(&self, path: &str, replacement: &Replacement<'_>) -> Result<()> {
         self.has_space(path)?;
-        self.shell()?.replace(path, change).await
+        self.shell()?.replace(path, replacement).await
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>> {
@@ -181,8 +183,8 @@ impl Host for LocalHost {
             .await
     }
 
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>> {
-        self.blocking(path, move |path| disk::tree(path, limit, digested))
+    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>> {
+        self.blocking(path, move |path| disk::tree(path, limit, digest_limit))
             .await
     }
 
@@ -206,22 +208,22 @@ impl Host for LocalHost {
         self.shell()?.put_back(from, to, aside, manifest).await
     }
 
-    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<()> {
-        self.shell()?.make_dir(path, like).await
+    async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()> {
+        self.shell()?.make_dir(path, attributes).await
     }
 
-    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<()> {
-        self.shell()?.take(claim, files).await
+    async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()> {
+        self.shell()?.take(lock_dir, files).await
     }
 
-    async fn let_go(&self, claim: &Claim) -> Result<bool> {
-        self.shell()?.let_go(claim).await
+    async fn let_go(&self, lock_dir: &Claim) -> Result<bool> {
+        self.shell()?.let_go(lock_dir).await
     }
 
-    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
+    async fn append(&self, path: &str, expected_len: u64, bytes: &[u8]) -> Result<()> {
         self.has_space(path)?;
         let bytes = bytes.to_vec();
-        self.blocking(path, move |path| disk::append(path, at, &bytes))
+        self.blocking(path, move |path| disk::append(path, expected_len, &bytes))
             .await
     }
 
@@ -236,31 +238,38 @@ impl Host for LocalHost {
 
     async fn processes(&self) -> Result<Vec<Proc>> {
         // Read before the process list, because a child may end in between.
-        let mut ours = child::sessions();
-        let mut found = self.blocking("/proc", |_| processes::all()).await?;
-        ours.extend(child::sessions());
-        let own = std::process::id().cast_signed();
+        let mut own_sessions = child::sessions();
+        let mut all = self.blocking("/proc", |_| processes::all()).await?;
+        own_sessions.extend(child::sessions());
+        let own_pid = std::process::id().cast_signed();
         // A new child does not have its own session yet.
-        found.retain(|process| {
-            process.pid != own && !ours.contains(&process.session) && !ours.contains(&process.pid)
+        all.retain(|process| {
+            process.pid != own_pid
+                && !own_sessions.contains(&process.session)
+                && !own_sessions.contains(&process.pid)
         });
-        Ok(found)
+        Ok(all)
     }
 
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>> {
         self.blocking(path, processes::lock_holder).await
     }
 
-    async fn connect(&self, at: &str, within: Duration) -> Answer {
+    async fn connect(&self, address: &str, time_limit: Duration) -> Answer {
         if let Err(error) = self.shell() {
             return Answer::Untried(error.to_string());
         }
         // A minimal machine may not be able to resolve this name.
-        let own = match at.strip_prefix("localhost:") {
-            Some(port) if lookup_host(at).await.is_err() => Some(format!("127.0.0.1:{port}")),
+        let fallback = match address.strip_prefix("localhost:") {
+            Some(port) if lookup_host(address).await.is_err() => Some(format!("127.0.0.1:{port}")),
             Some(_) | None => None,
         };
-        match timeout(within, TcpStream::connect(own.as_deref().unwrap_or(at))).await {
+        match timeout(
+            time_limit,
+            TcpStream::connect(fallback.as_deref().unwrap_or(address)),
+        )
+        .await
+        {
             Ok(Ok(_)) => Answer::Open,
             Ok(Err(error)) => match error.kind() {
                 ErrorKind::ConnectionRefused => Answer::Refused,
@@ -269,7 +278,10 @@ impl Host for LocalHost {
                 }
                 _ => Answer::Untried(error.to_string()),
             },
-            Err(_) => Answer::Silent(format!("no answer within {}", ::text::words::span(within))),
+            Err(_) => Answer::Silent(format!(
+                "no answer within {}",
+                text::words::span(time_limit)
+            )),
         }
     }
 

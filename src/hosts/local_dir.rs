@@ -59,30 +59,31 @@ impl Disk {
 
     /// Returns whether the parent directory exists. If not, the path may be wrong.
     fn has_parent(&self) -> bool {
-        let above = self
+        let parent = self
             .path
             .parent()
-            .filter(|above| !above.as_os_str().is_empty());
-        above.is_none_or(|above| statat(CWD, above, AtFlags::empty()).is_ok())
+            .filter(|parent| !parent.as_os_str().is_empty());
+        parent.is_none_or(|parent| statat(CWD, parent, AtFlags::empty()).is_ok())
     }
 
     fn file(&self, name: &str) -> Result<Arc<File>, SourceError> {
-        let bare = !name.is_empty() && !name.contains(['/', '\0']) && name != "." && name != "..";
-        if !bare {
+        let is_plain_name =
+            !name.is_empty() && !name.contains(['/', '\0']) && name != "." && name != "..";
+        if !is_plain_name {
             return Err(SourceError::NotFound);
         }
         let mut open = lock(&self.open);
-        if let Some(at) = open.iter().position(|(known, _)| known == name) {
+        if let Some(index) = open.iter().position(|(open_name, _)| open_name == name) {
             // Files are ordered by their last use.
-            let found = open.remove(at);
-            let file = Arc::clone(&found.1);
-            open.push(found);
+            let stat = open.remove(index);
+            let file = Arc::clone(&stat.1);
+            open.push(stat);
             return Ok(file);
         }
         let directory = self.directory()?;
-        let found = statat(&directory, name, AtFlags::empty()).map_err(source_error)?;
-        regular(&found)?;
-        if statat(&directory, LOCK, AtFlags::empty()).is_ok_and(|lock| same(&lock, &found)) {
+        let stat = statat(&directory, name, AtFlags::empty()).map_err(source_error)?;
+        regular(&stat)?;
+        if statat(&directory, LOCK, AtFlags::empty()).is_ok_and(|lock| same(&lock, &stat)) {
             return Err(SourceError::Io(
                 "the service locks this file, so Firstlight never opens it".to_owned(),
             ));
@@ -108,23 +109,23 @@ impl Disk {
         name: &str,
         offset: u64,
         len: u64,
-        into: &mut Vec<u8>,
+        buffer: &mut Vec<u8>,
     ) -> Result<usize, SourceError> {
         let file = self.file(name)?;
         // Never allocate more than the file has.
-        let there = file
+        let available = file
             .metadata()
             .map_err(io_error)?
             .len()
             .saturating_sub(offset);
-        let size = usize::try_from(len.min(there)).unwrap_or(usize::MAX);
+        let size = usize::try_from(len.min(available)).unwrap_or(usize::MAX);
         // A build for size makes `resize` write single bytes.
-        if into.len() < size {
-            *into = vec![0; size];
+        if buffer.len() < size {
+            *buffer = vec![0; size];
         }
-        into.truncate(size);
+        buffer.truncate(size);
         let mut filled = 0;
-        while let Some(rest) = into.get_mut(filled..).filter(|rest| !rest.is_empty()) {
+        while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
             match file.read_at(rest, offset + filled as u64) {
                 Ok(0) => break,
                 Ok(count) => filled += count,
@@ -150,12 +151,12 @@ fn open_read_only(
     .map_err(source_error)
 }
 
-fn same(one: &Stat, other: &Stat) -> bool {
-    (one.st_dev, one.st_ino) == (other.st_dev, other.st_ino)
+fn same(a: &Stat, b: &Stat) -> bool {
+    (a.st_dev, a.st_ino) == (b.st_dev, b.st_ino)
 }
 
-fn regular(found: &Stat) -> Result<(), SourceError> {
-    if FileType::from_raw_mode(found.st_mode) == FileType::RegularFile {
+fn regular(stat: &Stat) -> Result<(), SourceError> {
+    if FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile {
         Ok(())
     } else {
         Err(SourceError::NotAFile)
@@ -176,12 +177,12 @@ fn io_error(error: std::io::Error) -> SourceError {
 }
 
 /// Returns a number that changes if the file is written, replaced or extended.
-fn stamp(found: &Stat) -> u64 {
+fn stamp(stat: &Stat) -> u64 {
     let parts = [
-        found.st_ino,
-        found.st_mtime as u64,
-        found.st_mtime_nsec,
-        found.st_ctime_nsec,
+        stat.st_ino,
+        stat.st_mtime as u64,
+        stat.st_mtime_nsec,
+        stat.st_ctime_nsec,
     ];
     parts.iter().fold(0, |sum: u64, part| {
         sum.rotate_left(17) ^ part.wrapping_mul(0x9e37_79b9_7f4a_7c15)
@@ -210,12 +211,12 @@ impl Source for Disk {
                 )));
             }
             // A link without a target still has a name.
-            let found = statat(&directory, name, AtFlags::empty());
-            match found.or_else(|_| statat(&directory, name, AtFlags::SYMLINK_NOFOLLOW)) {
-                Ok(found) => files.push(FileEntry {
+            let stat = statat(&directory, name, AtFlags::empty());
+            match stat.or_else(|_| statat(&directory, name, AtFlags::SYMLINK_NOFOLLOW)) {
+                Ok(stat) => files.push(FileEntry {
                     name: name.to_string_lossy().into_owned(),
-                    len: u64::try_from(found.st_size).unwrap_or(0),
-                    stamp: stamp(&found),
+                    len: u64::try_from(stat.st_size).unwrap_or(0),
+                    stamp: stamp(&stat),
                 }),
                 // It disappeared after the listing.
                 Err(Errno::NOENT) => {}
@@ -239,7 +240,7 @@ impl Source for Disk {
         match seek(&file, SeekFrom::Data(offset)) {
             Ok(data) => data,
             // Only a hole follows.
-            Err(Errno::NXIO) => file.metadata().map_or(offset, |found| found.len()),
+            Err(Errno::NXIO) => file.metadata().map_or(offset, |metadata| metadata.len()),
             Err(_) => offset,
         }
     }
@@ -249,14 +250,14 @@ impl Source for Disk {
         name: &str,
         offset: u64,
         len: u64,
-        into: &mut Vec<u8>,
+        buffer: &mut Vec<u8>,
     ) -> Result<(), SourceError> {
         if name == LOCK {
-            into.clear();
+            buffer.clear();
             return Ok(());
         }
-        let filled = self.fill(name, offset, len, into);
-        into.truncate(*filled.as_ref().unwrap_or(&0));
+        let filled = self.fill(name, offset, len, buffer);
+        buffer.truncate(*filled.as_ref().unwrap_or(&0));
         filled.map(|_| ())
     }
 }

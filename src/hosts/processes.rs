@@ -48,9 +48,9 @@ impl Proc {
 
     /// Returns whether the command line contains a text; `None` if it may be in the missing part.
     pub fn has(&self, text: &str) -> Option<bool> {
-        let found = self.command_line().contains(text);
-        if found || !self.is_cut_off() || is_class(text) && self.runs_something_else() {
-            return Some(found);
+        let contains = self.command_line().contains(text);
+        if contains || !self.is_cut_off() || is_class(text) && self.runs_something_else() {
+            return Some(contains);
         }
         None
     }
@@ -72,7 +72,7 @@ impl Proc {
                 "-cp" | "-classpath" | "--class-path" | "-p" | "--module-path"
                 | "--add-modules" => drop(args.next()),
                 option if option.starts_with('-') => {}
-                own => return is_class(own),
+                main_class => return is_class(main_class),
             }
         }
         false
@@ -157,7 +157,7 @@ fn kernel_list(path: &str) -> Result<String> {
 
 /// Returns the process with a lock on this file, after following links.
 pub(super) fn lock_holder(path: &Path) -> Result<Option<i32>> {
-    let Some(found) = disk::stat(path)? else {
+    let Some(stat) = disk::stat(path)? else {
         return Ok(None);
     };
     let (locks, mounts) = (
@@ -166,10 +166,10 @@ pub(super) fn lock_holder(path: &Path) -> Result<Option<i32>> {
     );
     let path = fs::canonicalize(path).map_err(io_error("follow", path))?;
     let devices = [
-        numbers(found.device),
+        numbers(stat.device),
         mounted(&mounts, &path.to_string_lossy()),
     ];
-    Ok(holder_in(&locks, found.inode, &devices))
+    Ok(holder_in(&locks, stat.inode, &devices))
 }
 
 #[cfg(test)]

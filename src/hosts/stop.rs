@@ -17,8 +17,8 @@ pub struct Stopper {
 impl Stop {
     /// Creates a connected sender and receiver.
     pub fn pair() -> (Stopper, Self) {
-        let (say, heard) = watch::channel(false);
-        (Stopper { say }, Self { heard })
+        let (sender, receiver) = watch::channel(false);
+        (Stopper { say: sender }, Self { heard: receiver })
     }
 
     /// Creates a receiver that never gets a request.
@@ -33,8 +33,8 @@ impl Stop {
 
     /// Waits for the stop request, possibly for ever.
     pub async fn stopped(&self) {
-        let mut heard = self.heard.clone();
-        if heard.wait_for(|stopped| *stopped).await.is_err() {
+        let mut receiver = self.heard.clone();
+        if receiver.wait_for(|stopped| *stopped).await.is_err() {
             std::future::pending::<()>().await;
         }
     }

@@ -49,44 +49,48 @@ struct Named {
 impl ServerCertVerifier for Named {
     fn verify_server_cert(
         &self,
-        shown: &CertificateDer<'_>,
-        above: &[CertificateDer<'_>],
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let checked = self.usual.verify_server_cert(shown, above, name, ocsp, now);
+        let checked = self
+            .usual
+            .verify_server_cert(certificate, intermediates, name, ocsp, now);
         // These errors only occur after the validity period was checked.
-        let only_the_issuer = match &checked {
+        let is_issuer_error = match &checked {
             Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => true,
             Err(Error::InvalidCertificate(CertificateError::Other(OtherError(why)))) => {
                 matches!(why.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity))
             }
             _ => false,
         };
-        if !only_the_issuer || !self.certificates.contains(shown) {
+        if !is_issuer_error || !self.certificates.contains(certificate) {
             return checked;
         }
-        verify_server_name(&ParsedCertificate::try_from(shown)?, name)?;
+        verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
         Ok(ServerCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
         &self,
         message: &[u8],
-        shown: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.usual.verify_tls12_signature(message, shown, signed)
+        self.usual
+            .verify_tls12_signature(message, certificate, signature)
     }
 
     fn verify_tls13_signature(
         &self,
         message: &[u8],
-        shown: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.usual.verify_tls13_signature(message, shown, signed)
+        self.usual
+            .verify_tls13_signature(message, certificate, signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -102,17 +106,17 @@ pub fn tls(https: bool, trust: &Trust) -> Result<ClientConfig, String> {
 /// Returns the TLS configuration with a client certificate.
 fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<ClientConfig, String> {
     let mut roots = RootCertStore::empty();
-    let mut named = Vec::new();
+    let mut trusted = Vec::new();
     match trust {
         _ if !https => {}
         Trust::Machine => {
-            let found = rustls_native_certs::load_native_certs();
-            let why = found
+            let native = rustls_native_certs::load_native_certs();
+            let why = native
                 .errors
                 .first()
                 .map_or_else(String::new, |error| format!(": {error}"));
-            named.clone_from(&found.certs);
-            if roots.add_parsable_certificates(found.certs).0 == 0 {
+            trusted.clone_from(&native.certs);
+            if roots.add_parsable_certificates(native.certs).0 == 0 {
                 return Err(format!("this machine has no CA certificates{why}"));
             }
         }
@@ -120,7 +124,7 @@ fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<Cli
             for certificate in CertificateDer::pem_slice_iter(pem) {
                 let certificate =
                     certificate.map_err(|error| format!("the CA file is not PEM: {error}"))?;
-                named.push(certificate.clone());
+                trusted.push(certificate.clone());
                 roots.add(certificate).map_err(|error| {
                     format!("a certificate in the CA file cannot be used: {error}")
                 })?;
@@ -134,17 +138,17 @@ fn tls_as(https: bool, trust: &Trust, identity: Option<&Identity>) -> Result<Cli
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?;
-    let config = if named.is_empty() {
+    let config = if trusted.is_empty() {
         config.with_root_certificates(roots)
     } else {
-        let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
+        let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
             .build()
             .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
         config
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(Named {
-                usual,
-                certificates: named,
+                usual: standard,
+                certificates: trusted,
             }))
     };
     let Some(identity) = identity else {

@@ -128,21 +128,21 @@ impl Cluster {
         self.down()?;
         let log = self.dir().join("supervisor.log");
         let file = fs::File::create(&log).context("creating", &log)?;
-        let second = file.try_clone().context("creating", &log)?;
+        let stderr = file.try_clone().context("creating", &log)?;
         let mut child = Command::new(&self.plan.program)
             .args(["practice", "__supervise", "--dir"])
             .arg(self.layout.dir())
             .stdin(Stdio::null())
             .stdout(file)
-            .stderr(second)
+            .stderr(stderr)
             // Ctrl-C in the terminal must not end it.
             .process_group(0)
             .spawn()
             .context("starting", &self.plan.program)?;
-        let until = Instant::now() + START_WAIT;
+        let deadline = Instant::now() + START_WAIT;
         while ask(&self.layout, &Ask::Ready).is_err() {
             let ended = matches!(child.try_wait(), Ok(Some(_)));
-            if ended || Instant::now() > until {
+            if ended || Instant::now() > deadline {
                 self.down()?;
                 return Err(PracticeError::Start {
                     what: "the practice cluster".to_owned(),
@@ -237,9 +237,9 @@ fn stop_all(layout: &Layout) -> Result<()> {
 }
 
 fn wait_for(processes: &[StartedProcess], limit: Duration) -> bool {
-    let until = Instant::now() + limit;
+    let deadline = Instant::now() + limit;
     while processes.iter().any(|process| process.alive()) {
-        if Instant::now() > until {
+        if Instant::now() > deadline {
             return false;
         }
         thread::sleep(LOOK_EVERY);
@@ -289,8 +289,8 @@ fn plan(options: &Options) -> Result<Plan> {
             libprocess_port,
         });
     }
-    let elsewhere = machines.is_some_and(|machines| machines.zookeeper.is_some());
-    let zookeeper = options.zookeeper && !elsewhere && zookeeper::installed();
+    let is_external = machines.is_some_and(|machines| machines.zookeeper.is_some());
+    let zookeeper = options.zookeeper && !is_external && zookeeper::installed();
     let program = std::path::absolute(&options.program).context("finding", &options.program)?;
     Ok(Plan {
         format: FORMAT,
@@ -319,9 +319,9 @@ fn user() -> String {
 /// Returns the address of a scheduler. On Linux all of 127/8 is this machine, so each scheduler gets its own. On other
 /// systems they share one.
 fn own_address(index: usize) -> String {
-    let own = format!("127.0.0.{}", FIRST_ADDRESS + index);
-    if TcpListener::bind((own.as_str(), 0)).is_ok() {
-        own
+    let address = format!("127.0.0.{}", FIRST_ADDRESS + index);
+    if TcpListener::bind((address.as_str(), 0)).is_ok() {
+        address
     } else {
         LOOPBACK.to_owned()
     }

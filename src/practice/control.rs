@@ -95,14 +95,14 @@ pub fn short_path(dir: &File) -> PathBuf {
 }
 
 /// Asks the supervisor and waits for its reply.
-pub fn ask(layout: &Layout, ask: &Ask) -> Result<Reply> {
+pub fn ask(layout: &Layout, request: &Ask) -> Result<Reply> {
     let dir = File::open(layout.dir()).context("opening", layout.dir())?;
     let stream =
         UnixStream::connect(short_path(&dir)).map_err(|error| failed("it does not run", error))?;
     stream
         .set_read_timeout(Some(REPLY_WAIT))
         .map_err(|error| failed("setting a limit", error))?;
-    let mut line = serde_json::to_vec(ask).map_err(|error| failed("encoding", error))?;
+    let mut line = serde_json::to_vec(request).map_err(|error| failed("encoding", error))?;
     line.push(b'\n');
     (&stream)
         .write_all(&line)
@@ -114,6 +114,6 @@ pub fn ask(layout: &Layout, ask: &Ask) -> Result<Reply> {
     serde_json::from_str(&reply).map_err(|error| failed("cannot read its reply", error))
 }
 
-fn failed(doing: &str, why: impl Display) -> PracticeError {
-    PracticeError::Control(format!("{doing}: {why}"))
+fn failed(operation: &str, why: impl Display) -> PracticeError {
+    PracticeError::Control(format!("{operation}: {why}"))
 }

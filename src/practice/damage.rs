@@ -14,21 +14,21 @@ use super::replica_store::{Directory, ReplicaStore, StoreError};
 /// Bytes of a table's footer; the last eight are its magic number.
 const FOOTER: usize = 48;
 
-fn files(dir: &Path, kind: &str) -> io::Result<Vec<String>> {
-    let listed = Directory::new(dir)
+fn files(dir: &Path, extension: &str) -> io::Result<Vec<String>> {
+    let entries = Directory::new(dir)
         .list()
         .map_err(|error| io::Error::other(error.to_string()))?;
-    Ok(listed
+    Ok(entries
         .into_iter()
-        .filter(|file| file.len > 0 && file.name.ends_with(kind))
+        .filter(|file| file.len > 0 && file.name.ends_with(extension))
         .map(|file| file.name)
         .collect())
 }
 
-fn missing(dir: &Path, kind: &str) -> io::Error {
+fn missing(dir: &Path, extension: &str) -> io::Error {
     io::Error::new(
         io::ErrorKind::NotFound,
-        format!("no {kind} file in {}", dir.display()),
+        format!("no {extension} file in {}", dir.display()),
     )
 }
 
@@ -65,13 +65,13 @@ pub fn corrupt_table_footer(dir: &Path, seed: u64) -> io::Result<String> {
 pub fn corrupt_table_block(dir: &Path, seed: u64) -> io::Result<String> {
     let name = pick_table(dir, seed)?;
     let mut rng = Rng::with_seed(seed);
-    let mut place = 0;
+    let mut offset = 0;
     edit(dir, &name, |bytes| {
         // The first half is data blocks in every table with more than a handful of entries.
-        place = rng.usize(..(bytes.len().saturating_sub(FOOTER) / 2).max(1));
-        flip(bytes, place, rng.u8(..8));
+        offset = rng.usize(..(bytes.len().saturating_sub(FOOTER) / 2).max(1));
+        flip(bytes, offset, rng.u8(..8));
     })?;
-    Ok(format!("flipped a bit at offset {place} of {name}"))
+    Ok(format!("flipped a bit at offset {offset} of {name}"))
 }
 
 /// Removes CURRENT. The next open creates a new database in place of the old one.
@@ -95,12 +95,12 @@ pub fn tear_wal(dir: &Path, seed: u64) -> io::Result<String> {
 
 /// Removes everything in the directory.
 pub fn wipe(dir: &Path) -> io::Result<String> {
-    let mut gone = 0;
+    let mut removed = 0;
     for entry in fs::read_dir(dir)? {
         fs::remove_file(entry?.path())?;
-        gone += 1;
+        removed += 1;
     }
-    Ok(format!("removed all {gone} files"))
+    Ok(format!("removed all {removed} files"))
 }
 
 /// Sets the status of a replica. A real replica never writes EMPTY, so its record has a special form.

@@ -73,13 +73,13 @@ pub type Result<T, E = PracticeError> = std::result::Result<T, E>;
 
 /// Adds the operation and its path to an error of the system.
 pub trait Context<T> {
-    fn context(self, doing: &'static str, path: impl Into<PathBuf>) -> Result<T>;
+    fn context(self, operation: &'static str, path: impl Into<PathBuf>) -> Result<T>;
 }
 
 impl<T> Context<T> for std::io::Result<T> {
-    fn context(self, doing: &'static str, path: impl Into<PathBuf>) -> Result<T> {
+    fn context(self, operation: &'static str, path: impl Into<PathBuf>) -> Result<T> {
         self.map_err(|source| PracticeError::Io {
-            doing,
+            doing: operation,
             path: path.into(),
             source,
         })
@@ -87,9 +87,9 @@ impl<T> Context<T> for std::io::Result<T> {
 }
 
 impl PracticeError {
-    pub(crate) fn log(doing: &'static str, path: &Path, why: impl ToString) -> Self {
+    pub(crate) fn log(operation: &'static str, path: &Path, why: impl ToString) -> Self {
         Self::Log {
-            doing,
+            doing: operation,
             path: path.to_owned(),
             why: why.to_string(),
         }

@@ -115,13 +115,13 @@ fn mesos_log(plan: &Plan) -> String {
 }
 
 /// Returns the command line of `firstlight practice` for a host.
-fn command_line(layout: &Layout, plan: &Plan, what: &str, verb: &str) -> Value {
+fn command_line(layout: &Layout, plan: &Plan, subcommand: &str, verb: &str) -> Value {
     let program = plan.program.to_string_lossy();
     let dir = layout.dir().to_string_lossy();
     json!([
         program,
         "practice",
-        what,
+        subcommand,
         verb,
         "{{ host.name }}",
         "--dir",
@@ -205,7 +205,7 @@ fn describe_scheduler(name: String, scheduler: &PlannedScheduler) -> Value {
 
 /// Lists the clusters for `aurora_admin`: the whole one if ZooKeeper runs, and one for each scheduler.
 fn clusters(plan: &Plan) -> Value {
-    let whole = match (plan.zookeeper_port, plan.schedulers.first()) {
+    let cluster = match (plan.zookeeper_port, plan.schedulers.first()) {
         (Some(port), _) => Some(json!({
             "name": plan.cluster,
             "auth_mechanism": "UNAUTHENTICATED",
@@ -215,10 +215,10 @@ fn clusters(plan: &Plan) -> Value {
         })),
         (None, first) => first.map(|first| describe_scheduler(plan.cluster.clone(), first)),
     };
-    let each = plan.schedulers.iter().map(|scheduler| {
+    let schedulers = plan.schedulers.iter().map(|scheduler| {
         describe_scheduler(format!("{}-{}", plan.cluster, scheduler.name), scheduler)
     });
-    whole.into_iter().chain(each).collect()
+    cluster.into_iter().chain(schedulers).collect()
 }
 
 /// Returns the inventory's variables of one host, for callers that do not read the YAML.

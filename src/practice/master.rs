@@ -205,9 +205,9 @@ async fn serve(layout: Layout, plan: Plan) -> Result<()> {
     });
     let _server = web::serve(
         listener,
-        Rc::new(move |asked| {
+        Rc::new(move |request| {
             let master = Rc::clone(&master);
-            Box::pin(async move { Some(master.answer(asked).await) })
+            Box::pin(async move { Some(master.answer(request).await) })
         }),
     );
     std::future::pending().await
@@ -242,7 +242,7 @@ async fn stays_announced(plan: Plan, mut session: zookeeper_client::Client) {
         }
         session = loop {
             match announce(&plan).await {
-                Ok(Some(again)) => break again,
+                Ok(Some(client)) => break client,
                 Ok(None) | Err(_) => tokio::time::sleep(ANNOUNCE_EVERY).await,
             }
         };
@@ -264,13 +264,13 @@ struct Master {
 }
 
 impl Master {
-    async fn answer(self: Rc<Self>, asked: HttpRequest) -> HttpResponse {
-        let path = asked
+    async fn answer(self: Rc<Self>, request: HttpRequest) -> HttpResponse {
+        let path = request
             .path
             .strip_prefix("/master")
-            .unwrap_or(&asked.path)
+            .unwrap_or(&request.path)
             .trim_end_matches('/');
-        if asked.method == Method::GET {
+        if request.method == Method::GET {
             return match path {
                 "/state" | "/state.json" => web::json(&self.state_json()),
                 "/health" => web::empty(StatusCode::OK),
@@ -285,7 +285,7 @@ impl Master {
                 _ => web::empty(StatusCode::NOT_FOUND),
             };
         }
-        self.post(path, &asked)
+        self.post(path, &request)
             .await
             .unwrap_or_else(|(status, why)| web::plain(status, "text/plain", why))
     }
@@ -293,15 +293,15 @@ impl Master {
     async fn post(
         self: &Rc<Self>,
         path: &str,
-        asked: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<HttpResponse, Refused> {
         match path {
-            "/practice/register" => self.register(parse(asked)?),
-            "/practice/reconcile" => Ok(web::json(&self.reconcile(&parse(asked)?))),
-            "/practice/kill" => self.kill(&parse(asked)?),
-            "/practice/launch" => self.launch(parse(asked)?),
-            "/practice/link" => self.hold(parse(asked)?).await,
-            "/teardown" => self.tear_down(&asked.body),
+            "/practice/register" => self.register(parse(request)?),
+            "/practice/reconcile" => Ok(web::json(&self.reconcile(&parse(request)?))),
+            "/practice/kill" => self.kill(&parse(request)?),
+            "/practice/launch" => self.launch(parse(request)?),
+            "/practice/link" => self.hold(parse(request)?).await,
+            "/teardown" => self.tear_down(&request.body),
             _ => Err((StatusCode::NOT_FOUND, String::new())),
         }
     }
@@ -324,25 +324,25 @@ impl Master {
         write_json(&self.layout.master_state(), &*self.state.borrow()).map_err(refuse)
     }
 
-    fn register(&self, ask: Register) -> Result<HttpResponse, Refused> {
+    fn register(&self, request: Register) -> Result<HttpResponse, Refused> {
         let mut state = self.state.borrow_mut();
-        let id = ask.framework_id.unwrap_or_else(|| {
+        let id = request.framework_id.unwrap_or_else(|| {
             let next = state.frameworks.len() + state.removed.len();
             format!("{}-{next:04}", state.id)
         });
         if state.removed.contains_key(&id) {
             return Err(refuse("Framework has been removed"));
         }
-        let again = state.frameworks.contains_key(&id);
+        let is_known = state.frameworks.contains_key(&id);
         let framework = state.frameworks.entry(id.clone()).or_default();
         if framework.registered_time == 0.0 {
             framework.registered_time = seconds();
         }
         framework.reregistered_time = seconds();
-        framework.name = ask.name;
-        framework.hostname = ask.hostname;
-        framework.webui_url = ask.webui_url;
-        framework.failover_timeout = ask.failover_timeout;
+        framework.name = request.name;
+        framework.hostname = request.hostname;
+        framework.webui_url = request.webui_url;
+        framework.failover_timeout = request.failover_timeout;
         drop(state);
         self.save()?;
         let master = format!(
@@ -352,7 +352,7 @@ impl Master {
         );
         Ok(web::json(&Registered {
             framework_id: id,
-            again,
+            again: is_known,
             master,
         }))
     }
@@ -394,11 +394,11 @@ impl Master {
         Ok(web::empty(StatusCode::OK))
     }
 
-    fn reconcile(&self, ask: &Reconcile) -> Vec<TaskStatus> {
+    fn reconcile(&self, request: &Reconcile) -> Vec<TaskStatus> {
         let state = self.state.borrow();
-        match &ask.task_ids {
+        match &request.task_ids {
             None => state
-                .tasks_of(&ask.framework_id)
+                .tasks_of(&request.framework_id)
                 .map(|task| TaskStatus::new(&task.id, &task.state))
                 .collect(),
             Some(ids) => ids
@@ -413,25 +413,25 @@ impl Master {
         }
     }
 
-    fn kill(&self, ask: &Kill) -> Result<HttpResponse, Refused> {
-        let Some(mut task) = self.state.borrow_mut().tasks.remove(&ask.task_id) else {
+    fn kill(&self, request: &Kill) -> Result<HttpResponse, Refused> {
+        let Some(mut task) = self.state.borrow_mut().tasks.remove(&request.task_id) else {
             return Ok(web::empty(StatusCode::OK));
         };
         task.state = "TASK_KILLED".to_owned();
         task.until = Some(seconds());
-        task.reason = Some(ask.reason.clone());
+        task.reason = Some(request.reason.clone());
         let line = json!({
             "time": jiff::Timestamp::now().to_string(),
             "task_id": task.id,
             "name": task.name,
-            "framework_id": ask.framework_id,
-            "reason": ask.reason,
+            "framework_id": request.framework_id,
+            "reason": request.reason,
         });
         {
             let mut state = self.state.borrow_mut();
             state.ended.push(task);
-            let over = state.ended.len().saturating_sub(COMPLETED_MAX);
-            state.ended.drain(..over);
+            let excess = state.ended.len().saturating_sub(COMPLETED_MAX);
+            state.ended.drain(..excess);
         }
         self.save()?;
         std::fs::OpenOptions::new()
@@ -444,10 +444,10 @@ impl Master {
     }
 
     /// Starts tasks; the answer names those that are refused.
-    fn launch(&self, ask: Launch) -> Result<HttpResponse, Refused> {
+    fn launch(&self, request: Launch) -> Result<HttpResponse, Refused> {
         let mut refused = Vec::new();
         let mut state = self.state.borrow_mut();
-        for mut task in ask.tasks {
+        for mut task in request.tasks {
             if state.tasks.contains_key(&task.id) {
                 refused.push(TaskStatus::new(&task.id, "TASK_ERROR"));
                 continue;
@@ -463,11 +463,13 @@ impl Master {
 
     fn state_json(&self) -> Value {
         let state = self.state.borrow();
-        let [frameworks, completed] = [&state.frameworks, &state.removed].map(|of| -> Vec<Value> {
-            of.iter()
-                .map(|(id, framework)| self.framework_json(&state, id, framework))
-                .collect()
-        });
+        let [frameworks, completed] =
+            [&state.frameworks, &state.removed].map(|frameworks_by_id| -> Vec<Value> {
+                frameworks_by_id
+                    .iter()
+                    .map(|(id, framework)| self.framework_json(&state, id, framework))
+                    .collect()
+            });
         let slaves: Vec<Value> = state
             .agents
             .iter()
@@ -586,8 +588,8 @@ fn task_json(task: &MasterTask) -> Value {
     })
 }
 
-fn parse<T: serde::de::DeserializeOwned>(asked: &HttpRequest) -> Result<T, Refused> {
-    asked.json().map_err(bad_request)
+fn parse<T: serde::de::DeserializeOwned>(request: &HttpRequest) -> Result<T, Refused> {
+    request.json().map_err(bad_request)
 }
 
 fn bad_request(why: impl Display) -> Refused {

@@ -155,11 +155,11 @@ impl Plan {
 
     /// The servers of ZooKeeper, if there are any.
     pub fn zookeeper(&self) -> Option<String> {
-        let others = self
+        let external = self
             .machines
             .as_ref()
             .and_then(|machines| machines.zookeeper.clone());
-        others.or_else(|| {
+        external.or_else(|| {
             self.zookeeper_port
                 .map(|port| format!("{}:{port}", self.address()))
         })
@@ -215,12 +215,12 @@ impl Pids {
     pub fn alive(self) -> Vec<(String, i32)> {
         let supervisor = self
             .supervisor
-            .map(|started| ("supervisor".to_owned(), started));
+            .map(|process| ("supervisor".to_owned(), process));
         supervisor
             .into_iter()
             .chain(self.children)
-            .filter(|(_, started)| started.alive())
-            .map(|(name, started)| (name, started.pid))
+            .filter(|(_, process)| process.alive())
+            .map(|(name, process)| (name, process.pid))
             .collect()
     }
 }

@@ -94,13 +94,13 @@ impl ReplicaStore {
     }
 
     fn apply(&self, changes: &Changes) -> Result<(), StoreError> {
-        let staged = self.dir.join("000000.dbtmp");
+        let temporary = self.dir.join("000000.dbtmp");
         for (name, bytes) in changes.write.iter().filter(|(name, _)| name != "LOCK") {
             has_space(&self.dir)
-                .and_then(|()| fs::write(&staged, bytes))
-                .map_err(io_error(&staged))?;
+                .and_then(|()| fs::write(&temporary, bytes))
+                .map_err(io_error(&temporary))?;
             let path = self.dir.join(name);
-            fs::rename(&staged, &path).map_err(io_error(&path))?;
+            fs::rename(&temporary, &path).map_err(io_error(&path))?;
         }
         for name in &changes.delete {
             let path = self.dir.join(name);
@@ -257,8 +257,8 @@ pub fn write_begun(dir: &Path, begin: Begin) -> Result<(), StoreError> {
     write_new(dir, begun_files(begin))
 }
 
-fn write_synced(how: &OpenOptions, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = how.open(path)?;
+fn write_synced(options: &OpenOptions, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut file = options.open(path)?;
     file.write_all(bytes)?;
     file.sync_data()
 }

@@ -83,12 +83,12 @@ impl Supervisor {
         let mut interrupt = signal(SignalKind::interrupt()).context("watching signals in", "/")?;
         let listener = self.listen()?;
         let mut infrastructure = Vec::new();
-        let served = async {
+        let serving = async {
             self.start_infrastructure(&mut infrastructure).await?;
             self.serve(listener).await
         };
         let result = tokio::select! {
-            result = served => result,
+            result = serving => result,
             _ = term.recv() => Ok(()),
             _ = interrupt.recv() => Ok(()),
             () = self.replaced() => Ok(()),
@@ -165,7 +165,7 @@ impl Supervisor {
             .context("starting", &self.plan.program)?;
         let mut pids = lock(&self.pids);
         match pid_of(&child).and_then(StartedProcess::of) {
-            Some(started) => pids.children.insert(name.to_owned(), started),
+            Some(process) => pids.children.insert(name.to_owned(), process),
             None => pids.children.remove(name),
         };
         write_json(&self.layout.pids(), &*pids)?;
@@ -177,7 +177,7 @@ impl Supervisor {
         lock(&self.pids)
             .children
             .get(name)
-            .inspect(|started| started.signal(signal))
+            .inspect(|process| process.signal(signal))
             .is_some()
     }
 
@@ -294,17 +294,17 @@ impl Supervisor {
             .into_iter()
             .partition(|(name, _)| self.plan.scheduler(name).is_some());
         for group in [first, last] {
-            for (_, started) in &group {
-                started.signal(Signal::TERM);
+            for (_, process) in &group {
+                process.signal(Signal::TERM);
             }
             let gone = async {
-                while group.iter().any(|(_, started)| started.alive()) {
+                while group.iter().any(|(_, process)| process.alive()) {
                     sleep(LOOK_EVERY).await;
                 }
             };
             if timeout(STOP_WAIT, gone).await.is_err() {
-                for (_, started) in &group {
-                    started.signal(Signal::KILL);
+                for (_, process) in &group {
+                    process.signal(Signal::KILL);
                 }
             }
         }
@@ -333,12 +333,12 @@ impl Unit {
             tokio::select! {
                 message = inbox.recv() => match message {
                     Some((service, verb, reply)) => {
-                        let said = match service {
+                        let response = match service {
                             Service::Machine => self.switch(verb).await,
                             Service::Scheduler | Service::OutsideTraffic => self.obey(verb).await,
                         };
                         // The client may have gone.
-                        let _ = reply.send(said);
+                        let _ = reply.send(response);
                     }
                     None => return,
                 },

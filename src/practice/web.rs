@@ -74,9 +74,9 @@ pub fn runtime(dir: &Path) -> Result<Runtime> {
 }
 
 /// Creates a client for calls between the cluster's processes; `limit` sets its time limit.
-pub fn client(limit: fn(ClientBuilder) -> ClientBuilder) -> Result<Client> {
+pub fn client(set_timeout: fn(ClientBuilder) -> ClientBuilder) -> Result<Client> {
     let builder = hosts::tls::http_builder().map_err(PracticeError::Control)?;
-    limit(builder)
+    set_timeout(builder)
         .no_proxy()
         .redirect(Policy::none())
         .build()
@@ -131,22 +131,22 @@ async fn answer(
             "too large",
         ));
     };
-    let asked = HttpRequest {
+    let complete_request = HttpRequest {
         method: parts.method,
         path: parts.uri.path().to_owned(),
         headers: parts.headers,
         body: body.to_bytes(),
         from,
     };
-    if asked.path.starts_with("/api") {
+    if complete_request.path.starts_with("/api") {
         // The handler runs to its end, even if the client disconnects.
-        return spawn_local(handler(asked))
+        return spawn_local(handler(complete_request))
             .await
             .ok()
             .flatten()
             .ok_or(NO_ANSWER);
     }
-    handler(asked).await.ok_or(NO_ANSWER)
+    handler(complete_request).await.ok_or(NO_ANSWER)
 }
 
 /// An answer with a body of this type.
@@ -156,17 +156,17 @@ pub fn plain(status: StatusCode, content_type: &str, body: impl Into<Bytes>) -> 
 
 /// An answer with a body, but without a content type.
 pub fn untyped(status: StatusCode, body: impl Into<Bytes>) -> HttpResponse {
-    let mut answer = Response::new(Full::new(body.into()));
-    *answer.status_mut() = status;
-    answer
+    let mut response = Response::new(Full::new(body.into()));
+    *response.status_mut() = status;
+    response
 }
 
 /// Adds a header, unless its value is not valid. `name` is in lower case.
-pub fn with_header(mut answer: HttpResponse, name: &'static str, value: &str) -> HttpResponse {
+pub fn with_header(mut response: HttpResponse, name: &'static str, value: &str) -> HttpResponse {
     if let Ok(value) = value.parse() {
-        answer.headers_mut().insert(name, value);
+        response.headers_mut().insert(name, value);
     }
-    answer
+    response
 }
 
 pub fn redirect(location: &str) -> HttpResponse {

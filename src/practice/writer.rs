@@ -12,6 +12,7 @@ use logs::replog::{Action, ActionKind, Status};
 use super::{
     damage,
     error::{Context as _, PracticeError, Result},
+    history::{self, History},
     layout::Layout,
     master::{Framework, MasterState},
     options::Scenario,
@@ -23,7 +24,6 @@ use super::{
         thrift::text,
         transaction,
     },
-    seed::{self, History},
 };
 
 /// Frames of the cluster's log: small, so that a small cluster's snapshot is framed as a large one's is.
@@ -38,7 +38,7 @@ const FAILOVER_SECONDS: f64 = 1_814_400.0;
 /// Writes everything that lies on disk before the first process starts.
 pub fn write(layout: &Layout, plan: &Plan, scenario: Scenario) -> Result<()> {
     let count = plan.schedulers.len();
-    let history = seed::history(scenario, plan.seed, plan.speed, count, plan.created_ms);
+    let history = history::history(scenario, plan.seed, plan.speed, count, plan.created_ms);
     write_backups(layout, plan, &history)?;
     write_master(layout, plan, &history)?;
     let actions = actions(&history);
@@ -107,19 +107,19 @@ fn write_master(layout: &Layout, plan: &Plan, history: &History) -> Result<()> {
         .frameworks
         .insert(history.framework_id.clone(), framework);
     for task in history.state.tasks.values() {
-        let mut own = master_task(task, &history.framework_id, plan.created_ms);
+        let mut mesos_task = master_task(task, &history.framework_id, plan.created_ms);
         let ended = match task_status(task) {
             status::RUNNING => {
-                state.tasks.insert(own.id.clone(), own);
+                state.tasks.insert(mesos_task.id.clone(), mesos_task);
                 continue;
             }
             status::FAILED => "TASK_FAILED",
             status::KILLED => "TASK_KILLED",
             _ => "TASK_FINISHED",
         };
-        own.state = ended.to_owned();
-        own.until = Some(own.since);
-        state.ended.push(own);
+        mesos_task.state = ended.to_owned();
+        mesos_task.until = Some(mesos_task.since);
+        state.ended.push(mesos_task);
     }
     create_dir(&layout.master())?;
     write_json(&layout.master_state(), &state)

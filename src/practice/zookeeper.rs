@@ -98,24 +98,24 @@ pub async fn announce(client: &zk::Client, prefix: &str, data: &[u8]) -> Result<
 }
 
 /// An error of one call.
-pub fn failed(doing: &'static str) -> impl FnOnce(zk::Error) -> PracticeError {
+pub fn failed(operation: &'static str) -> impl FnOnce(zk::Error) -> PracticeError {
     move |error| PracticeError::ZooKeeper {
-        doing,
+        doing: operation,
         why: error.to_string(),
     }
 }
 
 /// Returns the data of the nodes in `dir` whose names start with `prefix`, as far as they can be read.
 pub async fn read_children(client: &zk::Client, dir: &str, prefix: &str) -> Vec<Vec<u8>> {
-    let mut found = Vec::new();
+    let mut nodes = Vec::new();
     for name in client.list_children(dir).await.unwrap_or_default() {
         if name.starts_with(prefix)
             && let Ok((data, _)) = client.get_data(&format!("{dir}/{name}")).await
         {
-            found.push(data);
+            nodes.push(data);
         }
     }
-    found
+    nodes
 }
 
 /// Returns `HOST:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the host.

@@ -18,17 +18,17 @@ use tokio::{
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation, ask, last_line},
     detached_output::{Piece, Pieces},
     detached_scripts::{KeptProgram, SECOND, STILL},
     exec::{self, ENDING_MAX, HEARD_MAX},
-    text::one_line,
+    runner::{Feed, Operation, ask, last_line},
+    syntax::one_line,
 };
 use crate::{
     DetachedId, End, HostError, Output, Ran, Result, Run, Stop,
     bytes::random_key,
     capture::{Capture, LEAK, Pipe, end_of},
-    line::{RunningScript, ScriptEnd},
+    transport::{RunningScript, ScriptEnd},
 };
 
 /// Time between a lost connection and the next one.
@@ -48,7 +48,7 @@ pub(super) async fn run(
     output: &dyn Output,
     stop: &Stop,
 ) -> Result<Ran> {
-    let follow = Follow {
+    let follower = Follow {
         host,
         run,
         detached,
@@ -59,7 +59,7 @@ pub(super) async fn run(
         met: false,
         broken: false,
     };
-    follow.until_end(stop).await
+    follower.until_end(stop).await
 }
 
 /// The purpose of the next connection.
@@ -98,64 +98,67 @@ struct Follow<'a> {
 
 impl Follow<'_> {
     async fn until_end(mut self, stop: &Stop) -> Result<Ran> {
-        let begun = Instant::now();
-        let deadline = begun + self.run.timeout;
-        let mut how = if self.detached.begun {
+        let started_at = Instant::now();
+        let deadline = started_at + self.run.timeout;
+        let mut mode = if self.detached.begun {
             NextLine::Find
         } else {
             NextLine::Begin
         };
-        let mut ending = None;
-        let mut give_up = deadline;
+        let mut termination = None;
+        let mut give_up_at = deadline;
         loop {
             let round = tokio::select! {
-                round = self.over_one_line(how) => round?,
-                () = sleep_until(deadline), if ending.is_none() => Round::End(End::TimedOut),
-                () = stop.stopped(), if ending.is_none() => Round::End(End::Stopped),
-                () = sleep_until(give_up), if ending.is_some() => {
+                round = self.over_one_line(mode) => round?,
+                () = sleep_until(deadline), if termination.is_none() => Round::End(End::TimedOut),
+                () = stop.stopped(), if termination.is_none() => Round::End(End::Stopped),
+                () = sleep_until(give_up_at), if termination.is_some() => {
                     return Err(self.run.lost("it was told to stop, and did not answer"));
                 }
             };
-            how = NextLine::Find;
+            mode = NextLine::Find;
             match round {
-                Round::Told => return self.result(ending),
+                Round::Told => return self.result(termination),
                 Round::Broke(why)
-                    if self.detached.begun && !self.met && begun.elapsed() > FOUND_MAX =>
+                    if self.detached.begun && !self.met && started_at.elapsed() > FOUND_MAX =>
                 {
                     return Err(self.run.lost(why));
                 }
                 Round::Broke(why) => self.broke(&why),
                 Round::End(why) => {
                     self.end().await?;
-                    ending = Some(why);
-                    give_up = Instant::now() + HEARD_MAX;
+                    termination = Some(why);
+                    give_up_at = Instant::now() + HEARD_MAX;
                 }
             }
         }
     }
 
     /// Starts or finds the program, and follows it until it ends or the connection is lost.
-    async fn over_one_line(&mut self, how: NextLine) -> Result<Round> {
+    async fn over_one_line(&mut self, mode: NextLine) -> Result<Round> {
         if self.broken {
             sleep(AGAIN_AFTER).await;
         }
         let key = random_key();
-        let kept = self.kept(&key);
-        let (script, input) = match how {
+        let scripts = self.kept(&key);
+        let (script, input) = match mode {
             NextLine::Begin => (
-                self.host.change_script(&kept.begin(self.run)?).await,
+                self.host.change_script(&scripts.begin(self.run)?).await,
                 self.input(),
             ),
-            NextLine::Find => (self.host.checked_script(&kept.find()?).await, String::new()),
+            NextLine::Find => (
+                self.host.checked_script(&scripts.find()?).await,
+                String::new(),
+            ),
         };
         let opened = match script {
             Ok(script) if input.is_empty() => self.host.line.open_plain(&script).await,
             Ok(script) => self.host.line.open(&script).await,
             Err(error) => Err(error),
         };
-        match (opened, how) {
-            (Ok(open), _) => {
-                self.follow(open, input.as_bytes(), Pieces::new(&key), how)
+        match (opened, mode) {
+            (Ok(running), _) => {
+                self.follow(running, input.as_bytes(), Pieces::new(&key), mode)
                     .await
             }
             (Err(error), NextLine::Begin) => Err(error),
@@ -174,70 +177,75 @@ impl Follow<'_> {
 
     /// The input is sent as one line, so that a lost connection never leaves the program with half of it.
     fn input(&self) -> String {
-        let own = self
+        let stdin = self
             .run
             .stdin
             .as_ref()
             .map(|bytes| format!("{}\n", one_line(bytes)));
-        exec::variables(self.run) + &own.unwrap_or_default()
+        exec::variables(self.run) + &stdin.unwrap_or_default()
     }
 
     async fn follow(
         &mut self,
-        open: RunningScript,
+        running: RunningScript,
         input: &[u8],
-        mut pieces: Pieces,
-        how: NextLine,
+        mut parser: Pieces,
+        mode: NextLine,
     ) -> Result<Round> {
         let RunningScript {
             mut stdin,
             stdout,
             stderr,
             mut ended,
-        } = open;
+        } = running;
         let (mut stdout, mut stderr) = (Pipe::new(Some(stdout)), Pipe::new(Some(stderr)));
-        let mut feeding = Box::pin(async move {
+        let mut writing = Box::pin(async move {
             let _ = stdin.write_all(input).await;
             let _ = stdin.shutdown().await;
         });
-        let (mut fed, mut words, mut over) = (false, Vec::new(), None);
-        let mut silent = Instant::now() + SILENT_MAX;
-        while over.is_none() || stdout.is_open() || stderr.is_open() {
+        let (mut input_sent, mut errors, mut script_end) = (false, Vec::new(), None);
+        let mut silence_deadline = Instant::now() + SILENT_MAX;
+        while script_end.is_none() || stdout.is_open() || stderr.is_open() {
             tokio::select! {
-                found = &mut ended, if over.is_none() => {
-                    over = Some(found);
-                    silent = Instant::now() + LEAK;
+                end = &mut ended, if script_end.is_none() => {
+                    script_end = Some(end);
+                    silence_deadline = Instant::now() + LEAK;
                 }
                 bytes = stdout.read(), if stdout.is_open() => {
-                    pieces.take(bytes).into_iter().for_each(|piece| self.take(piece));
+                    parser.take(bytes).into_iter().for_each(|chunk| self.take(chunk));
                     if self.last.is_some() {
                         // After the result, only the end of the connection follows.
-                        if over.is_none() {
+                        if script_end.is_none() {
                             let _ = timeout(LEAK, ended).await;
                         }
                         return Ok(Round::Told);
                     }
                     if !bytes.is_empty() {
-                        silent = Instant::now() + if over.is_none() { SILENT_MAX } else { LEAK };
+                        silence_deadline = Instant::now() + if script_end.is_none() { SILENT_MAX } else { LEAK };
                     }
                 }
                 bytes = stderr.read(), if stderr.is_open() => {
-                    words.extend(bytes.iter().take(WORDS_BYTES.saturating_sub(words.len())));
+                    errors.extend(bytes.iter().take(WORDS_BYTES.saturating_sub(errors.len())));
                 }
-                () = &mut feeding, if !fed => fed = true,
-                () = sleep_until(silent) => break,
+                () = &mut writing, if !input_sent => input_sent = true,
+                () = sleep_until(silence_deadline) => break,
             }
         }
-        self.why_broken(over, &words, how).map(Round::Broke)
+        self.why_broken(script_end, &errors, mode).map(Round::Broke)
     }
 
     /// Returns why a connection ended before the host said how the program ended, or an error if another connection
     /// would not help.
-    fn why_broken(&self, over: Option<ScriptEnd>, err: &[u8], how: NextLine) -> Result<String> {
+    fn why_broken(
+        &self,
+        script_end: Option<ScriptEnd>,
+        stderr: &[u8],
+        mode: NextLine,
+    ) -> Result<String> {
         let operation = Operation::moment("run", self.run.program());
-        match over {
+        match script_end {
             None => Ok(format!("no data for {}", text::words::span(SILENT_MAX))),
-            Some(ScriptEnd::NotStarted { why }) if how == NextLine::Begin => Err(HostError::NotReached { why }),
+            Some(ScriptEnd::NotStarted { why }) if mode == NextLine::Begin => Err(HostError::NotReached { why }),
             Some(ScriptEnd::NotStarted { why } | ScriptEnd::Lost { why }) => Ok(why),
             Some(ScriptEnd::Signalled(signal)) => Ok(format!("its shell was killed by signal {signal}")),
             Some(ScriptEnd::Exited(code)) => Err(match code {
@@ -246,19 +254,19 @@ impl Follow<'_> {
                     "attempt {} was already started on this host by another process, and is not started twice",
                     self.detached.attempt
                 )),
-                STILL => operation.io(format!("{}; nothing else was started", last_line(err))),
-                _ if how == NextLine::Begin => operation.failure(code, err),
-                _ => operation.lost(format!("its result cannot be looked up: {}", operation.failure(code, err))),
+                STILL => operation.io(format!("{}; nothing else was started", last_line(stderr))),
+                _ if mode == NextLine::Begin => operation.failure(code, stderr),
+                _ => operation.lost(format!("its result cannot be looked up: {}", operation.failure(code, stderr))),
             }),
         }
     }
 
-    fn take(&mut self, piece: Piece) {
+    fn take(&mut self, chunk: Piece) {
         self.met = true;
         if std::mem::take(&mut self.broken) {
             self.heard.note("the host answers again");
         }
-        match piece {
+        match chunk {
             Piece::Runs(pid) => {
                 self.pid = Some(pid);
                 self.host.running().insert(pid);
@@ -273,7 +281,7 @@ impl Follow<'_> {
                     self.heard.out(&bytes);
                 }
             }
-            Piece::Ended(word) => self.last = Some(word),
+            Piece::Ended(result) => self.last = Some(result),
         }
     }
 
@@ -285,37 +293,44 @@ impl Follow<'_> {
         }
     }
 
-    fn result(mut self, ending: Option<End>) -> Result<Ran> {
+    fn result(mut self, termination: Option<End>) -> Result<Ran> {
         let last = self.last.take().unwrap_or_default();
         let mut words = last.split_ascii_whitespace();
         let first = words.next().unwrap_or_default();
-        let cut: Vec<&str> = words.collect();
-        if !cut.is_empty() {
-            self.heard.stdout_cut |= cut.contains(&"out");
+        let truncated: Vec<&str> = words.collect();
+        if !truncated.is_empty() {
+            self.heard.stdout_cut |= truncated.contains(&"out");
             self.heard
                 .note("the host could not keep the complete output; the rest is lost");
         }
-        let (code, held) = first
+        let (code, output_left_open) = first
             .strip_suffix("-held")
             .map_or((first, false), |code| (code, true));
         if let Ok(code) = code.parse() {
-            return Ok(self.heard.ran(ending.unwrap_or_else(|| end_of(code)), held));
+            return Ok(self.heard.ran(
+                termination.unwrap_or_else(|| end_of(code)),
+                output_left_open,
+            ));
         }
-        if let Some(why) = ending.filter(|_| code == "gone") {
-            return Ok(self.heard.ran(why, held));
+        if let Some(why) = termination.filter(|_| code == "gone") {
+            return Ok(self.heard.ran(why, output_left_open));
         }
-        let DetachedId { begun, number, .. } = *self.detached;
+        let DetachedId {
+            begun: may_have_started,
+            number,
+            ..
+        } = *self.detached;
         Err(self.run.lost(match code {
             "never" if self.pid.is_some() || self.known != [0; 2] => {
                 "the host no longer knows this program: the host was restarted, or the program's files were removed"
             }
             // The traces of an attempt's first program may have been deleted. For later ones, a missing trace
             // proves that they never started.
-            "never" if begun && number == 1 => {
+            "never" if may_have_started && number == 1 => {
                 "the host does not know this program: it never started there, or its files were removed"
             }
             "never" => {
-                return Err(HostError::not_reached(if begun {
+                return Err(HostError::not_reached(if may_have_started {
                     "the process that ran it had ended before this program started"
                 } else {
                     "the connection broke before the program started, and it will not start"
@@ -330,14 +345,14 @@ impl Follow<'_> {
     /// Ends the whole process group on the host, or prevents the program from starting.
     async fn end(&self) -> Result<()> {
         let script = self.kept("").end()?;
-        let told = async {
+        let terminate = async {
             let script = self.host.checked_script(&script).await?;
             ask(&*self.host.line, &script, exec::ending(), Feed::Nothing)
                 .await?
                 .success()
         };
-        match timeout(ENDING_MAX, told).await {
-            Ok(Ok(said)) if said.starts_with(b"never") => {
+        match timeout(ENDING_MAX, terminate).await {
+            Ok(Ok(stdout)) if stdout.starts_with(b"never") => {
                 Err(HostError::not_reached("it was stopped before it started"))
             }
             Ok(Ok(_)) => Ok(()),

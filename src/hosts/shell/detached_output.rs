@@ -40,40 +40,44 @@ impl Pieces {
     /// Adds received bytes and returns complete pieces.
     pub fn take(&mut self, bytes: &[u8]) -> Vec<Piece> {
         self.pending.extend_from_slice(bytes);
-        let mut found = Vec::new();
-        while self.goes_on(&mut found) {}
-        found
+        let mut chunks = Vec::new();
+        while self.goes_on(&mut chunks) {}
+        chunks
     }
 
     /// Parses the next part; returns false if more bytes are needed.
-    fn goes_on(&mut self, found: &mut Vec<Piece>) -> bool {
-        if let Some((stream, left)) = self.inside {
-            let some: Vec<u8> = self.pending.drain(..left.min(self.pending.len())).collect();
-            self.inside = Some((stream, left - some.len())).filter(|(_, left)| *left > 0);
-            let any = !some.is_empty();
-            found.extend(any.then_some(Piece::Printed(stream, some)));
-            return any;
+    fn goes_on(&mut self, chunks: &mut Vec<Piece>) -> bool {
+        if let Some((stream, remaining)) = self.inside {
+            let bytes: Vec<u8> = self
+                .pending
+                .drain(..remaining.min(self.pending.len()))
+                .collect();
+            self.inside =
+                Some((stream, remaining - bytes.len())).filter(|(_, remaining)| *remaining > 0);
+            let has_bytes = !bytes.is_empty();
+            chunks.extend(has_bytes.then_some(Piece::Printed(stream, bytes)));
+            return has_bytes;
         }
-        let Some(at) = memchr::memmem::find(&self.pending, &self.sign) else {
+        let Some(start) = memchr::memmem::find(&self.pending, &self.sign) else {
             let noise = self.pending.len().saturating_sub(self.sign.len() - 1);
             self.pending.drain(..noise);
             return false;
         };
-        self.pending.drain(..at);
-        let Some(head) = cut(&mut self.pending, "\n") else {
-            let endless = self.pending.len() > HEAD_BYTES_MAX;
-            if endless {
+        self.pending.drain(..start);
+        let Some(header) = cut(&mut self.pending, "\n") else {
+            let is_too_long = self.pending.len() > HEAD_BYTES_MAX;
+            if is_too_long {
                 self.pending.drain(..self.sign.len());
             }
-            return endless;
+            return is_too_long;
         };
-        let head = head.get(self.sign.len()..).unwrap_or_default();
-        found.extend(self.headed(&String::from_utf8_lossy(head)));
+        let header = header.get(self.sign.len()..).unwrap_or_default();
+        chunks.extend(self.headed(&String::from_utf8_lossy(header)));
         true
     }
 
-    fn headed(&mut self, head: &str) -> Option<Piece> {
-        let (name, rest) = head.trim_end().split_once(' ')?;
+    fn headed(&mut self, header: &str) -> Option<Piece> {
+        let (name, rest) = header.trim_end().split_once(' ')?;
         let stream = match name {
             "runs" => return rest.parse().ok().map(Piece::Runs),
             "ended" => return Some(Piece::Ended(rest.to_owned())),
@@ -81,7 +85,7 @@ impl Pieces {
             "err" => Stream::Err,
             _ => return None,
         };
-        self.inside = Some((stream, rest.parse().ok()?)).filter(|(_, left)| *left > 0);
+        self.inside = Some((stream, rest.parse().ok()?)).filter(|(_, remaining)| *remaining > 0);
         None
     }
 }
@@ -92,12 +96,12 @@ mod tests {
 
     #[test]
     fn pieces_are_taken_apart_however_they_arrive() {
-        let told = b"noise\n\x1ek1runs 7\n\x1ek1out 7\na\x1ek1o\nb\x1ek1err 1\nc\x1ek1out 0\n~\x1ek1what 3\n\x1ek1ended 0-held out\n";
-        for size in [1, 2, 5, 13, told.len()] {
-            let mut pieces = Pieces::new("k1");
+        let stream = b"noise\n\x1ek1runs 7\n\x1ek1out 7\na\x1ek1o\nb\x1ek1err 1\nc\x1ek1out 0\n~\x1ek1what 3\n\x1ek1ended 0-held out\n";
+        for size in [1, 2, 5, 13, stream.len()] {
+            let mut parser = Pieces::new("k1");
             let (mut out, mut err, mut rest) = (Vec::new(), Vec::new(), Vec::new());
-            for piece in told.chunks(size).flat_map(|bytes| pieces.take(bytes)) {
-                match piece {
+            for chunk in stream.chunks(size).flat_map(|bytes| parser.take(bytes)) {
+                match chunk {
                     Piece::Printed(Stream::Out, bytes) => out.extend(bytes),
                     Piece::Printed(_, bytes) => err.extend(bytes),
                     other => rest.push(other),

@@ -17,7 +17,7 @@
 //! if scripts arrive late. A script that searches for a missing program also creates the file, and so
 //! prevents a delayed script from starting it.
 
-use super::{exec, text::word};
+use super::{exec, syntax::word};
 use crate::{DetachedId, Result, Run};
 
 /// Maximum size of each saved output. The program continues if it prints more.

@@ -13,18 +13,17 @@ use tokio::{
 };
 
 use super::{
-    ShellHost,
-    ask::Operation,
-    detached,
+    ShellHost, detached,
     detached_scripts::{BOUND, END},
-    text::{NO_CWD, argument, one_line, word},
+    runner::Operation,
+    syntax::{NO_CWD, argument, one_line, word},
 };
 use crate::{
     End, HostError, Output, Ran, Result, Run, Stop,
     bytes::{number, split_once},
     capture::{Capture, LATE, LEAK, Pipe, end_of},
     frame::{Frame, Marks},
-    line::{Out, ScriptEnd, ScriptEnding},
+    transport::{Out, ScriptEnd, ScriptEnding},
 };
 
 /// After our time limit, the host waits this long before it ends the program itself, in case nobody else does.
@@ -46,34 +45,34 @@ pub(super) async fn run(
     if let Some(detached) = &run.detached {
         return detached::run(host, run, detached, output, stop).await;
     }
-    let marks = Marks::new(fastrand::u128(..));
-    let script = host.checked_script(&script(run, &marks)?).await?;
-    let open = host.line.open(&script).await?;
+    let markers = Marks::new(fastrand::u128(..));
+    let script = host.checked_script(&script(run, &markers)?).await?;
+    let running = host.line.open(&script).await?;
     // The environment comes first, one line per variable, then the program's own input.
     let input = [
         variables(run).as_bytes(),
         run.stdin.as_deref().unwrap_or_default(),
     ]
     .concat();
-    let mut stdin = open.stdin;
-    let feeding = tokio::spawn(async move {
+    let mut stdin = running.stdin;
+    let stdin_writer = tokio::spawn(async move {
         // It is no error if the program does not read all of its input.
         let _ = stdin.write_all(&input).await;
         let _ = stdin.shutdown().await;
     });
-    let watch = Watch {
+    let monitor = Watch {
         host,
         run,
-        frame: Frame::new(&marks),
+        frame: Frame::new(&markers),
         head: Some(Vec::new()),
         started: None,
         heard: Capture::new(run, output),
         ending: None,
     };
-    let pipes = [open.stdout, open.stderr].map(|from| Pipe::new(Some(from)));
-    let ran = watch.until_end(pipes, open.ended, stop).await;
-    feeding.abort();
-    ran
+    let pipes = [running.stdout, running.stderr].map(|from| Pipe::new(Some(from)));
+    let result = monitor.until_end(pipes, running.ended, stop).await;
+    stdin_writer.abort();
+    result
 }
 
 /// Returns the values of the variables, one per line.
@@ -113,9 +112,9 @@ pub(super) fn longest(run: &Run) -> u64 {
         .min(u64::from(u32::MAX))
 }
 
-fn script(run: &Run, marks: &Marks) -> Result<String> {
+fn script(run: &Run, markers: &Marks) -> Result<String> {
     let (program, seconds) = (quoted_command(run)?, longest(run));
-    let (begin, end) = (marks.begin_text(), marks.end_text());
+    let (begin, end) = (markers.begin_text(), markers.end_text());
     Ok(format!(
         "tool setsid\n{around}{BOUND}exec 3<&0; now; m=$a\n\
          ( who; printf '{begin}%s %s\\n' \"$p\" \"$g\"; alone {program} <&3 3<&- ) & p=$!\n\
@@ -180,29 +179,29 @@ impl Watch<'_> {
         stop: &Stop,
     ) -> Result<Ran> {
         let deadline = Instant::now() + self.run.timeout;
-        let mut give_up = deadline;
+        let mut give_up_at = deadline;
         let mut ended = None;
-        let mut held = false;
-        let mut leak = deadline;
+        let mut output_left_open = false;
+        let mut pipe_deadline = deadline;
         while ended.is_none() || out.is_open() || err.is_open() {
             tokio::select! {
-                found = &mut script_end, if ended.is_none() => {
-                    ended = Some(found);
-                    leak = Instant::now() + LEAK;
+                end = &mut script_end, if ended.is_none() => {
+                    ended = Some(end);
+                    pipe_deadline = Instant::now() + LEAK;
                 }
                 bytes = out.read(), if out.is_open() => self.take_out(bytes),
                 bytes = err.read(), if err.is_open() => self.heard.err(bytes),
-                () = sleep_until(leak), if ended.is_some() => {
-                    held = true;
+                () = sleep_until(pipe_deadline), if ended.is_some() => {
+                    output_left_open = true;
                     break;
                 }
                 () = sleep_until(deadline), if self.ending.is_none() && ended.is_none() => {
-                    give_up = self.end(End::TimedOut).await?;
+                    give_up_at = self.end(End::TimedOut).await?;
                 }
                 () = stop.stopped(), if self.ending.is_none() && ended.is_none() => {
-                    give_up = self.end(End::Stopped).await?;
+                    give_up_at = self.end(End::Stopped).await?;
                 }
-                () = sleep_until(give_up), if self.ending.is_some() && ended.is_none() => {
+                () = sleep_until(give_up_at), if self.ending.is_some() && ended.is_none() => {
                     return Err(self.run.lost("it was told to stop, and did not answer"));
                 }
             }
@@ -210,14 +209,14 @@ impl Watch<'_> {
         if self.head.is_none() {
             self.heard.out(&self.frame.rest());
         }
-        self.result(ended, held)
+        self.result(ended, output_left_open)
     }
 
-    fn result(mut self, ended: Option<ScriptEnd>, held: bool) -> Result<Ran> {
+    fn result(mut self, ended: Option<ScriptEnd>, output_left_open: bool) -> Result<Ran> {
         let why = match ended {
             Some(ScriptEnd::Exited(code)) => {
                 match self.ending.or(self.frame.exit_code().map(end_of)) {
-                    Some(end) => return Ok(self.heard.ran(end, held)),
+                    Some(end) => return Ok(self.heard.ran(end, output_left_open)),
                     // The program was not started, and the script says why.
                     None if self.started.is_none() => {
                         let operation = Operation::moment("run", self.run.program());
@@ -237,18 +236,18 @@ impl Watch<'_> {
     }
 
     fn take_out(&mut self, bytes: &[u8]) {
-        let own = self.frame.take(bytes);
-        let Some(head) = &mut self.head else {
-            return self.heard.out(&own);
+        let output = self.frame.take(bytes);
+        let Some(header) = &mut self.head else {
+            return self.heard.out(&output);
         };
-        head.extend(own);
-        let Some((line, rest)) = split_once(head, "\n") else {
+        header.extend(output);
+        let Some((line, rest)) = split_once(header, "\n") else {
             return;
         };
-        self.started = split_once(line, " ").and_then(|(pid, at)| {
+        self.started = split_once(line, " ").and_then(|(pid, start_ticks)| {
             Some(RemoteProcess {
                 pid: number(pid)?,
-                at: number(at)?,
+                at: number(start_ticks)?,
             })
         });
         if let Some(started) = self.started {

@@ -10,13 +10,13 @@ use tokio::{sync::watch, time::timeout};
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation, ScriptOutput, ask, look},
-    text::word,
+    runner::{Feed, Operation, ScriptOutput, ask, look},
+    syntax::word,
 };
 use crate::{
     End, Host as _, HostError, Output, Result, Run, Stop, clean,
     helper::{ANSWER, Binary, Packed},
-    line::Line,
+    transport::Line,
 };
 
 /// Maximum size of an answer: the values of a million positions and a page of findings.
@@ -84,8 +84,8 @@ impl Helper {
     pub async fn ask(
         &self,
         host: &ShellHost,
-        question: &[u8],
-        within: Duration,
+        request: &[u8],
+        time_limit: Duration,
         output: &dyn Output,
         stop: &Stop,
     ) -> Result<Option<Vec<u8>>> {
@@ -102,24 +102,24 @@ impl Helper {
                 &packed.sha256,
                 ANSWER,
             ];
-            let mut run = Run::of(&argv, within);
-            run.stdin = Some(question.to_vec());
+            let mut run = Run::of(&argv, time_limit);
+            run.stdin = Some(request.to_vec());
             run.keep_bytes = ANSWER_BYTES_MAX;
-            let ran = host.exec(&run, output, stop).await?;
-            let words = clean::lines(&ran.stderr, usize::MAX)
+            let result = host.exec(&run, output, stop).await?;
+            let message = clean::lines(&result.stderr, usize::MAX)
                 .pop()
                 .unwrap_or_default();
-            match ran.end {
-                End::Exited(0) if ran.stdout_cut => {
+            match result.end {
+                End::Exited(0) if result.stdout_cut => {
                     return Err(io("its answer is too long"));
                 }
-                End::Exited(0) => return Ok(Some(ran.stdout)),
+                End::Exited(0) => return Ok(Some(result.stdout)),
                 End::Exited(NOT_OURS) => self.forget(&*host.line, dir).await,
                 End::TimedOut | End::Stopped => {
                     return Err(io("it was stopped before it answered"));
                 }
                 End::Exited(code) => {
-                    let why = format!("it exited with {code}: {words}");
+                    let why = format!("it exited with {code}: {message}");
                     return Err(self.useless(why, Some(dir)));
                 }
                 End::Signalled(signal) => {
@@ -155,12 +155,12 @@ impl Helper {
             State::Coming,
         ) {
             // The caller may have less time than the transfer needs, but the next caller benefits from it.
-            let coming = Coming {
+            let upload = Coming {
                 state: Arc::clone(&self.state),
                 binary: Arc::clone(&self.binary),
             };
-            let line = Arc::clone(&host.line);
-            tokio::spawn(async move { coming.bring(&*line, &script).await });
+            let transport = Arc::clone(&host.line);
+            tokio::spawn(async move { upload.bring(&*transport, &script).await });
         }
         let mut state = self.state.subscribe();
         let settled = state
@@ -174,7 +174,7 @@ impl Helper {
     }
 
     /// Deletes the copy from the host.
-    pub async fn leave(&self, line: &dyn Line) {
+    pub async fn leave(&self, transport: &dyn Line) {
         let mut state = self.state.subscribe();
         let _ = timeout(
             LEAVE_MAX,
@@ -184,26 +184,26 @@ impl Helper {
         if let State::There(dir) | State::Useless(_, Some(dir)) =
             self.state.send_replace(State::Away)
         {
-            remove(line, &dir).await;
+            remove(transport, &dir).await;
         }
     }
 
     /// Another request may already have sent a new copy.
-    async fn forget(&self, line: &dyn Line, dir: String) {
+    async fn forget(&self, transport: &dyn Line, dir: String) {
         change_if(
             &self.state,
-            |state| matches!(state, State::There(found) if *found == dir),
+            |state| matches!(state, State::There(current) if *current == dir),
             State::Away,
         );
-        remove(line, &dir).await;
+        remove(transport, &dir).await;
     }
 }
 
 /// If a directory remains, the next session that sends a copy finds it.
-async fn remove(line: &dyn Line, dir: &str) {
+async fn remove(transport: &dyn Line, dir: &str) {
     let operation = Operation::moment("remove", OWN).within(LEAVE_MAX);
     if let Ok(dir) = word(dir) {
-        let _ = look(line, &format!("rm -rf -- {dir}"), operation).await;
+        let _ = look(transport, &format!("rm -rf -- {dir}"), operation).await;
     }
 }
 
@@ -214,13 +214,13 @@ struct Coming {
 }
 
 impl Coming {
-    async fn bring(self, line: &dyn Line, script: &str) {
+    async fn bring(self, transport: &dyn Line, script: &str) {
         let operation = Operation::moment("bring", OWN).long();
         let Ok(Some(packed)) = self.binary.packed().await else {
             return;
         };
-        let said = ask(line, script, operation, Feed::Bytes(&packed.gzip)).await;
-        let state = match said.and_then(ScriptOutput::success) {
+        let output = ask(transport, script, operation, Feed::Bytes(&packed.gzip)).await;
+        let state = match output.and_then(ScriptOutput::success) {
             Ok(dir) => State::There(
                 String::from_utf8_lossy(&dir)
                     .trim_end_matches('\n')

@@ -14,14 +14,13 @@ use text::directory::Source;
 use tokio::{io::AsyncRead, sync::OnceCell, time::timeout};
 
 use super::{
-    ask::{Feed, Operation, ScriptOutput, ask, last_line, look, look_together},
-    claim, detached_scripts, exec, facts,
+    copied_dir::Copied,
+    detached_scripts, exec,
+    files::{self, SYNC},
     helper::Helper,
-    preconditions,
-    source::Copied,
-    table,
-    text::{NO_TOOL, script_on, word},
-    write::{self, SYNC},
+    lock_dir, metadata, preconditions, process_table,
+    runner::{Feed, Operation, ScriptOutput, ask, last_line, look, look_together},
+    syntax::{NO_TOOL, script_on, word},
 };
 use crate::{
     Answer, Aside, Attributes, Claim, Entry, FileContent, Host, HostError, Identity, Output,
@@ -30,8 +29,8 @@ use crate::{
     clean, disk,
     file_locks::{holder_in, mounted, numbers},
     helper::Binary,
-    line::{Line, LocalLine},
     lock,
+    transport::{Line, LocalLine},
 };
 
 /// Maximum length of a name with its metadata in a list; a name has at most 255 bytes, a path some more.
@@ -76,10 +75,10 @@ impl Debug for ShellHost {
 
 impl ShellHost {
     /// Creates the host with its name in the inventory and its connection.
-    pub fn new(name: HostName, line: Arc<dyn Line>) -> Self {
+    pub fn new(name: HostName, transport: Arc<dyn Line>) -> Self {
         Self {
             name,
-            line,
+            line: transport,
             is_local: false,
             own: Arc::default(),
             running: Arc::default(),
@@ -105,9 +104,9 @@ impl ShellHost {
 
     /// Returns the same host with conditions for its next change.
     #[must_use]
-    pub fn with_preconditions(&self, still: Vec<Precondition>) -> Self {
+    pub fn with_preconditions(&self, preconditions: Vec<Precondition>) -> Self {
         Self {
-            still: Arc::new(Mutex::new(still)),
+            still: Arc::new(Mutex::new(preconditions)),
             ..self.clone()
         }
     }
@@ -148,11 +147,12 @@ impl ShellHost {
 
     async fn look_together<'a, const N: usize>(
         &self,
-        looks: [String; N],
+        scripts: [String; N],
         operation: Operation<'a>,
     ) -> Result<[ScriptOutput<'a>; N]> {
-        let said = look_together(&*self.line, &looks, operation).await?;
-        said.try_into()
+        let outputs = look_together(&*self.line, &scripts, operation).await?;
+        outputs
+            .try_into()
             .map_err(|_| operation.io("an answer is missing"))
     }
 
@@ -163,11 +163,11 @@ impl ShellHost {
 
     /// Does the same for a script that changes something. The first such script also tests the conditions.
     pub(super) async fn change_script(&self, body: &str) -> Result<String> {
-        let own = self.expected_machine().await?;
-        let relied = std::mem::take(&mut *lock(&self.still));
+        let machine = self.expected_machine().await?;
+        let conditions = std::mem::take(&mut *lock(&self.still));
         Ok(script_on(
-            own,
-            &format!("{}{body}", preconditions::script(&relied)?),
+            machine,
+            &format!("{}{body}", preconditions::script(&conditions)?),
         ))
     }
 
@@ -182,10 +182,10 @@ impl ShellHost {
         &self,
         body: &str,
         operation: Operation<'a>,
-        feed: Feed<'_>,
+        input: Feed<'_>,
     ) -> Result<ScriptOutput<'a>> {
         let script = self.change_script(body).await?;
-        ask(&*self.line, &script, operation, feed).await
+        ask(&*self.line, &script, operation, input).await
     }
 
     /// Deletes the files about a session's programs. Returns the programs that still run, whose files are kept,
@@ -193,12 +193,12 @@ impl ShellHost {
     pub async fn clear(&self, session: &str) -> Vec<String> {
         let name = &self.name;
         let operation = Operation::moment("clear", "what is kept of programs").within(CLEAR_MAX);
-        let said = async {
+        let stdout = async {
             self.change(&detached_scripts::clear(session)?, operation)
                 .await
         };
-        match timeout(CLEAR_MAX, said).await {
-            Ok(Ok(said)) => clean::lines(&said, LEFT_LINES)
+        match timeout(CLEAR_MAX, stdout).await {
+            Ok(Ok(stdout)) => clean::lines(&stdout, LEFT_LINES)
                 .into_iter()
                 .map(|line| {
                     format!("{name}: a program of this session is still running there: {line}")
@@ -216,10 +216,10 @@ impl ShellHost {
     /// Returns other sessions that recently started something there and have not ended.
     pub async fn others(&self, session: &str) -> Result<BTreeSet<String>> {
         let operation = Operation::moment("look for", "other sessions").within(CLEAR_MAX);
-        let said = self
+        let stdout = self
             .read(&detached_scripts::others(session)?, operation)
             .await?;
-        Ok(clean::lines(&said, LINES_MAX).into_iter().collect())
+        Ok(clean::lines(&stdout, LINES_MAX).into_iter().collect())
     }
 
     /// Returns the machine on which a script may run; `None` if it needs no check.
@@ -244,14 +244,14 @@ impl ShellHost {
         let operation = Operation::moment("look at", "the machine's identity");
         let script = "first() { v=; [ -r \"$1\" ] && IFS= read -r v < \"$1\"; printf '%s\\n' \"$v\"; }\n\
                       first /proc/sys/kernel/hostname; first /etc/machine-id; first /proc/sys/kernel/random/boot_id; id -un";
-        let said = self.read(script, operation).await?;
-        let found = Identity::from_texts(String::from_utf8_lossy(&said).lines());
-        if found.host_name.is_empty() || found.user.is_empty() {
+        let stdout = self.read(script, operation).await?;
+        let identity = Identity::from_texts(String::from_utf8_lossy(&stdout).lines());
+        if identity.host_name.is_empty() || identity.user.is_empty() {
             return Err(
                 operation.io("it cannot be identified: it is not Linux, or /proc is missing")
             );
         }
-        Ok(found)
+        Ok(identity)
     }
 }
 
@@ -265,8 +265,8 @@ impl Host for ShellHost {
         self.known_identity().await.cloned()
     }
 
-    fn guarded(&self, still: Vec<Precondition>) -> Option<Arc<dyn Host>> {
-        Some(Arc::new(self.with_preconditions(still)))
+    fn guarded(&self, preconditions: Vec<Precondition>) -> Option<Arc<dyn Host>> {
+        Some(Arc::new(self.with_preconditions(preconditions)))
     }
 
     async fn exec(&self, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
@@ -275,47 +275,47 @@ impl Host for ShellHost {
 
     async fn ask_helper(
         &self,
-        question: &[u8],
-        within: Duration,
+        request: &[u8],
+        time_limit: Duration,
         output: &dyn Output,
         stop: &Stop,
     ) -> Result<Option<Vec<u8>>> {
         match &self.helper {
-            Some(helper) => helper.ask(self, question, within, output, stop).await,
+            Some(helper) => helper.ask(self, request, time_limit, output, stop).await,
             None => Ok(None),
         }
     }
 
     async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
         let operation = Operation::moment("read", path).at_most(room_for(limit));
-        let script = write::whole_script(&word(path)?, limit);
+        let script = files::whole_script(&word(path)?, limit);
         parse_content(self.look(&script, operation).await?, limit)
     }
 
     async fn read_files(&self, paths: &[&str], limit: u64) -> Result<Vec<Option<FileContent>>> {
-        let mut looks = Vec::new();
+        let mut scripts = Vec::new();
         for path in paths {
             let p = word(path)?;
-            looks.extend([
-                facts::stat_target_script(&p),
-                write::whole_script(&p, limit),
+            scripts.extend([
+                metadata::stat_target_script(&p),
+                files::whole_script(&p, limit),
             ]);
         }
-        let room = room_for(limit)
+        let limit_bytes = room_for(limit)
             .saturating_add(ENTRY_BYTES)
             .saturating_mul(paths.len());
-        let together =
-            Operation::moment("read", paths.first().copied().unwrap_or_default()).at_most(room);
-        let mut said = look_together(&*self.line, &looks, together)
+        let operation = Operation::moment("read", paths.first().copied().unwrap_or_default())
+            .at_most(limit_bytes);
+        let mut outputs = look_together(&*self.line, &scripts, operation)
             .await?
             .into_iter();
-        let mut found = Vec::new();
+        let mut files = Vec::new();
         for path in paths {
-            let (Some(facts), Some(mut content)) = (said.next(), said.next()) else {
+            let (Some(metadata), Some(mut content)) = (outputs.next(), outputs.next()) else {
                 break;
             };
             content.operation.path = path;
-            found.push(match facts::parse_stat(&facts, path)? {
+            files.push(match metadata::parse_stat(&metadata, path)? {
                 Some(stat) => Some(FileContent {
                     stat,
                     bytes: parse_content(content, limit)?,
@@ -323,7 +323,7 @@ impl Host for ShellHost {
                 None => None,
             });
         }
-        Ok(found)
+        Ok(files)
     }
 
     async fn read_end(&self, path: &str, limit: u64) -> Result<Vec<u8>> {
@@ -342,128 +342,131 @@ impl Host for ShellHost {
     }
 
     async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>> {
-        write::reader(&*self.line, path).await
+        files::reader(&*self.line, path).await
     }
 
     async fn write_atomic(
         &self,
         path: &str,
-        from: &mut (dyn AsyncRead + Send + Unpin),
-        like: &Attributes,
+        source: &mut (dyn AsyncRead + Send + Unpin),
+        attributes: &Attributes,
         sha256: Option<&str>,
     ) -> Result<Written> {
-        write::atomic(self, path, from, like, sha256).await
+        files::atomic(self, path, source, attributes, sha256).await
     }
 
-    async fn replace(&self, path: &str, change: &Replacement<'_>) -> Result<()> {
-        write::replace(self, path, change).await
+    async fn replace(&self, path: &str, replacement: &Replacement<'_>) -> Result<()> {
+        files::replace(self, path, replacement).await
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>> {
-        let script = facts::stat_script(&word(path)?);
+        let script = metadata::stat_script(&word(path)?);
         let operation = Operation::moment("look at", path);
-        facts::parse_stat(&self.look(&script, operation).await?, path)
+        metadata::parse_stat(&self.look(&script, operation).await?, path)
     }
 
     async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>> {
         let operation = Operation::moment("list", path).at_most(room_for_names(limit));
-        let script = facts::list_script(&word(path)?);
-        facts::parse_list(&self.look(&script, operation).await?, limit)
+        let script = metadata::list_script(&word(path)?);
+        metadata::parse_list(&self.look(&script, operation).await?, limit)
     }
 
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>> {
+    async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>> {
         let operation = Operation::moment("list", path)
             .long()
             .at_most(room_for_names(limit));
-        let script = facts::tree_script(&word(path)?, digested);
-        facts::parse_tree(&self.look(&script, operation).await?, limit, digested)
+        let script = metadata::tree_script(&word(path)?, digest_limit);
+        metadata::parse_tree(&self.look(&script, operation).await?, limit, digest_limit)
     }
 
-    async fn survey(&self, path: &str, to: &str, limit: usize, digested: u64) -> Result<Site> {
-        let (p, t, beside) = (word(path)?, word(to)?, word(above(path))?);
-        let looks = [
-            facts::stat_script(&p),
-            facts::tree_script(&p, digested),
-            facts::stat_script(&t),
-            facts::list_script(&beside),
-            facts::mount_points_script(&p),
+    async fn survey(&self, path: &str, to: &str, limit: usize, digest_limit: u64) -> Result<Site> {
+        let (p, t, parent) = (word(path)?, word(to)?, word(above(path))?);
+        let scripts = [
+            metadata::stat_script(&p),
+            metadata::tree_script(&p, digest_limit),
+            metadata::stat_script(&t),
+            metadata::list_script(&parent),
+            metadata::mount_points_script(&p),
         ];
-        let room = room_for_names(limit).saturating_mul(2) + MOUNTS_BYTES_MAX;
-        let operation = Operation::moment("list", path).long().at_most(room);
-        let [found, entries, target, names, mounts] = self.look_together(looks, operation).await?;
-        let found = facts::parse_stat(&found, path)?;
+        let limit_bytes = room_for_names(limit).saturating_mul(2) + MOUNTS_BYTES_MAX;
+        let operation = Operation::moment("list", path).long().at_most(limit_bytes);
+        let [stat, entries, target, siblings, mounts] =
+            self.look_together(scripts, operation).await?;
+        let stat = metadata::parse_stat(&stat, path)?;
         Ok(Site {
-            entries: match found {
-                Some(_) => facts::parse_tree(&entries, limit, digested)?,
+            entries: match stat {
+                Some(_) => metadata::parse_tree(&entries, limit, digest_limit)?,
                 None => Vec::new(),
             },
-            found,
-            target: facts::parse_stat(&target, to)?,
-            is_mount_point: facts::is_mount_point(&mounts.success()?),
-            beside: facts::parse_list(&names, limit).unwrap_or_default(),
+            found: stat,
+            target: metadata::parse_stat(&target, to)?,
+            is_mount_point: metadata::is_mount_point(&mounts.success()?),
+            beside: metadata::parse_list(&siblings, limit).unwrap_or_default(),
         })
     }
 
     async fn is_mount_point(&self, path: &str) -> Result<bool> {
         let operation = Operation::moment("look at", path).at_most(MOUNTS_BYTES_MAX);
-        let script = facts::mount_points_script(&word(path)?);
-        Ok(facts::is_mount_point(&self.read(&script, operation).await?))
+        let script = metadata::mount_points_script(&word(path)?);
+        Ok(metadata::is_mount_point(
+            &self.read(&script, operation).await?,
+        ))
     }
 
     async fn rename(&self, from: &str, to: &str) -> Result<()> {
         let (from, to) = (disk::guard(from)?, disk::guard(to)?);
-        let script = write::rename_script(&word(from)?, &word(to)?, [""; 2]);
+        let script = files::rename_script(&word(from)?, &word(to)?, [""; 2]);
         let operation = Operation::moment("rename", from);
-        write::run_rename(self, &script, operation, Feed::Nothing, to)
+        files::run_rename(self, &script, operation, Feed::Nothing, to)
             .await
             .map(drop)
     }
 
     async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()> {
-        write::set_aside(self, path, aside).await
+        files::set_aside(self, path, aside).await
     }
 
     async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool> {
-        write::put_back(self, from, to, aside, manifest).await
+        files::put_back(self, from, to, aside, manifest).await
     }
 
     async fn remove(&self, path: &str) -> Result<bool> {
         let path = disk::guard(path)?;
         let operation = Operation::moment("remove", path).long();
-        let said = self
-            .change(&write::remove_script(&word(path)?), operation)
+        let stdout = self
+            .change(&files::remove_script(&word(path)?), operation)
             .await?;
-        Ok(said.starts_with(b"removed"))
+        Ok(stdout.starts_with(b"removed"))
     }
 
-    async fn make_dir(&self, path: &str, like: &Attributes) -> Result<()> {
+    async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()> {
         let operation = Operation::moment("make directory", path);
         let p = word(path.trim_end_matches('/'))?;
         let script = format!(
             "{SYNC}p={p}\n( umask 077; mkdir -- \"$p\" ) || exit 1\n{}\nsync_dir_of \"$p\"",
-            write::give(like)
+            files::give(attributes)
         );
         self.change(&script, operation).await.map(drop)
     }
 
-    async fn take(&self, claim: &Claim, files: &[(String, String)]) -> Result<()> {
-        claim::take(self, claim, files).await
+    async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()> {
+        lock_dir::take(self, lock_dir, files).await
     }
 
-    async fn let_go(&self, claim: &Claim) -> Result<bool> {
-        claim::let_go(self, claim).await
+    async fn let_go(&self, lock_dir: &Claim) -> Result<bool> {
+        lock_dir::let_go(self, lock_dir).await
     }
 
-    async fn append(&self, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
-        claim::append(self, path, at, bytes).await
+    async fn append(&self, path: &str, expected_len: u64, bytes: &[u8]) -> Result<()> {
+        lock_dir::append(self, path, expected_len, bytes).await
     }
 
     async fn sha256(&self, path: &str) -> Result<String> {
         let operation = Operation::moment("read", path).long();
         let p = word(path)?;
         let script = format!("tool sha256sum; regular {p}; sha256sum < {p}");
-        let said = self.read(&script, operation).await?;
-        let text = String::from_utf8_lossy(&said);
+        let stdout = self.read(&script, operation).await?;
+        let text = String::from_utf8_lossy(&stdout);
         let digest = text.split(' ').next().unwrap_or_default();
         if digest.len() == 64 && digest.chars().all(|char| char.is_ascii_hexdigit()) {
             return Ok(digest.to_owned());
@@ -480,8 +483,8 @@ impl Host for ShellHost {
              f=$(df -Pk -- \"$p\") || exit 1; set -- $(printf '%s\\n' \"$f\" | tail -n 1); printf '%s 1024\\n' \"$4\"; fi",
             word(path)?
         );
-        let said = self.read(&script, operation).await?;
-        let text = String::from_utf8_lossy(&said);
+        let stdout = self.read(&script, operation).await?;
+        let text = String::from_utf8_lossy(&stdout);
         let mut numbers = text.split_ascii_whitespace().map(str::parse::<u64>);
         match (numbers.next(), numbers.next()) {
             (Some(Ok(blocks)), Some(Ok(bytes))) => Ok(blocks.saturating_mul(bytes)),
@@ -492,66 +495,68 @@ impl Host for ShellHost {
     async fn processes(&self) -> Result<Vec<Proc>> {
         let operation = Operation::moment("look at", "/proc").at_most(PROCESSES_BYTES_MAX);
         // Read before the process list too, because a program may end in between.
-        let mut ours = self.running().clone();
-        let said = self.read(table::SCRIPT, operation).await?;
-        ours.extend(&*self.running());
-        table::read(&said, &ours).ok_or_else(|| operation.io("it does not show all processes"))
+        let mut own_sessions = self.running().clone();
+        let stdout = self.read(process_table::SCRIPT, operation).await?;
+        own_sessions.extend(&*self.running());
+        process_table::read(&stdout, &own_sessions)
+            .ok_or_else(|| operation.io("it does not show all processes"))
     }
 
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>> {
         let operation = Operation::moment("look at the lock of", path).at_most(LOCKS_BYTES_MAX);
         let p = word(path)?;
-        let looks = [
-            facts::stat_script(&p),
+        let scripts = [
+            metadata::stat_script(&p),
             format!("readlink -f -- {p}"),
             "cat /proc/self/mountinfo /proc/locks".to_owned(),
         ];
-        let [found, real, lists] = self.look_together(looks, operation).await?;
-        let Some(found) = facts::parse_stat(&found, path)? else {
+        let [stat, real_path, lists] = self.look_together(scripts, operation).await?;
+        let Some(stat) = metadata::parse_stat(&stat, path)? else {
             return Ok(None);
         };
-        let (real, lists) = (real.success()?, lists.success()?);
-        let (real, lists) = (
-            String::from_utf8_lossy(&real),
+        let (real_path, lists) = (real_path.success()?, lists.success()?);
+        let (real_path, lists) = (
+            String::from_utf8_lossy(&real_path),
             String::from_utf8_lossy(&lists),
         );
         let devices = [
-            numbers(found.device),
-            mounted(&lists, real.trim_end_matches('\n')),
+            numbers(stat.device),
+            mounted(&lists, real_path.trim_end_matches('\n')),
         ];
-        Ok(holder_in(&lists, found.inode, &devices))
+        Ok(holder_in(&lists, stat.inode, &devices))
     }
 
-    async fn connect(&self, at: &str, within: Duration) -> Answer {
-        let parts = at
+    async fn connect(&self, address: &str, time_limit: Duration) -> Answer {
+        let parts = address
             .rsplit_once(':')
             .map(|(host, port)| (host.trim_matches(['[', ']']), port));
         let Some((host, port)) = parts
             .filter(|(host, port)| is_address(host) && is_address(port) && !host.starts_with('-'))
         else {
-            return Answer::Untried(format!("{at:?} is not address:port"));
+            return Answer::Untried(format!("{address:?} is not address:port"));
         };
-        let seconds = within.as_secs().max(1);
+        let seconds = time_limit.as_secs().max(1);
         let script = format!(
             "t=; timeout -k 1 1 true 2> /dev/null && t='timeout -k 1 {seconds}'\n\
              if command -v bash > /dev/null; then $t bash -c ': 3<> \"/dev/tcp/$0/$1\"' {host} {port}; exit; fi\n\
              command -v nc > /dev/null || exit 90\n$t nc -z -v -w {seconds} {host} {port}"
         );
-        let operation = Operation::moment("connect to", at)
-            .within(within.saturating_add(Duration::from_secs(10)));
-        let said = match self.look(&script, operation).await {
-            Ok(said) => said,
+        let operation = Operation::moment("connect to", address)
+            .within(time_limit.saturating_add(Duration::from_secs(10)));
+        let output = match self.look(&script, operation).await {
+            Ok(output) => output,
             Err(error) => return Answer::Untried(error.to_string()),
         };
-        let (errors, last) = (String::from_utf8_lossy(&said.err), last_line(&said.err));
-        match said.code {
+        let (errors, last) = (String::from_utf8_lossy(&output.err), last_line(&output.err));
+        match output.code {
             0 => Answer::Open,
             NO_TOOL => Answer::Untried("the host has neither bash nor nc to test it".to_owned()),
             _ if errors.contains("onnection refused") => Answer::Refused,
-            _ if last.is_empty() => {
-                Answer::Silent(format!("no answer within {}", ::text::words::span(within)))
-            }
-            _ if SILENCE.iter().any(|words| errors.contains(words)) => Answer::Silent(last),
+            _ if last.is_empty() => Answer::Silent(format!(
+                "no answer within {}",
+                text::words::span(time_limit)
+            )),
+            _ if SILENCE.iter().any(|message| errors.contains(message)) => Answer::Silent(last),
             _ => Answer::Untried(last),
         }
     }
@@ -580,10 +585,10 @@ fn room_for(len: u64) -> usize {
     usize::try_from(len.saturating_add(64)).unwrap_or(usize::MAX)
 }
 
-/// Parses the output of [`write::whole_script`].
-fn parse_content(said: ScriptOutput, limit: u64) -> Result<Vec<u8>> {
-    let path = said.operation.path;
-    let (len, bytes) = split_size(said)?;
+/// Parses the output of [`files::whole_script`].
+fn parse_content(output: ScriptOutput, limit: u64) -> Result<Vec<u8>> {
+    let path = output.operation.path;
+    let (len, bytes) = split_size(output)?;
     let read = bytes.len() as u64;
     if read > limit {
         return Err(HostError::TooLarge {
@@ -596,9 +601,9 @@ fn parse_content(said: ScriptOutput, limit: u64) -> Result<Vec<u8>> {
 }
 
 /// Splits an answer into the size in its first line and the rest.
-fn split_size(said: ScriptOutput) -> Result<(u64, Vec<u8>)> {
-    let operation = said.operation;
-    let bytes = said.success()?;
+fn split_size(output: ScriptOutput) -> Result<(u64, Vec<u8>)> {
+    let operation = output.operation;
+    let bytes = output.success()?;
     let (first, rest) = split_line(&bytes);
     let size = number(first).ok_or_else(|| operation.io("its answer has no number"))?;
     Ok((size, rest.to_vec()))

@@ -9,23 +9,23 @@
 //! during a change, it is [`super::HostError::Lost`]. No program is started twice. How a script gets to the
 //! machine is up to the connection.
 
-mod ask;
-mod claim;
+mod copied_dir;
 mod detached;
 mod detached_output;
 mod detached_scripts;
 mod exec;
-mod facts;
+mod files;
 mod helper;
 mod host;
+mod lock_dir;
+mod metadata;
 mod mount_point;
 mod preconditions;
-mod source;
-mod table;
-mod text;
-mod write;
+mod process_table;
+mod runner;
+mod syntax;
 
-pub use claim::{Claim, OPEN_TO_ALL};
 pub use host::ShellHost;
+pub use lock_dir::{Claim, OPEN_TO_ALL};
 pub(super) use mount_point::LOST_AND_FOUND;
 pub use mount_point::is_beside;

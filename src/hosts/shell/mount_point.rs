@@ -4,7 +4,7 @@
 //! name only when it is complete, and a marker shows an interrupted move back, so that it can be continued.
 //! Contents that were moved there before, and files of the file system itself, stay where they are.
 
-use super::write::{SYNC, UNLOCKED};
+use super::files::{SYNC, UNLOCKED};
 use crate::above;
 
 /// Part of the name of every directory that was moved away, and of its files.

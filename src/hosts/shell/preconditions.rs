@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::text::{MARK, NO_LONGER, argument, word};
+use super::syntax::{MARK, NO_LONGER, argument, word};
 use crate::{Precondition, Result, processes::is_class, ssh};
 
 /// `nobody TEXT WORD CLASS` fails if a process has the text in its command line, twice in a row, because the
@@ -34,11 +34,11 @@ a=; [ ! -d "/proc/$o" ] || IFS= read -r a 2> /dev/null < "/proc/$o/stat"; case $
 
 /// Returns the script. At the first condition that is no longer met, it exits with [`NO_LONGER`] and prints the
 /// reason to standard error.
-pub(super) fn script(all: &[Precondition]) -> Result<String> {
+pub(super) fn script(conditions: &[Precondition]) -> Result<String> {
     let mut script = String::new();
-    if all
+    if conditions
         .iter()
-        .any(|still| matches!(still, Precondition::NoProcessWith(_)))
+        .any(|condition| matches!(condition, Precondition::NoProcessWith(_)))
     {
         script.push_str(CUT_OFF);
         script.push_str(
@@ -47,14 +47,14 @@ pub(super) fn script(all: &[Precondition]) -> Result<String> {
                 .replace("READ_BACK", &argument(ssh::READ_BACK)?),
         );
     }
-    if all
+    if conditions
         .iter()
-        .any(|still| matches!(still, Precondition::Ended(_)))
+        .any(|condition| matches!(condition, Precondition::Ended(_)))
     {
         script.push_str(ENDED);
     }
-    for still in all {
-        let so = match still {
+    for condition in conditions {
+        let so = match condition {
             Precondition::NoProcessWith(text) => {
                 let longest = text
                     .split(' ')
@@ -71,7 +71,7 @@ pub(super) fn script(all: &[Precondition]) -> Result<String> {
             Precondition::There(path) => format!("[ -e {p} ] || [ -L {p} ]", p = word(path)?),
             Precondition::Absent(path) => format!("[ ! -e {p} ] && [ ! -L {p} ]", p = word(path)?),
         };
-        let why = argument(&still.to_string())?;
+        let why = argument(&condition.to_string())?;
         let _ = writeln!(
             script,
             "{{ {so}; }} || {{ printf '%s\\n' {why} >&2; exit {NO_LONGER}; }}"
@@ -117,21 +117,21 @@ mod tests {
             assert_eq!(process.unwrap().has(text).is_none(), may_be, "{text}");
             let class = if text == service { "class" } else { "" };
             let script = format!("{CUT_OFF}cut_off \"$1\" \"$2\"");
-            let ran = Command::new("sh")
+            let status = Command::new("sh")
                 .args(["-c", &script, "sh"])
                 .arg(&file)
                 .arg(class)
                 .status()
                 .unwrap();
-            assert_eq!(ran.success(), may_be, "{text}");
+            assert_eq!(status.success(), may_be, "{text}");
             fs::write(&file, &shown_bytes[..4_000]).unwrap();
-            let ran = Command::new("sh")
+            let status = Command::new("sh")
                 .args(["-c", &script, "sh"])
                 .arg(&file)
                 .arg(class)
                 .status()
                 .unwrap();
-            assert!(!ran.success(), "{text}");
+            assert!(!status.success(), "{text}");
         }
     }
 }

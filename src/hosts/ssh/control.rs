@@ -28,10 +28,10 @@ pub struct ControlDir {
 impl ControlDir {
     /// Returns the path of a socket with this short name.
     pub fn socket(&self, name: &str) -> Result<PathBuf> {
-        let mut made = lock(&self.made);
-        let dir = match &*made {
+        let mut path = lock(&self.made);
+        let dir = match &*path {
             Some(dir) => dir,
-            None => made.insert(make(name.len())?),
+            None => path.insert(make(name.len())?),
         };
         Ok(dir.join(name))
     }
@@ -59,10 +59,10 @@ fn bases() -> Vec<PathBuf> {
 }
 
 fn make(name_bytes: usize) -> Result<PathBuf> {
-    let own = format!("{PREFIX}{}-{:08x}", std::process::id(), fastrand::u32(..));
+    let name = format!("{PREFIX}{}-{:08x}", std::process::id(), fastrand::u32(..));
     let mut why = "there is no short enough path for its sockets".to_owned();
     for base in bases() {
-        let dir = base.join(&own);
+        let dir = base.join(&name);
         if dir.as_os_str().len() + 1 + name_bytes > PATH_BYTES_MAX {
             continue;
         }
@@ -94,9 +94,9 @@ fn entries(dirs: &[PathBuf]) -> impl Iterator<Item = PathBuf> {
 }
 
 fn is_left_behind(dir: &Path) -> bool {
-    let own = rustix::process::getuid().as_raw();
+    let uid = rustix::process::getuid().as_raw();
     creator(dir).is_some_and(|pid| {
-        fs::symlink_metadata(dir).is_ok_and(|found| found.is_dir() && found.uid() == own)
+        fs::symlink_metadata(dir).is_ok_and(|metadata| metadata.is_dir() && metadata.uid() == uid)
             && !Path::new(&format!("/proc/{pid}")).exists()
     })
 }

@@ -54,18 +54,18 @@ impl Trouble {
 
 /// Interprets the messages of ssh.
 fn trouble(stderr: &[u8]) -> Trouble {
-    let said = String::from_utf8_lossy(stderr);
-    if said.contains("IDENTIFICATION HAS CHANGED")
-        || said.contains("has changed and you have requested strict")
+    let text = String::from_utf8_lossy(stderr);
+    if text.contains("IDENTIFICATION HAS CHANGED")
+        || text.contains("has changed and you have requested strict")
     {
         Trouble::ChangedKey
-    } else if said.contains("Host key verification failed") {
+    } else if text.contains("Host key verification failed") {
         Trouble::UnknownKey
-    } else if said.contains("Permission denied (") || too_many_keys(stderr) {
+    } else if text.contains("Permission denied (") || too_many_keys(stderr) {
         Trouble::Login
-    } else if said.contains("kex_exchange_identification")
-        || said.contains("UNKNOWN port 65535")
-        || said.trim().is_empty()
+    } else if text.contains("kex_exchange_identification")
+        || text.contains("UNKNOWN port 65535")
+        || text.trim().is_empty()
     {
         Trouble::Way
     } else {
@@ -75,22 +75,22 @@ fn trouble(stderr: &[u8]) -> Trouble {
 
 /// Explains why a connection was not opened, and says what to do. `by_hand` is the equivalent command for a user.
 pub fn explain(
-    ran: &Ran,
+    result: &Ran,
     to: &str,
-    by_hand: &str,
+    manual_command: &str,
     route: &Route,
     jump_host: Option<&str>,
 ) -> (Trouble, String) {
-    let words = words(&ran.stderr);
-    let in_brackets = in_brackets(&words);
-    if ran.end == End::TimedOut {
+    let messages = words(&result.stderr);
+    let in_brackets = in_brackets(&messages);
+    if result.end == End::TimedOut {
         // Without a terminal, a request for a second factor looks like this.
         return (
             Trouble::NoAnswer,
             format!("{to} did not log in within {OPEN_MAX:?}"),
         );
     }
-    let trouble = trouble(&ran.stderr);
+    let trouble = trouble(&result.stderr);
     // ssh hides the message of the jump host.
     if let Some(jump_host) = jump_host.filter(|_| trouble == Trouble::Way) {
         let server = &route.server;
@@ -103,40 +103,40 @@ pub fn explain(
     let why = match trouble {
         Trouble::UnknownKey => format!(
             "the host key of {to} is unknown on this machine, and was not accepted. At a terminal, Firstlight \
-             shows the key and asks you before the session starts; `{by_hand}` asks too"
+             shows the key and asks you before the session starts; `{manual_command}` asks too"
         ),
         Trouble::ChangedKey => format!(
             "the host key of {to} has changed: the host was reinstalled, or someone intercepts the connection. \
              The key was not accepted. Compare it with `ssh-keygen -lf` of the host's own key file. If it is \
-             right, remove the old one with `ssh-keygen -R` ({words})"
+             right, remove the old one with `ssh-keygen -R` ({messages})"
         ),
-        Trouble::Login if too_many_keys(&ran.stderr) => format!(
-            "ssh offered too many keys, and {to} closed the connection before the right one ({words}). Set that \
+        Trouble::Login if too_many_keys(&result.stderr) => format!(
+            "ssh offered too many keys, and {to} closed the connection before the right one ({messages}). Set that \
              key for {to} in ~/.ssh/config, with `IdentityFile` and `IdentitiesOnly yes`"
         ),
         Trouble::Login => format!(
-            "none of your keys can log in to {to} ({words}). Load one with `ssh-add`, or start or resume the \
+            "none of your keys can log in to {to} ({messages}). Load one with `ssh-add`, or start or resume the \
              session at a terminal, where you can type a password before it starts"
         ),
         Trouble::Way if route.program => format!(
             "the connection to {to} ended before {to} identified itself{in_brackets}. Its ProxyCommand may need a \
-             password or another key. At a terminal, ssh asks, and shows the cause; so does `{by_hand}`"
+             password or another key. At a terminal, ssh asks, and shows the cause; so does `{manual_command}`"
         ),
         Trouble::Way => format!(
             "{to} closed the connection before it identified itself{in_brackets}. It blocks this machine after \
-             refused logins, or has too many logins. Wait a minute, then try `{by_hand}`"
+             refused logins, or has too many logins. Wait a minute, then try `{manual_command}`"
         ),
-        Trouble::Other | Trouble::NoAnswer => format!("{to} cannot be reached: {words}"),
+        Trouble::Other | Trouble::NoAnswer => format!("{to} cannot be reached: {messages}"),
     };
     (trouble, why)
 }
 
 /// Returns messages as an addition to a sentence, if there are any.
-pub fn in_brackets(words: &str) -> String {
-    if words.is_empty() {
+pub fn in_brackets(messages: &str) -> String {
+    if messages.is_empty() {
         String::new()
     } else {
-        format!(" ({words})")
+        format!(" ({messages})")
     }
 }
 
@@ -150,17 +150,17 @@ fn too_many_keys(stderr: &[u8]) -> bool {
 /// Returns the last useful messages of ssh in one line.
 pub fn words(stderr: &[u8]) -> String {
     let lines = clean::lines(stderr, usize::MAX);
-    let wordy =
+    let is_useful =
         |line: &&String| line.chars().any(char::is_alphanumeric) && !line.contains(NO_MASTER);
-    let mut told: Vec<&str> = lines
+    let mut last_lines: Vec<&str> = lines
         .iter()
         .rev()
-        .filter(wordy)
+        .filter(is_useful)
         .take(2)
         .map(|line| line.trim())
         .collect();
-    told.reverse();
-    let text = told.join("; ");
+    last_lines.reverse();
+    let text = last_lines.join("; ");
     match text.char_indices().nth(WORDS_MAX) {
         Some((at, _)) => format!("{}\u{2026}", text.get(..at).unwrap_or_default()),
         None => text,
@@ -168,9 +168,9 @@ pub fn words(stderr: &[u8]) -> String {
 }
 
 /// Explains why sudo refused, if it did.
-pub fn sudo_refusal(said: &[u8], user: &str, login: &str) -> Option<String> {
-    let said = clean::lines(said, usize::MAX);
-    let line = said
+pub fn sudo_refusal(stderr: &[u8], user: &str, login: &str) -> Option<String> {
+    let stderr = clean::lines(stderr, usize::MAX);
+    let line = stderr
         .iter()
         .rfind(|line| line.starts_with("sudo:") || line.contains("not allowed to execute"))?;
     let rule = format!("{login} ALL=({user}) NOPASSWD: ALL");
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn troubles_are_told_apart() {
-        for (said, expected) in [
+        for (stderr, expected) in [
             (
                 "No ED25519 host key is known for a and you have requested strict checking.\r\nHost key verification failed.\r\n",
                 Trouble::UnknownKey,
@@ -226,23 +226,26 @@ mod tests {
             ("bash: /x: Permission denied\n", Trouble::Other),
             ("", Trouble::Way),
         ] {
-            assert_eq!(trouble(said.as_bytes()), expected, "{said}");
+            assert_eq!(trouble(stderr.as_bytes()), expected, "{stderr}");
         }
     }
 
     #[test]
     fn sudo_is_answered_with_the_line_that_is_missing() {
-        let said = sudo_refusal(b"sudo: a password is required\n", "service", "me").unwrap();
-        assert!(said.contains("me ALL=(service) NOPASSWD: ALL"), "{said}");
-        let said = sudo_refusal(
+        let advice = sudo_refusal(b"sudo: a password is required\n", "service", "me").unwrap();
+        assert!(
+            advice.contains("me ALL=(service) NOPASSWD: ALL"),
+            "{advice}"
+        );
+        let advice = sudo_refusal(
             b"sudo: sorry, you must have a tty to run sudo\n",
             "service",
             "me",
         )
         .unwrap();
         assert!(
-            said.contains("Defaults:me !requiretty") && !said.contains("NOPASSWD"),
-            "{said}"
+            advice.contains("Defaults:me !requiretty") && !advice.contains("NOPASSWD"),
+            "{advice}"
         );
         assert!(
             sudo_refusal(b"sudo: unknown user: nobody2\n", "nobody2", "me")

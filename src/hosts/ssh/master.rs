@@ -26,8 +26,8 @@ use tokio::{
 use super::{
     control::{self, ControlDir},
     diagnostics::{self, NO_MASTER, Trouble},
-    jump_hosts::JumpHosts,
     mux_client::{self, SessionEnd},
+    pool::JumpHosts,
     route::{self, Destination, Route},
     session::Session,
 };
@@ -95,17 +95,23 @@ pub struct Shared {
 
 impl Shared {
     /// Runs ssh on this machine, without a terminal.
-    async fn ssh(&self, argv: &[&str], within: Duration) -> Result<Ran> {
-        child::run(&self.stub, &Run::of(argv, within), &Quiet, &Stop::never()).await
+    async fn ssh(&self, argv: &[&str], time_limit: Duration) -> Result<Ran> {
+        child::run(
+            &self.stub,
+            &Run::of(argv, time_limit),
+            &Quiet,
+            &Stop::never(),
+        )
+        .await
     }
 
     /// With `-V`, ssh reports an unknown option before it prints its version.
     async fn ask_client(&self) {
         self.knows_no_command
             .get_or_init(async || {
-                let ran = self.ssh(&["ssh", NO_COMMAND, "-V"], CONTROL_MAX).await;
-                !ran.is_ok_and(|ran| {
-                    String::from_utf8_lossy(&ran.stderr)
+                let result = self.ssh(&["ssh", NO_COMMAND, "-V"], CONTROL_MAX).await;
+                !result.is_ok_and(|result| {
+                    String::from_utf8_lossy(&result.stderr)
                         .to_ascii_lowercase()
                         .contains("remotecommand")
                 })
@@ -290,42 +296,42 @@ impl Master {
     pub(super) async fn carry(
         master: Weak<Self>,
         link: &std::sync::Mutex<Link>,
-        mut at: UnixStream,
+        mut stream: UnixStream,
         command: &str,
-        ends: [OwnedFd; 3],
+        pipes: [OwnedFd; 3],
     ) -> SessionEnd {
-        let mut ends = Some(ends);
-        let mut waits = AGAIN_AFTER_MS.into_iter();
+        let mut pipes = Some(pipes);
+        let mut delays = AGAIN_AFTER_MS.into_iter();
         loop {
-            let over = mux_client::run(at, command, &mut ends).await;
+            let session_end = mux_client::run(stream, command, &mut pipes).await;
             let Some(master) = master
                 .upgrade()
-                .filter(|_| matches!(over, SessionEnd::Refused(_)) && ends.is_some())
+                .filter(|_| matches!(session_end, SessionEnd::Refused(_)) && pipes.is_some())
             else {
-                return over;
+                return session_end;
             };
             // The waiting shell may occupy the last session.
             let freed = master.waiting().take().is_some();
-            let may_open = !freed && waits.len() < AGAIN_AFTER_MS.len();
+            let may_open = !freed && delays.len() < AGAIN_AFTER_MS.len();
             let current = lock(link).clone();
             let next = match master.further(&current, may_open).await {
                 Some(next) => next,
                 None => {
-                    let Some(wait) = waits.next() else {
-                        return over;
+                    let Some(wait) = delays.next() else {
+                        return session_end;
                     };
                     sleep(Duration::from_millis(wait)).await;
                     let Ok(first) = master.link().await else {
-                        return over;
+                        return session_end;
                     };
                     first
                 }
             };
             let Ok(socket) = UnixStream::connect(&next.socket).await else {
-                return over;
+                return session_end;
             };
             *lock(link) = next;
-            at = socket;
+            stream = socket;
         }
     }
 
@@ -341,12 +347,12 @@ impl Master {
             .more
             .extract_if(.., |link| !link.lives())
             .for_each(|link| link.end());
-        let at = state
+        let index = state
             .more
             .iter()
             .position(|other| other == link)
-            .map_or(0, |at| at + 1);
-        if let Some(next) = state.more.get(at) {
+            .map_or(0, |index| index + 1);
+        if let Some(next) = state.more.get(index) {
             return Some(next.clone());
         }
         if !may_open || state.more.len() >= MORE_MAX || state.no_more {
@@ -373,7 +379,7 @@ impl Master {
     }
 
     /// Opens the connection, unless it is already open.
-    pub async fn open(&self, person: Person) -> Result<Link, NotOpened> {
+    pub async fn open(&self, interaction: Person) -> Result<Link, NotOpened> {
         let mut state = self.state.lock().await;
         if let Some(link) = state.up.take_if(|link| !link.lives()) {
             link.end();
@@ -381,14 +387,14 @@ impl Master {
         if let Some(link) = &state.up {
             return Ok(link.clone());
         }
-        if person == Person::Away
-            && let Some((at, error)) = &state.failed
-            && at.elapsed() < error.trouble.again_after()
+        if interaction == Person::Away
+            && let Some((failed_at, error)) = &state.failed
+            && failed_at.elapsed() < error.trouble.again_after()
         {
             return Err(error.clone());
         }
         let opened = match self.next_socket(&mut state) {
-            Ok(socket) => self.open_at(socket, person).await,
+            Ok(socket) => self.open_at(socket, interaction).await,
             Err(error) => Err(NotOpened::new(Trouble::Other, error)),
         };
         match &opened {
@@ -409,35 +415,40 @@ impl Master {
             .socket(&format!("{}-{}", self.number, state.opened))
     }
 
-    async fn open_at(&self, socket: PathBuf, person: Person) -> Result<Link, NotOpened> {
+    async fn open_at(&self, socket: PathBuf, interaction: Person) -> Result<Link, NotOpened> {
         self.shared.ask_client().await;
         let (route, jump_host) = (self.route().await, self.jump_host().await);
         let through = match &jump_host {
             Some(jump_host) => {
-                let passage = Box::pin(jump_host.passage(route.relay.as_deref())).await;
-                passage.map_err(|error| jump_host.is_why(error))?
+                let proxy_option = Box::pin(jump_host.passage(route.relay.as_deref())).await;
+                proxy_option.map_err(|error| jump_host.is_why(error))?
             }
             None => None,
         };
         let through: Vec<_> = through.as_deref().into_iter().collect();
-        let _turn = self.shared.jump_hosts.turn(&route.server).await;
+        let _permit = self.shared.jump_hosts.turn(&route.server).await;
         let path = socket.display().to_string();
-        match person {
+        match interaction {
             Person::Away => {
                 let options = [&through, AS_MASTER, QUIETLY, &["-S", &path]].concat();
-                let mut waits = TOO_MANY_AGAIN_AFTER_MS.into_iter();
+                let mut delays = TOO_MANY_AGAIN_AFTER_MS.into_iter();
                 loop {
-                    let ran = self.ssh(&options, OPEN_MAX).await;
-                    let ran = ran.map_err(|error| NotOpened::new(Trouble::Other, error))?;
-                    if ran.end == End::Exited(0) {
+                    let result = self.ssh(&options, OPEN_MAX).await;
+                    let result = result.map_err(|error| NotOpened::new(Trouble::Other, error))?;
+                    if result.end == End::Exited(0) {
                         break;
                     }
                     let jump_host = jump_host.as_deref().map(Self::to);
-                    let (trouble, why) =
-                        diagnostics::explain(&ran, self.to(), &self.by_hand(), &route, jump_host);
+                    let (trouble, why) = diagnostics::explain(
+                        &result,
+                        self.to(),
+                        &self.by_hand(),
+                        &route,
+                        jump_host,
+                    );
                     let error = NotOpened::new(trouble, why);
                     // Another program on the way may have logged in somewhere, and been refused.
-                    let wait = waits
+                    let wait = delays
                         .next()
                         .filter(|_| error.trouble == Trouble::Way && !route.program);
                     sleep(Duration::from_millis(wait.ok_or(error)?)).await;
@@ -460,15 +471,15 @@ impl Master {
 
     /// Finds out how ssh reaches the destination. An old client cannot tell, and has no jump hosts either.
     async fn route(&self) -> Route {
-        let asked = async || match self.ssh(&["-G"], CONTROL_MAX).await {
-            Ok(ran) if ran.end == End::Exited(0) => Ok(route::route(
-                &String::from_utf8_lossy(&ran.stdout),
+        let query = async || match self.ssh(&["-G"], CONTROL_MAX).await {
+            Ok(result) if result.end == End::Exited(0) => Ok(route::route(
+                &String::from_utf8_lossy(&result.stdout),
                 &self.destination,
             )),
             _ => Err(()),
         };
         self.route
-            .get_or_try_init(asked)
+            .get_or_try_init(query)
             .await
             .cloned()
             .unwrap_or_else(|()| Route {
@@ -479,23 +490,23 @@ impl Master {
 
     /// Returns the jump host on the way to the destination, unless it is reached through the destination itself.
     async fn jump_host(&self) -> Option<Arc<Self>> {
-        let known = self.jump_host.get_or_init(async || {
+        let cell = self.jump_host.get_or_init(async || {
             let jump_host = self.route().await.jump?;
             let jump_host = self.shared.jump_hosts.get(&self.shared, &jump_host);
             let next = |master: &Arc<Self>| master.jump_host.get().cloned().flatten();
-            let mut way = std::iter::successors(Some(Arc::clone(&jump_host)), next);
-            let is_loop = way.any(|master| master.destination == self.destination);
+            let mut chain = std::iter::successors(Some(Arc::clone(&jump_host)), next);
+            let is_loop = chain.any(|master| master.destination == self.destination);
             (!is_loop).then_some(jump_host)
         });
-        known.await.clone()
+        cell.await.clone()
     }
 
     /// Opens the connection to this jump host if necessary, and returns ssh's options to go through it. No options
     /// are necessary if ssh can use a connection that the user has already opened.
     async fn passage(&self, relay: Option<&str>) -> Result<Option<String>, NotOpened> {
         if !self.is_open().await && self.route().await.shared {
-            let ran = self.ssh(&["-Ocheck", BATCH], CONTROL_MAX).await;
-            if ran.is_ok_and(|ran| ran.end == End::Exited(0)) {
+            let result = self.ssh(&["-Ocheck", BATCH], CONTROL_MAX).await;
+            if result.is_ok_and(|result| result.end == End::Exited(0)) {
                 return Ok(None);
             }
         }
@@ -569,12 +580,12 @@ impl Master {
     }
 
     async fn pid_of(&self, socket: &str) -> Option<i32> {
-        let ran = self
+        let result = self
             .ssh(&["-Ocheck", BATCH, "-S", socket], CONTROL_MAX)
             .await
             .ok()?;
-        let said = String::from_utf8_lossy(&ran.stderr);
-        let after = said.split_once("pid=")?.1;
+        let stderr = String::from_utf8_lossy(&result.stderr);
+        let after = stderr.split_once("pid=")?.1;
         after
             .split(|char: char| !char.is_ascii_digit())
             .next()?
@@ -587,12 +598,12 @@ impl Master {
     pub(super) async fn probe(&self, link: &Link) -> Result<(), String> {
         let path = link.socket.display().to_string();
         // Without a proxy command that fails, ssh would open its own connection if the shared one is gone.
-        let no_other_way = format!("-oProxyCommand=echo {NO_MASTER} >&2; exit 1");
-        let mut argv = self.argv(&[QUIETLY, &[&no_other_way, "-S", &path]].concat());
+        let failing_proxy = format!("-oProxyCommand=echo {NO_MASTER} >&2; exit 1");
+        let mut argv = self.argv(&[QUIETLY, &[&failing_proxy, "-S", &path]].concat());
         argv.push("exit 0");
-        let ran = self.shared.ssh(&argv, PROBE_MAX).await;
+        let result = self.shared.ssh(&argv, PROBE_MAX).await;
         // If the server refuses another command, it still answered, which is all that matters.
-        if matches!(&ran, Ok(ran) if ran.end != End::TimedOut) && link.lives() {
+        if matches!(&result, Ok(result) if result.end != End::TimedOut) && link.lives() {
             return Ok(());
         }
         self.give_up(link).await;
@@ -614,8 +625,8 @@ impl Master {
     }
 
     /// Runs ssh for this destination.
-    async fn ssh(&self, options: &[&str], within: Duration) -> Result<Ran> {
-        self.shared.ssh(&self.argv(options), within).await
+    async fn ssh(&self, options: &[&str], time_limit: Duration) -> Result<Ran> {
+        self.shared.ssh(&self.argv(options), time_limit).await
     }
 
     /// Returns a call of ssh. The first value of an option counts, so the destination's own options come last.

@@ -5,17 +5,17 @@
 
 mod control;
 mod diagnostics;
-mod jump_hosts;
-mod line;
 mod master;
 mod mux_client;
+mod pool;
 mod remote_command;
 mod route;
 mod session;
+mod transport;
 
 pub use control::ControlDir;
 pub use diagnostics::Trouble;
-pub use jump_hosts::JumpHosts;
-pub use line::SshLine;
 pub use master::{Link, Master, NotOpened, Person, Shared, sweep};
+pub use pool::JumpHosts;
 pub use remote_command::READ_BACK;
+pub use transport::SshLine;

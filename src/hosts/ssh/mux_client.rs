@@ -42,12 +42,16 @@ pub enum SessionEnd {
 
 /// Runs a command with these pipe ends as input, output and error. If the session was not opened, nothing was
 /// read from them, and they can be used for another attempt.
-pub async fn run(master: UnixStream, command: &str, ends: &mut Option<[OwnedFd; 3]>) -> SessionEnd {
-    let mut asked = false;
-    match talk(master, command, ends, &mut asked).await {
-        Ok(over) => over,
-        Err(_) if asked => {
-            *ends = None;
+pub async fn run(
+    master: UnixStream,
+    command: &str,
+    pipes: &mut Option<[OwnedFd; 3]>,
+) -> SessionEnd {
+    let mut is_requested = false;
+    match talk(master, command, pipes, &mut is_requested).await {
+        Ok(session_end) => session_end,
+        Err(_) if is_requested => {
+            *pipes = None;
             SessionEnd::Broke
         }
         Err(error) => SessionEnd::Refused(error.to_string()),
@@ -57,30 +61,30 @@ pub async fn run(master: UnixStream, command: &str, ends: &mut Option<[OwnedFd; 
 async fn talk(
     mut master: UnixStream,
     command: &str,
-    ends: &mut Option<[OwnedFd; 3]>,
-    asked: &mut bool,
+    pipes: &mut Option<[OwnedFd; 3]>,
+    is_requested: &mut bool,
 ) -> io::Result<SessionEnd> {
     master
         .write_all(&Message::new(HELLO).number(VERSION).whole())
         .await?;
     let hello = answer(&mut master).await?;
     if (number(&hello, 0), number(&hello, 1)) != (Some(HELLO), Some(VERSION)) {
-        *ends = None;
+        *pipes = None;
         return Ok(SessionEnd::Refused(
             "this ssh uses another protocol for shared connections than OpenSSH since 5.4"
                 .to_owned(),
         ));
     }
-    *asked = true;
+    *is_requested = true;
     // No terminal, X11 forwarding, agent or subsystem.
-    let wanted = [0, 0, 0, 0, NO_ESCAPE].into_iter().fold(
+    let request = [0, 0, 0, 0, NO_ESCAPE].into_iter().fold(
         Message::new(NEW_SESSION).number(0).text(""),
         Message::number,
     );
     master
-        .write_all(&wanted.text("").text(command).whole())
+        .write_all(&request.text("").text(command).whole())
         .await?;
-    for end in ends.iter().flatten() {
+    for end in pipes.iter().flatten() {
         master
             .async_io(Interest::WRITABLE, || hand_over(&master, end))
             .await?;
@@ -95,11 +99,11 @@ async fn talk(
         };
         match number(&answer, 0) {
             // Our copies are closed, so that the streams end when the session ends.
-            Some(OPENED) => *ends = None,
+            Some(OPENED) => *pipes = None,
             Some(EXIT) => code = number(&answer, 2).map(u32::cast_signed),
             Some(kind @ (DENIED | FAILURE)) => {
                 if kind == DENIED {
-                    *ends = None;
+                    *pipes = None;
                 }
                 let why =
                     String::from_utf8_lossy(answer.get(12..).unwrap_or_default()).into_owned();
@@ -114,8 +118,8 @@ async fn talk(
 fn hand_over(master: &UnixStream, end: &OwnedFd) -> io::Result<()> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);
-    let ends = [end.as_fd()];
-    control.push(SendAncillaryMessage::ScmRights(&ends));
+    let pipes = [end.as_fd()];
+    control.push(SendAncillaryMessage::ScmRights(&pipes));
     sendmsg(
         master,
         &[IoSlice::new(&[0])],
@@ -136,8 +140,8 @@ async fn answer(master: &mut UnixStream) -> io::Result<Vec<u8>> {
 }
 
 /// Returns the number at this index of an answer that begins with numbers.
-fn number(answer: &[u8], at: usize) -> Option<u32> {
-    Some(u32::from_be_bytes(*answer.get(at * 4..)?.first_chunk()?))
+fn number(answer: &[u8], index: usize) -> Option<u32> {
+    Some(u32::from_be_bytes(*answer.get(index * 4..)?.first_chunk()?))
 }
 
 /// A message: numbers, and texts with their length in front.

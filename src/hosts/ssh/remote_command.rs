@@ -30,11 +30,11 @@ pub const COMMAND_BYTES_MAX: usize = 120 * 1024;
 /// Returns the command that runs a script, optionally as another user; `None` if it is too long.
 pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
     let mut words = String::with_capacity(script.len() * 2);
-    let mut begun = 0;
+    let mut word_start = 0;
     for byte in script.bytes() {
-        if words.len() - begun > WORD_BYTES {
+        if words.len() - word_start > WORD_BYTES {
             words.push_str("' '");
-            begun = words.len();
+            word_start = words.len();
         }
         if (b' '..=b'~').contains(&byte) && !b"'!\\aeiouAEIOU".contains(&byte) {
             words.push(char::from(byte));
@@ -43,10 +43,10 @@ pub fn command(script: &str, sudo: Option<&str>) -> Option<String> {
         }
     }
     // English messages of sudo, so that they can be recognized.
-    let by = sudo.map_or_else(String::new, |user| {
+    let prefix = sudo.map_or_else(String::new, |user| {
         format!("env LC_ALL=C sudo -n -u {user} -- ")
     });
-    let command = format!("exec {by}sh -c '{READ_BACK}' {NAME} '{words}'");
+    let command = format!("exec {prefix}sh -c '{READ_BACK}' {NAME} '{words}'");
     (command.len() <= COMMAND_BYTES_MAX).then_some(command)
 }
 
@@ -73,8 +73,8 @@ mod tests {
                     .args(["-c", &command])
                     .output()
                 {
-                    Ok(found) => assert!(
-                        found.stdout == expected.stdout && found.status == expected.status,
+                    Ok(output) => assert!(
+                        output.stdout == expected.stdout && output.status == expected.status,
                         "{shell}"
                     ),
                     Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::NotFound, "{shell}"),
@@ -91,13 +91,15 @@ mod tests {
             .collect();
         std::fs::write(dir.join("input"), input).unwrap();
         let (name, more) = shell.split_once(' ').unwrap_or((shell, ""));
-        let mut ran = std::process::Command::new(name);
-        ran.args(more.split_whitespace())
+        let mut process = std::process::Command::new(name);
+        process
+            .args(more.split_whitespace())
             .args(["-c", ONE_AFTER_THE_OTHER]);
-        ran.stdin(std::fs::File::open(dir.join("input")).unwrap())
+        process
+            .stdin(std::fs::File::open(dir.join("input")).unwrap())
             .current_dir(dir.join("home"));
-        match ran.env("PWD", dir.join("home")).output() {
-            Ok(ran) => Some(String::from_utf8_lossy(&ran.stdout).into_owned()),
+        match process.env("PWD", dir.join("home")).output() {
+            Ok(process) => Some(String::from_utf8_lossy(&process.stdout).into_owned()),
             Err(error) => {
                 assert_eq!(error.kind(), std::io::ErrorKind::NotFound);
                 None
@@ -120,10 +122,10 @@ mod tests {
                 "(",
                 "echo never",
             ];
-            let Some(said) = one_after_the_other(shell, dir.path(), &scripts) else {
+            let Some(stdout) = one_after_the_other(shell, dir.path(), &scripts) else {
                 continue;
             };
-            assert_eq!(said, "new\n/\nits\n", "{shell}");
+            assert_eq!(stdout, "new\n/\nits\n", "{shell}");
             tried += 1;
         }
         assert!(tried > 0);
@@ -132,14 +134,14 @@ mod tests {
     #[test]
     fn an_error_of_the_shell_does_not_repeat_the_script() {
         let command = command("set -u; echo \"$nothing_has_this_name\"", None).unwrap();
-        let ran = std::process::Command::new("sh")
+        let output = std::process::Command::new("sh")
             .args(["-c", &command])
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&ran.stderr).into_owned();
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(
-            said.starts_with("firstlight: ") && said.len() < 100,
-            "{said}"
+            stderr.starts_with("firstlight: ") && stderr.len() < 100,
+            "{stderr}"
         );
     }
 

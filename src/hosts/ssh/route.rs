@@ -41,19 +41,19 @@ pub struct Route {
 }
 
 /// Interprets the output of `ssh -G` for a destination.
-pub fn route(printed: &str, from: &Destination) -> Route {
+pub fn route(config_dump: &str, destination: &Destination) -> Route {
     let (user, address, port) = (
-        value(printed, "user"),
-        value(printed, "hostname"),
-        value(printed, "port"),
+        value(config_dump, "user"),
+        value(config_dump, "hostname"),
+        value(config_dump, "port"),
     );
-    let name = from
+    let name = destination
         .to
         .rsplit_once('@')
-        .map_or(from.to.as_str(), |(_, name)| name);
+        .map_or(destination.to.as_str(), |(_, name)| name);
     let command =
-        Some(value(printed, "proxycommand")).filter(|command| !matches!(*command, "" | "none"));
-    let jump = match (value(printed, "proxyjump"), command) {
+        Some(value(config_dump, "proxycommand")).filter(|command| !matches!(*command, "" | "none"));
+    let jump = match (value(config_dump, "proxyjump"), command) {
         ("" | "none", command) => command.and_then(jump_of_command),
         (jumps, _) => {
             let tokens = [("%h", address), ("%p", port), ("%r", user), ("%n", name)];
@@ -62,7 +62,7 @@ pub fn route(printed: &str, from: &Destination) -> Route {
                 .fold(jumps.to_owned(), |jumps, (token, value)| {
                     jumps.replace(token, value)
                 });
-            jump_of_list(&jumps, from.config.clone()).map(|jump| (jump, None))
+            jump_of_list(&jumps, destination.config.clone()).map(|jump| (jump, None))
         }
     };
     let (jump, relay) = jump.unzip();
@@ -71,7 +71,7 @@ pub fn route(printed: &str, from: &Destination) -> Route {
         Some(command) if program => command.to_owned(),
         _ => format!("{address}:{port}"),
     };
-    let shared = !matches!(value(printed, "controlpath"), "" | "none");
+    let shared = !matches!(value(config_dump, "controlpath"), "" | "none");
     Route {
         user: user.to_owned(),
         server,
@@ -83,8 +83,8 @@ pub fn route(printed: &str, from: &Destination) -> Route {
 }
 
 /// Returns the first value of an option in the output of `ssh -G`; empty if it is missing.
-fn value<'a>(printed: &'a str, key: &str) -> &'a str {
-    printed
+fn value<'a>(config_dump: &'a str, key: &str) -> &'a str {
+    config_dump
         .lines()
         .filter_map(|line| line.split_once(' '))
         .find(|(name, _)| *name == key)
@@ -99,15 +99,15 @@ fn jump_of_list(jumps: &str, config: Option<String>) -> Option<Destination> {
         .trim()
         .trim_start_matches("ssh://")
         .trim_end_matches('/');
-    let (user, place) = last.rsplit_once('@').unwrap_or(("", last));
-    let (host, port) = match place
+    let (user, address) = last.rsplit_once('@').unwrap_or(("", last));
+    let (host, port) = match address
         .strip_prefix('[')
         .and_then(|rest| rest.split_once(']'))
     {
         Some((host, port)) => (host, port.strip_prefix(':')),
-        None => match place.split_once(':') {
+        None => match address.split_once(':') {
             Some((host, port)) if !port.contains(':') => (host, Some(port)),
-            _ => (place, None),
+            _ => (address, None),
         },
     };
     let to = if user.is_empty() {
@@ -195,20 +195,20 @@ fn jump_of_command(command: &str) -> Option<(Destination, Option<String>)> {
 mod tests {
     use super::*;
 
-    fn jump(printed: &str) -> Option<(String, String)> {
-        let from = Destination {
+    fn jump(config_dump: &str) -> Option<(String, String)> {
+        let destination = Destination {
             config: Some("c".to_owned()),
             options: Vec::new(),
             to: "me@b".to_owned(),
         };
         let head = "user me\nhostname 10.0.0.2\nport 22\n";
-        let found = route(&format!("{head}{printed}\n"), &from);
+        let result = route(&format!("{head}{config_dump}\n"), &destination);
         assert_eq!(
-            found.program,
-            found.jump.is_none() && printed.starts_with("proxycommand "),
-            "{printed}"
+            result.program,
+            result.jump.is_none() && config_dump.starts_with("proxycommand "),
+            "{config_dump}"
         );
-        found.jump.map(|jump| {
+        result.jump.map(|jump| {
             (
                 jump.config.unwrap_or_default(),
                 [jump.options.join(" "), jump.to]
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn jump_hosts_are_found() {
-        for (printed, expected) in [
+        for (config_dump, expected) in [
             ("proxyjump j", "j"),
             ("proxyjump ops@j:2200", "-p2200 ops@j"),
             ("proxyjump ssh://ops@j:2200", "-p2200 ops@j"),
@@ -231,9 +231,9 @@ mod tests {
             ("proxyjump j-%h", "j-10.0.0.2"),
         ] {
             assert_eq!(
-                jump(printed),
+                jump(config_dump),
                 Some(("c".to_owned(), expected.to_owned())),
-                "{printed}"
+                "{config_dump}"
             );
         }
         for (command, config, expected) in [
@@ -250,9 +250,9 @@ mod tests {
                 "-p2200 j",
             ),
         ] {
-            let found = jump(&format!("proxycommand {command}"));
+            let result = jump(&format!("proxycommand {command}"));
             assert_eq!(
-                found,
+                result,
                 Some((config.to_owned(), expected.to_owned())),
                 "{command}"
             );

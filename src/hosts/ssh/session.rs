@@ -31,17 +31,19 @@ impl Session {
     /// Starts a session with this command. Errors of the command are only seen later.
     pub async fn open(master: &Arc<Master>, command: String) -> Result<Self> {
         let (link, socket) = master.asked().await?;
-        let (stdin, stdout, stderr, ends) = pipes().map_err(|error| {
+        let (stdin, stdout, stderr, pipe_ends) = pipes().map_err(|error| {
             HostError::not_reached(format!("cannot create pipes to {}: {error}", master.to()))
         })?;
         let link = Arc::new(Mutex::new(link));
-        let mut over = JoinSet::new();
+        let mut task = JoinSet::new();
         // A weak reference, because the connection may hold the session.
-        let (by, carrying) = (Arc::downgrade(master), Arc::clone(&link));
-        over.spawn(async move { Master::carry(by, &carrying, socket, &command, ends).await });
+        let (weak_master, task_link) = (Arc::downgrade(master), Arc::clone(&link));
+        task.spawn(async move {
+            Master::carry(weak_master, &task_link, socket, &command, pipe_ends).await
+        });
         Ok(Self {
             link,
-            over,
+            over: task,
             stdin,
             stdout,
             stderr,
@@ -50,12 +52,12 @@ impl Session {
 
     /// Returns whether it is open and prints nothing.
     pub fn rests(&self) -> bool {
-        let mut ends = [
+        let mut pipe_ends = [
             PollFd::new(&self.stdin, PollFlags::empty()),
             PollFd::new(&self.stdout, PollFlags::IN),
             PollFd::new(&self.stderr, PollFlags::IN),
         ];
-        matches!(poll(&mut ends, Some(&Timespec::default())), Ok(0))
+        matches!(poll(&mut pipe_ends, Some(&Timespec::default())), Ok(0))
     }
 }
 

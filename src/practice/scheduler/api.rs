@@ -51,17 +51,17 @@ pub enum NoAnswer {
 /// Answers one request.
 pub async fn call(
     core: &Core,
-    who: &Who,
+    caller: &Who,
     body: &[u8],
-    asked: Form,
-    wanted: Form,
+    request_protocol: Form,
+    response_protocol: Form,
 ) -> Result<Vec<u8>, NoAnswer> {
-    let message = match asked {
+    let message = match request_protocol {
         Form::Json => tjson::decode_message(body).map_err(|_| NoAnswer::Garbage(no_json(body)))?,
         Form::Binary => tbinary::decode_message(body)
             .map_err(|_| NoAnswer::Garbage(TRANSPORT_EXCEPTION.to_owned()))?,
     };
-    let reply = match who.may(&message) {
+    let reply = match caller.may(&message) {
         Allowed::Yes => answer(core, &message).await?,
         Allowed::Challenge => return Err(NoAnswer::Challenge),
         Allowed::No(why) => {
@@ -69,7 +69,7 @@ pub async fn call(
             Message::reply(&message.name, message.seqid, response)
         }
     };
-    match wanted {
+    match response_protocol {
         Form::Binary => Ok(tbinary::encode_message(&reply)),
         Form::Json => tjson::encode_message(&reply)
             .map_err(|_| NoAnswer::Status(hyper::StatusCode::INTERNAL_SERVER_ERROR)),
@@ -100,8 +100,8 @@ async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
         };
         return Ok(Message::exception(name, message.seqid, &exception));
     }
-    let shown = format!("{name}({})", shown_arguments(name, &message.body));
-    log_info("qtp-api", "LoggingInterceptor", &shown);
+    let call_text = format!("{name}({})", shown_arguments(name, &message.body));
+    log_info("qtp-api", "LoggingInterceptor", &call_text);
     let outcome = perform(core, name, &message.body).await;
     let (code, result, details) = match outcome {
         Ok(result) => (code::OK, result, Vec::new()),
@@ -110,16 +110,16 @@ async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
         Err(CallError::Transient(text)) => {
             let class = "org.apache.aurora.scheduler.storage.Storage$TransientStorageException";
             let line =
-                format!("Uncaught transient exception while handling {shown} {class}: {text}");
+                format!("Uncaught transient exception while handling {call_text} {class}: {text}");
             log_warn("qtp-api", "LoggingInterceptor", &line);
             (code::TRANSIENT, None, vec![field(1, text)])
         }
         Err(CallError::Thrown(class, text)) => {
-            let words = text
+            let suffix = text
                 .as_deref()
                 .map(|text| format!(": {text}"))
                 .unwrap_or_default();
-            let line = format!("Uncaught exception while handling {shown} {class}{words}");
+            let line = format!("Uncaught exception while handling {call_text} {class}{suffix}");
             log_warn("qtp-api", "LoggingInterceptor", &line);
             let detail = text.map_or_else(Struct::new, |text| field(1, text));
             (code::ERROR, None, vec![detail])
@@ -257,13 +257,13 @@ fn read(state: &State, name: &str, args: &Struct) -> Struct {
         ),
         "maintenanceStatus" => field(10, wrap_set(summaries::maintenance(state, &query))),
         "getJobUpdateSummaries" => {
-            let found = summaries::updates(
+            let updates = summaries::updates(
                 state,
                 query.str(2),
                 query.rec(3).map(|key| job_key(Some(key))),
             );
-            let found = found.iter().filter_map(summaries::update_summary);
-            field(23, field(1, list(found.collect())))
+            let updates = updates.iter().filter_map(summaries::update_summary);
+            field(23, field(1, list(updates.collect())))
         }
         _ => {
             let job = args.rec(1).map(|key| job_key(key.rec(1)));

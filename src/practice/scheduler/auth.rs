@@ -53,20 +53,20 @@ pub enum Allowed {
 }
 
 /// Returns the user who sent this request.
-pub fn who(core: &Core, asked: &HttpRequest) -> Who {
+pub fn who(core: &Core, request: &HttpRequest) -> Who {
     if core.flags.text("http_authentication_mechanism") != "BASIC" {
         return Who::Unchecked;
     }
-    let Some(given) = asked.header("authorization") else {
+    let Some(authorization) = request.header("authorization") else {
         return Who::Anonymous;
     };
     let ini = std::fs::read_to_string(core.flags.text("shiro_ini_path")).unwrap_or_default();
-    log_in(&ini, given).unwrap_or(Who::Wrong)
+    log_in(&ini, authorization).unwrap_or(Who::Wrong)
 }
 
 /// Returns the user of an `Authorization` header, if the password is right.
-fn log_in(ini: &str, given: &str) -> Option<Who> {
-    let (_, encoded) = given
+fn log_in(ini: &str, authorization: &str) -> Option<Who> {
+    let (_, encoded) = authorization
         .split_once(' ')
         .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))?;
     let decoded = String::from_utf8(tjson::base64_decode(encoded.trim())?).ok()?;
@@ -78,7 +78,7 @@ fn log_in(ini: &str, given: &str) -> Option<Who> {
     let permissions = fields
         .filter_map(|role| entry(ini, "roles", role))
         .flat_map(|line| line.split(','))
-        .map(|one| one.trim().to_owned());
+        .map(|permission| permission.trim().to_owned());
     Some(Who::User(name.to_owned(), permissions.collect()))
 }
 
@@ -118,8 +118,10 @@ impl Who {
                 } else {
                     ADMIN
                 };
-                if permissions.iter().any(|one| {
-                    one == "*" || *one == format!("{domain}:*") || *one == format!("{domain}:{rpc}")
+                if permissions.iter().any(|permission| {
+                    permission == "*"
+                        || *permission == format!("{domain}:*")
+                        || *permission == format!("{domain}:{rpc}")
                 }) {
                     return Allowed::Yes;
                 }

@@ -30,24 +30,27 @@ pub(super) enum Ballot {
 
 impl NativeLog {
     /// Asks everybody, and counts until the result is decided.
-    async fn ballot(self: &Rc<Self>, what: &'static str, ask: &impl Serialize) -> Ballot {
-        let mut answers = self.broadcast::<Answered>(what, ask).await;
+    async fn ballot(self: &Rc<Self>, endpoint: &'static str, request: &impl Serialize) -> Ballot {
+        let mut responses = self.broadcast::<Answered>(endpoint, request).await;
         let (mut votes, mut ignored, mut higher) = (Vec::new(), 0, None);
-        while let Some(answer) = answers.recv().await {
-            if answer.vote == Vote::Ignored {
+        while let Some(response) = responses.recv().await {
+            if response.vote == Vote::Ignored {
                 ignored += 1;
                 if ignored >= self.quorum {
                     return Ballot::Ignored(ignored);
                 }
                 continue;
             }
-            if answer.vote == Vote::Reject {
-                higher = higher.max(Some(answer.proposal));
+            if response.vote == Vote::Reject {
+                higher = higher.max(Some(response.proposal));
             }
             // One replica that has learned the decision is enough.
-            let decided =
-                higher.is_none() && answer.action.as_ref().is_some_and(|action| action.learned);
-            votes.push(answer);
+            let decided = higher.is_none()
+                && response
+                    .action
+                    .as_ref()
+                    .is_some_and(|action| action.learned);
+            votes.push(response);
             if decided || votes.len() >= self.quorum {
                 return higher.map_or(Ballot::Accepted(votes), Ballot::Outbid);
             }
@@ -69,8 +72,8 @@ impl NativeLog {
         position: u64,
     ) -> Result<u64, LogError> {
         for _ in 0..BIDS_MAX {
-            let found = match self.promise(proposal, Some(position)).await {
-                Ballot::Accepted(answers) => best(answers),
+            let latest = match self.promise(proposal, Some(position)).await {
+                Ballot::Accepted(responses) => best(responses),
                 Ballot::Outbid(higher) => {
                     proposal = higher.max(proposal) + 1;
                     tokio::time::sleep(OUTBID_PAUSE).await;
@@ -80,12 +83,12 @@ impl NativeLog {
                     return Err(LogError::NoQuorum("fill a position"));
                 }
             };
-            let (learned, carried) = found.map_or((false, Carried::Nop), |action| {
+            let (learned, payload) = latest.map_or((false, Carried::Nop), |action| {
                 (action.learned, action.carried)
             });
             if !learned
                 && !matches!(
-                    self.write(proposal, position, &carried).await,
+                    self.write(proposal, position, &payload).await,
                     Ballot::Accepted(_)
                 )
             {
@@ -93,7 +96,7 @@ impl NativeLog {
                 proposal += 1;
                 continue;
             }
-            self.learn(proposal, position, carried).await;
+            self.learn(proposal, position, payload).await;
             return Ok(proposal);
         }
         Err(LogError::Lost)
@@ -104,9 +107,9 @@ impl NativeLog {
         self: &Rc<Self>,
         proposal: u64,
         position: u64,
-        carried: &Carried,
+        payload: &Carried,
     ) -> Ballot {
-        let kind = match carried {
+        let kind = match payload {
             Carried::Nop | Carried::Tombstone => "NOP",
             Carried::Append(_) => "APPEND",
             Carried::Truncate(_) => "TRUNCATE",
@@ -120,30 +123,30 @@ impl NativeLog {
             &WriteRequest {
                 proposal,
                 position,
-                carried: carried.clone(),
+                carried: payload.clone(),
             },
         )
         .await
     }
 
     /// Sends the decision to all replicas, and waits until all running ones have it.
-    pub(super) async fn learn(self: &Rc<Self>, proposal: u64, position: u64, carried: Carried) {
+    pub(super) async fn learn(self: &Rc<Self>, proposal: u64, position: u64, payload: Carried) {
         let action = Performed {
             position,
             promised: proposal,
             performed: proposal,
             learned: true,
-            carried,
+            carried: payload,
         };
-        let mut heard = self.broadcast::<()>("learned", &action).await;
-        while heard.recv().await.is_some() {}
+        let mut acknowledgements = self.broadcast::<()>("learned", &action).await;
+        while acknowledgements.recv().await.is_some() {}
     }
 }
 
 /// Returns the decided action, or else the one that was written last.
-fn best(answers: Vec<Answered>) -> Option<Performed> {
-    answers
+fn best(responses: Vec<Answered>) -> Option<Performed> {
+    responses
         .into_iter()
-        .filter_map(|answer| answer.action)
+        .filter_map(|response| response.action)
         .max_by_key(|action| (action.learned, action.performed))
 }

@@ -40,7 +40,7 @@ pub async fn create_job(core: &Core, args: &Struct) -> Result<(), CallError> {
             "The instance count or the job key is not valid.".to_owned(),
         ));
     }
-    let there = {
+    let exists = {
         let state = core.state.borrow();
         state.crons.contains_key(&key)
             || state
@@ -48,7 +48,7 @@ pub async fn create_job(core: &Core, args: &Struct) -> Result<(), CallError> {
                 .values()
                 .any(|task| task_job(task) == key && is_active(task))
     };
-    if there {
+    if exists {
         return Err(CallError::Invalid(format!("Job already exists: {path}")));
     }
     let config = replaced(&struct_of(&job, 6), 28, struct_of(&job, 9));

@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The states of a scheduler's life. Clients distinguish the same ones.
-pub use aurora::vars::Lifecycle as Life;
+pub use aurora::vars::Lifecycle;
 
 /// The states of its storage.
 #[derive(Clone, Copy, PartialEq)]
@@ -94,7 +94,7 @@ pub struct Core {
     pub command: String,
     /// When it began.
     pub started: Instant,
-    pub life: Cell<Life>,
+    pub life: Cell<Lifecycle>,
     /// Its storage's life.
     pub storage: Cell<Storage>,
     /// Whether the master knows it now.
@@ -145,7 +145,7 @@ impl Core {
             flags,
             command,
             started: Instant::now(),
-            life: Cell::new(Life::Idle),
+            life: Cell::new(Lifecycle::Idle),
             storage: Cell::new(Storage::Constructed),
             registered: Cell::new(false),
             state: RefCell::default(),
@@ -162,7 +162,7 @@ impl Core {
     }
 
     /// Goes to the next state of the scheduler.
-    pub fn live(&self, thread: &str, to: Life) {
+    pub fn live(&self, thread: &str, to: Lifecycle) {
         let from = self.life.replace(to);
         transition(thread, "SchedulerLifecycle", from.name(), to.name());
     }
@@ -186,16 +186,16 @@ impl Core {
     }
 
     /// Sends a request to the driver, if there is one.
-    pub fn wish(&self, wish: Wish) {
+    pub fn wish(&self, request: Wish) {
         if let Some(sender) = self.driver.get() {
             // If a request is already waiting, that is enough.
-            let _ = sender.try_send(wish);
+            let _ = sender.try_send(request);
         }
     }
 
     /// Increases a counter.
-    pub fn count(&self, name: &'static str, by: i64) {
-        *self.counters.borrow_mut().entry(name).or_default() += by;
+    pub fn count(&self, name: &'static str, amount: i64) {
+        *self.counters.borrow_mut().entry(name).or_default() += amount;
     }
 
     /// The frame size of the log.

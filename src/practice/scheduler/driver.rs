@@ -14,9 +14,9 @@ use tokio::{
 };
 
 use super::{
-    aftermath::Leader,
-    core::{Core, End, Life, Wish},
+    core::{Core, End, Lifecycle, Wish},
     flags::check_master_address,
+    leader::Leader,
     log_output::{log_error, log_info, log_warn, mesos_error, mesos_info},
     state::{job_path, task_config, task_id, task_job},
     thrift::{field, struct_of, structs, text},
@@ -95,7 +95,7 @@ impl Driver {
     }
 
     /// Registers and reconciles until it is dropped.
-    pub async fn run(&self, mut asked: mpsc::Receiver<Wish>) {
+    pub async fn run(&self, mut requests: mpsc::Receiver<Wish>) {
         let mut active = false;
         loop {
             let master = self.find().await;
@@ -117,7 +117,7 @@ impl Driver {
             };
             tokio::select! {
                 () = self.link(&master, &registered.framework_id) => {}
-                _ = leader.serve(&mut asked) => {}
+                _ = leader.serve(&mut requests) => {}
             }
             self.core.registered.set(false);
             self.core.count("scheduler_framework_disconnects", 1);
@@ -156,14 +156,14 @@ impl Driver {
 
     async fn register(&self, master: &str) -> Option<Registered> {
         let flags = &self.core.flags;
-        let ask = Register {
+        let request = Register {
             framework_id: self.core.state.borrow().framework_id.clone(),
             name: flags.text("framework_name").to_owned(),
             hostname: self.core.own.address.clone(),
             webui_url: format!("http://{}", self.core.own.http_at()),
             failover_timeout: flags.time("framework_failover_timeout").as_secs_f64(),
         };
-        let response = self.post(master, "register", &ask).await?;
+        let response = self.post(master, "register", &request).await?;
         if !response.status().is_success() {
             let why = response.text().await.unwrap_or_default();
             log_error(
@@ -180,7 +180,7 @@ impl Driver {
     /// The first registration makes the leader active.
     async fn activate(&self, registered: &Registered) -> bool {
         let id = &registered.framework_id;
-        if self.core.life.get() != Life::LeaderAwaitingRegistration {
+        if self.core.life.get() != Lifecycle::LeaderAwaitingRegistration {
             return false;
         }
         self.core.registered.set(true);
@@ -197,7 +197,7 @@ impl Driver {
                 return false;
             }
         }
-        self.core.live("RegisteredEventSink", Life::Active);
+        self.core.live("RegisteredEventSink", Lifecycle::Active);
         if let Some(election) = self.core.election.get()
             && election.advertise().await.is_err()
         {
@@ -225,11 +225,11 @@ impl Driver {
     pub async fn post(
         &self,
         master: &str,
-        what: &str,
-        ask: &impl Serialize,
+        endpoint: &str,
+        request: &impl Serialize,
     ) -> Option<reqwest::Response> {
-        let url = format!("http://{master}/practice/{what}");
-        let body = serde_json::to_vec(ask).ok()?;
+        let url = format!("http://{master}/practice/{endpoint}");
+        let body = serde_json::to_vec(request).ok()?;
         self.client
             .post(url)
             .timeout(CALL_WAIT)
@@ -243,7 +243,7 @@ impl Driver {
 /// The task as the master knows it.
 pub fn master_task(task: &Struct, framework_id: &str, since_ms: i64) -> MasterTask {
     let assigned = struct_of(task, 1);
-    let mut own = MasterTask {
+    let mut result = MasterTask {
         id: task_id(task),
         name: job_path(&task_job(task)),
         framework_id: framework_id.to_owned(),
@@ -258,13 +258,13 @@ pub fn master_task(task: &Struct, framework_id: &str, since_ms: i64) -> MasterTa
         .flat_map(|config| structs(config, 32))
     {
         match resource.fields.first() {
-            Some((1, Value::Double(cpus))) => own.cpus = *cpus,
-            Some((2, Value::I64(ram))) => own.mem = *ram as f64,
-            Some((3, Value::I64(disk))) => own.disk = *disk as f64,
+            Some((1, Value::Double(cpus))) => result.cpus = *cpus,
+            Some((2, Value::I64(ram))) => result.mem = *ram as f64,
+            Some((3, Value::I64(disk))) => result.disk = *disk as f64,
             _ => {}
         }
     }
-    own
+    result
 }
 
 /// Logs that the driver has ended.

@@ -101,7 +101,7 @@ impl Election {
                 let prefix = format!("{dir}/_c_{}-lock-", uuid());
                 let node =
                     zookeeper::announce(client, &prefix, self.own.address.as_bytes()).await?;
-                let own = sequence(&node);
+                let own_sequence = sequence(&node);
                 nodes.borrow_mut().push(node);
                 loop {
                     let (names, watcher) = client
@@ -113,7 +113,7 @@ impl Election {
                         .filter(|name| name.contains("-lock-"))
                         .map(|name| sequence(name))
                         .min();
-                    if lowest == Some(own) {
+                    if lowest == Some(own_sequence) {
                         return Ok(());
                     }
                     watcher.changed().await;
@@ -198,8 +198,8 @@ impl Election {
             .filter_map(|data| zookeeper::address_in(data, "/additionalEndpoints/http", "host"))
             .collect();
         match members.as_slice() {
-            [one] if *one == self.own.http_at() => Advertised::Me,
-            [one] => Advertised::Other(one.clone()),
+            [member] if *member == self.own.http_at() => Advertised::Me,
+            [member] => Advertised::Other(member.clone()),
             more => Advertised::Nobody {
                 members: more.len(),
             },

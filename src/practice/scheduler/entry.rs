@@ -49,17 +49,17 @@ pub fn noop() -> Vec<u8> {
 }
 
 /// Decodes payloads in order, up to one that is fatal for the real reader. The error has that reader's words.
-pub fn read(payloads: &[Vec<u8>], mut odd: impl FnMut(Oddity)) -> Result<Vec<Entry>, String> {
+pub fn read(payloads: &[Vec<u8>], mut notify: impl FnMut(Oddity)) -> Result<Vec<Entry>, String> {
     let mut frames = Reassembler::new();
     let mut entries = Vec::new();
     for payload in payloads {
         let step = frames.push(payload).map_err(words)?;
         if let Some(skipped) = step.skipped {
-            odd(Oddity::Skipped(skipped));
+            notify(Oddity::Skipped(skipped));
         }
         let Some(entry) = step.entry else { continue };
         if let LogEntry::Deflated(data) = &entry {
-            odd(Oddity::Inflating(data.len()));
+            notify(Oddity::Inflating(data.len()));
         }
         entries.push(match entry.inflate().map_err(words)? {
             LogEntry::Noop => Entry::Noop,
@@ -71,7 +71,7 @@ pub fn read(payloads: &[Vec<u8>], mut odd: impl FnMut(Oddity)) -> Result<Vec<Ent
         });
     }
     if let Some(skipped) = frames.finish() {
-        odd(Oddity::Skipped(skipped));
+        notify(Oddity::Skipped(skipped));
     }
     Ok(entries)
 }

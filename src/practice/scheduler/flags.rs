@@ -184,32 +184,32 @@ pub struct Flags {
 impl Flags {
     /// Reads the arguments after the class name. The error has the words of the real parser.
     pub fn parse(args: &[String]) -> Result<Self, String> {
-        let mut given = BTreeMap::new();
+        let mut values = BTreeMap::new();
         let mut args = args.iter();
         while let Some(arg) = args.next() {
-            let not_ours = || {
+            let unknown = || {
                 format!(
                     "Was passed main parameter '{arg}' but no main parameter was defined in your arg class"
                 )
             };
-            let bare = arg.strip_prefix('-').ok_or_else(not_ours)?;
+            let bare = arg.strip_prefix('-').ok_or_else(unknown)?;
             let (name, value) = bare.split_once('=').unzip();
-            let &(name, kind, _) = row(name.unwrap_or(bare)).ok_or_else(not_ours)?;
+            let &(name, kind, _) = row(name.unwrap_or(bare)).ok_or_else(unknown)?;
             let value = value
                 .or_else(|| args.next().map(String::as_str))
                 .ok_or_else(|| format!("Expected a value after parameter -{name}"))?;
             check(name, kind, value)?;
-            if given.insert(name, value.to_owned()).is_some() {
+            if values.insert(name, value.to_owned()).is_some() {
                 return Err(format!("Can only specify option -{name} once."));
             }
         }
         let missing: Vec<String> = TABLE
             .iter()
-            .filter(|row| matches!(row.1, Required | Endpoints) && !given.contains_key(row.0))
+            .filter(|row| matches!(row.1, Required | Endpoints) && !values.contains_key(row.0))
             .map(|row| format!("[-{}]", row.0))
             .collect();
         match missing.len() {
-            0 => Ok(Self { values: given }),
+            0 => Ok(Self { values }),
             1 => Err(format!(
                 "The following option is required: {}",
                 missing.join("")
@@ -262,7 +262,7 @@ impl Flags {
     pub fn printed(&self) -> Vec<String> {
         let rows = TABLE.iter().map(|&(name, kind, default)| {
             let value = self.values.get(name).map_or(default, String::as_str);
-            let shown = match kind {
+            let text = match kind {
                 Time | Data => shown_amount(value),
                 Endpoints => format!(
                     "[{}]",
@@ -270,7 +270,7 @@ impl Flags {
                 ),
                 _ => value.to_owned(),
             };
-            format!("-{name}: {shown}")
+            format!("-{name}: {text}")
         });
         rows.collect()
     }
@@ -286,7 +286,7 @@ fn is_endpoint(text: &str) -> bool {
 }
 
 fn check(name: &str, kind: Kind, value: &str) -> Result<(), String> {
-    let wanted = match kind {
+    let expected = match kind {
         Int if value.parse::<i32>().is_err() => "an integer",
         Bool if !matches!(value, "true" | "false") => "a boolean",
         Endpoints if !value.split(',').all(is_endpoint) => "an IP address and port",
@@ -302,7 +302,7 @@ fn check(name: &str, kind: Kind, value: &str) -> Result<(), String> {
         _ => return Ok(()),
     };
     Err(format!(
-        "\"-{name}\": couldn't convert \"{value}\" to {wanted}"
+        "\"-{name}\": couldn't convert \"{value}\" to {expected}"
     ))
 }
 
@@ -310,8 +310,8 @@ fn check(name: &str, kind: Kind, value: &str) -> Result<(), String> {
 fn split_amount(value: &str) -> Option<(u32, &str)> {
     let letters = value.find(|c: char| !c.is_ascii_digit())?;
     let (number, unit) = value.split_at(letters);
-    let fits = unit.chars().all(|c| c.is_ascii_alphabetic());
-    fits.then_some((number.parse().ok()?, unit))
+    let is_unit = unit.chars().all(|c| c.is_ascii_alphabetic());
+    is_unit.then_some((number.parse().ok()?, unit))
 }
 
 fn parse_time(value: &str) -> Option<Duration> {
@@ -343,14 +343,14 @@ mod tests {
     use super::*;
 
     fn parse(extra: &[&str]) -> Result<Flags, String> {
-        let given = [
+        let values = [
             "-backup_dir=/b",
             "-cluster_name=practice",
             "-mesos_master_address=zk://127.0.0.1:2181/mesos",
             "-serverset_path=/aurora/scheduler",
             "-zk_endpoints=127.0.0.1:2181",
         ];
-        let args: Vec<String> = given
+        let args: Vec<String> = values
             .iter()
             .chain(extra)
             .map(|arg| (*arg).to_owned())
@@ -377,9 +377,9 @@ mod tests {
             ("stray", "Was passed main parameter 'stray'"),
             ("-http_port=web", "to an integer"),
         ];
-        for (flag, words) in table {
+        for (flag, message) in table {
             let error = parse(&[flag]).unwrap_err();
-            assert!(error.contains(words), "{flag}: {error}");
+            assert!(error.contains(message), "{flag}: {error}");
         }
         let none = Flags::parse(&[]).unwrap_err();
         assert!(

@@ -9,7 +9,7 @@ use hyper::{Method, StatusCode};
 use super::{
     api::{self, Form, NoAnswer, TRANSPORT_EXCEPTION},
     auth::{self, Who},
-    core::{Core, End, Life},
+    core::{Core, End, Lifecycle},
     election::Advertised,
     log_output::{log_info, log_warn},
     pages::{self, TEXT},
@@ -48,59 +48,59 @@ const BINARY: &str = "application/vnd.apache.thrift.binary";
 const SERVLET: &str = "javax.servlet.ServletException";
 
 /// Answers one request. Returns `None` for a process that ends immediately.
-pub async fn answer(core: Rc<Core>, asked: HttpRequest) -> Option<HttpResponse> {
-    let first = asked
+pub async fn answer(core: Rc<Core>, request: HttpRequest) -> Option<HttpResponse> {
+    let segment = request
         .path
         .trim_start_matches('/')
         .split('/')
         .next()
         .unwrap_or_default();
-    let HttpRequest { method, path, .. } = &asked;
-    let answer = if LED.contains(&first) {
-        led(&core, &asked, first).await
+    let HttpRequest { method, path, .. } = &request;
+    let response = if LED.contains(&segment) {
+        led(&core, &request, segment).await
     } else {
-        own(&core, &asked, first).await?
+        own(&core, &request, segment).await?
     };
-    let answer = finished(answer, &asked).await;
-    let code = answer.status().as_u16();
+    let response = finished(response, &request).await;
+    let code = response.status().as_u16();
     if *method != Method::GET || code >= 400 {
         let now = jiff::Zoned::now().strftime("%d/%b/%Y:%H:%M:%S %z");
-        let bytes = hyper::body::Body::size_hint(answer.body())
+        let bytes = hyper::body::Body::size_hint(response.body())
             .exact()
             .unwrap_or(0);
         let text = format!(
             "{} - - [{now}] \"{method} {path} HTTP/1.1\" {code} {bytes} ",
-            asked.from.ip()
+            request.from.ip()
         );
         log_info("qtp-api", "RequestLog", &text);
     }
-    Some(answer)
+    Some(response)
 }
 
 /// Completes the answer like Jetty: with its name, and compressed if the client accepts that.
-async fn finished(answer: HttpResponse, asked: &HttpRequest) -> HttpResponse {
-    let answer = with_header(answer, "server", "Jetty(9.3.25.v20180904)");
+async fn finished(response: HttpResponse, request: &HttpRequest) -> HttpResponse {
+    let response = with_header(response, "server", "Jetty(9.3.25.v20180904)");
     let compressible =
-        answer.status() == StatusCode::OK && answer.headers().contains_key("content-type");
-    if !compressible || asked.method == Method::HEAD {
-        return answer;
+        response.status() == StatusCode::OK && response.headers().contains_key("content-type");
+    if !compressible || request.method == Method::HEAD {
+        return response;
     }
-    let mut answer = with_header(answer, "vary", "Accept-Encoding, User-Agent");
-    if asked
+    let mut response = with_header(response, "vary", "Accept-Encoding, User-Agent");
+    if request
         .header("accept-encoding")
         .is_some_and(|accepted| accepted.contains("gzip"))
     {
-        let Ok(body) = answer.body().clone().collect().await;
+        let Ok(body) = response.body().clone().collect().await;
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-        if let Ok(packed) = encoder
+        if let Ok(compressed) = encoder
             .write_all(&body.to_bytes())
             .and_then(|()| encoder.finish())
         {
-            *answer.body_mut() = packed.into();
-            return with_header(answer, "content-encoding", "gzip");
+            *response.body_mut() = compressed.into();
+            return with_header(response, "content-encoding", "gzip");
         }
     }
-    answer
+    response
 }
 
 /// Refuses the method, and names those that are allowed.
@@ -109,10 +109,10 @@ fn not_allowed(allowed: &str) -> HttpResponse {
 }
 
 /// Pages of every scheduler.
-async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpResponse> {
-    let get = asked.method == Method::GET || asked.method == Method::HEAD;
-    Some(match first {
-        "quitquitquit" | "abortabortabort" if asked.method != Method::POST => {
+async fn own(core: &Core, request: &HttpRequest, segment: &str) -> Option<HttpResponse> {
+    let is_get = request.method == Method::GET || request.method == Method::HEAD;
+    Some(match segment {
+        "quitquitquit" | "abortabortabort" if request.method != Method::POST => {
             not_allowed("POST, OPTIONS")
         }
         "quitquitquit" => {
@@ -130,7 +130,7 @@ async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpRespon
         }
         "health" | "leaderhealth" | "vars" | "vars.json" | "services" | "threads"
         | "contention" | "logconfig"
-            if !get =>
+            if !is_get =>
         {
             not_allowed("HEAD, GET, OPTIONS")
         }
@@ -139,9 +139,9 @@ async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpRespon
         "vars" => web::plain(StatusCode::OK, TEXT, vars::lines(core)),
         "vars.json" => web::json(&vars::collect(core)),
         "" | "services" | "threads" | "contention" | "logconfig" | "graphdata" | "structdump"
-            if get =>
+            if is_get =>
         {
-            pages::own(core, first)
+            pages::own(core, segment)
         }
         _ => web::empty(StatusCode::NOT_FOUND),
     })
@@ -149,7 +149,7 @@ async fn own(core: &Core, asked: &HttpRequest, first: &str) -> Option<HttpRespon
 
 async fn leads(core: &Core) -> Advertised {
     // A scheduler that has just committed still uses the old leader information.
-    if core.life.get() == Life::Dead && core.registered.get() {
+    if core.life.get() == Lifecycle::Dead && core.registered.get() {
         return Advertised::Me;
     }
     match core.election.get() {
@@ -159,7 +159,7 @@ async fn leads(core: &Core) -> Advertised {
 }
 
 async fn leader_health(core: &Core) -> HttpResponse {
-    let (status, words) = match leads(core).await {
+    let (status, message) = match leads(core).await {
         Advertised::Me => (StatusCode::OK, "This is the leading scheduler."),
         Advertised::Other(_) => (
             StatusCode::SERVICE_UNAVAILABLE,
@@ -171,7 +171,7 @@ async fn leader_health(core: &Core) -> HttpResponse {
         ),
     };
     let body = format!(
-        "Current status: {words}\n\n\
+        "Current status: {message}\n\n\
          This endpoint can indicate to a load balancer which among a group of schedulers is leading.\n\n\
          The response codes are:\n\
          200: This is the leading scheduler.\n\
@@ -182,15 +182,15 @@ async fn leader_health(core: &Core) -> HttpResponse {
 }
 
 /// Pages of the leader.
-async fn led(core: &Core, asked: &HttpRequest, first: &str) -> HttpResponse {
-    if asked.headers.contains_key(BYPASS) {
+async fn led(core: &Core, request: &HttpRequest, segment: &str) -> HttpResponse {
+    if request.headers.contains_key(BYPASS) {
         let text = "Bypass-Leader-Redirect header was present on the request, bypassing leader redirection.";
         log_info("qtp-api", "LeaderRedirectFilter", text);
     } else {
         match leads(core).await {
             Advertised::Me => {}
             Advertised::Other(leader) => {
-                return web::redirect(&format!("http://{leader}{}", asked.path));
+                return web::redirect(&format!("http://{leader}{}", request.path));
             }
             Advertised::Nobody { members } => {
                 let text = match members {
@@ -204,40 +204,42 @@ async fn led(core: &Core, asked: &HttpRequest, first: &str) -> HttpResponse {
             }
         }
     }
-    match first {
-        "api" if asked.method == Method::POST => thrift(core, asked).await,
-        "api" if asked.method == Method::OPTIONS => with_header(
+    match segment {
+        "api" if request.method == Method::POST => thrift(core, request).await,
+        "api" if request.method == Method::OPTIONS => with_header(
             web::empty(StatusCode::OK),
             "allow",
             "GET, HEAD, POST, TRACE, OPTIONS",
         ),
-        "api" if asked.method == Method::GET || asked.method == Method::HEAD => {
+        "api" if request.method == Method::GET || request.method == Method::HEAD => {
             // It reads a message from a request that has none.
             pages::failed(&format!("{SERVLET}: {TRANSPORT_EXCEPTION}"))
         }
         "api" => web::empty(StatusCode::METHOD_NOT_ALLOWED),
-        "apibeta" if asked.path.trim_end_matches('/') != "/apibeta" => not_allowed("POST, OPTIONS"),
+        "apibeta" if request.path.trim_end_matches('/') != "/apibeta" => {
+            not_allowed("POST, OPTIONS")
+        }
         "apibeta" => {
             let location = format!("http://{}/apihelp/index.html", core.own.http_at());
             with_header(web::empty(StatusCode::SEE_OTHER), "location", &location)
         }
-        _ => pages::led(core, first, &asked.path),
+        _ => pages::led(core, segment, &request.path),
     }
 }
 
-async fn thrift(core: &Core, asked: &HttpRequest) -> HttpResponse {
-    let who = auth::who(core, asked);
-    let answer = match who {
+async fn thrift(core: &Core, request: &HttpRequest) -> HttpResponse {
+    let caller = auth::who(core, request);
+    let response = match caller {
         Who::Wrong => challenge(),
-        _ => read(core, &who, asked).await,
+        _ => read(core, &caller, request).await,
     };
-    if !who.came_with_credentials() {
-        return answer;
+    if !caller.came_with_credentials() {
+        return response;
     }
     let yesterday = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24);
     let expires = yesterday.strftime("%a, %d-%b-%Y %H:%M:%S GMT");
     with_header(
-        answer,
+        response,
         "set-cookie",
         &format!("rememberMe=deleteMe; Path=/; Max-Age=0; Expires={expires}"),
     )
@@ -252,8 +254,8 @@ fn challenge() -> HttpResponse {
     )
 }
 
-async fn read(core: &Core, who: &Who, asked: &HttpRequest) -> HttpResponse {
-    let form = match asked.header("content-type") {
+async fn read(core: &Core, caller: &Who, request: &HttpRequest) -> HttpResponse {
+    let protocol = match request.header("content-type") {
         None => Form::Json,
         Some(BINARY) => Form::Binary,
         Some(kind) if JSON_TYPES.contains(&kind) => Form::Json,
@@ -272,11 +274,11 @@ async fn read(core: &Core, who: &Who, asked: &HttpRequest) -> HttpResponse {
             return web::untyped(StatusCode::UNSUPPORTED_MEDIA_TYPE, body);
         }
     };
-    let (wanted, content_type) = match asked.header("accept") {
+    let (response_protocol, content_type) = match request.header("accept") {
         Some(BINARY) => (Form::Binary, BINARY),
         _ => (Form::Json, JSON),
     };
-    match api::call(core, who, &asked.body, form, wanted).await {
+    match api::call(core, caller, &request.body, protocol, response_protocol).await {
         Ok(bytes) => web::plain(StatusCode::OK, content_type, bytes),
         Err(NoAnswer::Status(status)) => web::empty(status),
         Err(NoAnswer::Challenge) => with_header(challenge(), "content-type", content_type),

@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use super::{
-    core::{Core, End, Life, Storage},
+    core::{Core, End, Lifecycle, Storage},
     driver::{Driver, log_exit},
     election::Election,
     entry::{self, Entry, Oddity},
@@ -166,13 +166,13 @@ async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<Task> {
     let core = Rc::clone(core);
     Ok(web::serve(
         listener,
-        Rc::new(move |asked| Box::pin(http::answer(Rc::clone(&core), asked))),
+        Rc::new(move |request| Box::pin(http::answer(Rc::clone(&core), request))),
     ))
 }
 
 /// Runs from the first state to the end of leadership. Returns only after a failure.
 async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
-    core.live("main", Life::PreparingStorage);
+    core.live("main", Lifecycle::PreparingStorage);
     let backups = PathBuf::from(core.flags.text("backup_dir"));
     if !backups.exists() {
         std::fs::create_dir_all(&backups).context("Unable to create backup dir", &backups)?;
@@ -204,7 +204,7 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     members.join(&core.own).await?;
     log.start_recovery();
     core.store("main", Storage::Prepared);
-    core.live("main", Life::StoragePrepared);
+    core.live("main", Lifecycle::StoragePrepared);
     log_info("main", "Lifecycle", "Awaiting shutdown");
     let own = core.own.clone();
     let election = match client {
@@ -213,7 +213,7 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     };
     let election = core.election.get_or_init(|| election);
     tokio::select! {
-        led = async { election.win().await?; lead(core).await } => led,
+        result = async { election.win().await?; lead(core).await } => result,
         () = election.lost() => {
             log_error(LEADER_THREAD, "SchedulerLifecycle", "Lost leadership, committing suicide.");
             core.fail().await
@@ -223,7 +223,7 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
 
 /// Leads until there is a reason to end.
 async fn lead(core: &Rc<Core>) -> Result<()> {
-    core.live(LEADER_THREAD, Life::LeaderAwaitingRegistration);
+    core.live(LEADER_THREAD, Lifecycle::LeaderAwaitingRegistration);
     log_info(
         LEADER_THREAD,
         "SchedulerLifecycle",
@@ -238,7 +238,7 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
         log_exit();
         return core.fail().await;
     }
-    let (sender, asked) = mpsc::channel(4);
+    let (sender, requests) = mpsc::channel(4);
     core.driver.get_or_init(|| sender);
     let text = format!(
         "Giving up on registration in {}",
@@ -247,7 +247,7 @@ async fn lead(core: &Rc<Core>) -> Result<()> {
     log_info(LEADER_THREAD, "SchedulerLifecycle", &text);
 
     tokio::select! {
-        () = driver.run(asked) => {}
+        () = driver.run(requests) => {}
         () = registration_limit(core) => {
             log_error("Lifecycle-0", "SchedulerLifecycle", "Framework has not been registered within the tolerated delay.");
             core.end(End::NotRegistered);
@@ -272,20 +272,20 @@ fn limit(core: &Core, flag: &str) -> Duration {
 
 async fn registration_limit(core: &Core) {
     sleep(limit(core, "max_registration_delay")).await;
-    if core.life.get() != Life::LeaderAwaitingRegistration {
+    if core.life.get() != Lifecycle::LeaderAwaitingRegistration {
         pending::<()>().await;
     }
 }
 
 /// Writes snapshots at their interval while the scheduler is active, as since 0.20.
 async fn snapshots(core: &Core) {
-    let every = core
+    let interval = core
         .plan
         .wait(core.flags.time("dlog_snapshot_interval"))
         .max(Duration::from_secs(1));
     loop {
-        sleep(every).await;
-        if core.life.get() == Life::Active {
+        sleep(interval).await;
+        if core.life.get() == Lifecycle::Active {
             // If the log cannot be written, the scheduler is already ending.
             let _ = recovery::snapshot(core).await;
         }
@@ -325,8 +325,8 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
         .wait(core.flags.time("native_log_election_timeout"));
     for _ in 0..core.flags.int::<u32>("native_log_election_retries").max(1) {
         mesos_info("log.cpp:549", "Attempting to start the writer");
-        let until = Instant::now() + timeout;
-        match time::timeout_at(until.max(Instant::now() + FLUSH), log.elect()).await {
+        let deadline = Instant::now() + timeout;
+        match time::timeout_at(deadline.max(Instant::now() + FLUSH), log.elect()).await {
             Ok(Ok(_)) => return true,
             outcome => {
                 mesos_info(
@@ -335,7 +335,7 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
                 );
                 // After a higher proposal it tries again immediately. Without a quorum it waits for the whole time.
                 if !matches!(outcome, Ok(Err(LogError::Lost))) {
-                    time::sleep_until(until).await;
+                    time::sleep_until(deadline).await;
                 }
             }
         }
@@ -351,7 +351,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
     let bytes: usize = appended.iter().map(Vec::len).sum();
     core.count("scheduler_log_bytes_read", bytes as i64);
     core.count("scheduler_log_entries_read", appended.len() as i64);
-    let entries = entry::read(&appended, |odd| match odd {
+    let entries = entry::read(&appended, |notice| match notice {
         Oddity::Inflating(size) => {
             core.count("scheduler_log_deflated_entries_read", 1);
             log_info(
@@ -412,7 +412,7 @@ async fn finish(
     mut term: tokio::signal::unix::Signal,
 ) {
     let was_active =
-        core.life.get() == Life::Active || (end == End::Committed && core.registered.get());
+        core.life.get() == Lifecycle::Active || (end == End::Committed && core.registered.get());
     if end != End::Committed {
         step_down(core).await;
         log_info("main", "SchedulerMain", "Stopping scheduler services.");
@@ -445,8 +445,8 @@ async fn finish(
 
 async fn step_down(core: &Core) {
     let thread = "TearDownShutdownRegistry STOPPING";
-    if core.life.get() != Life::Dead {
-        core.live(thread, Life::Dead);
+    if core.life.get() != Lifecycle::Dead {
+        core.live(thread, Lifecycle::Dead);
     }
     if let Some(election) = core.election.get() {
         // If ZooKeeper does not answer, the end of the session has the same effect.

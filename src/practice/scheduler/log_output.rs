@@ -15,16 +15,16 @@ pub fn log_error(thread: &str, logger: &str, text: &str) {
     logback('E', thread, logger, text);
 }
 
-pub fn mesos_info(place: &str, text: &str) {
-    glog('I', place, text);
+pub fn mesos_info(location: &str, text: &str) {
+    glog('I', location, text);
 }
 
-pub fn mesos_warn(place: &str, text: &str) {
-    glog('W', place, text);
+pub fn mesos_warn(location: &str, text: &str) {
+    glog('W', location, text);
 }
 
-pub fn mesos_error(place: &str, text: &str) {
-    glog('E', place, text);
+pub fn mesos_error(location: &str, text: &str) {
+    glog('E', location, text);
 }
 
 /// Logs a state machine's step.
@@ -44,10 +44,10 @@ fn logback(level: char, thread: &str, logger: &str, text: &str) {
 }
 
 /// Writes a line of libmesos: `I1122 16:27:23.719123 48658 replica.cpp:656] text`.
-fn glog(level: char, place: &str, text: &str) {
+fn glog(level: char, location: &str, text: &str) {
     let now = jiff::Zoned::now().strftime("%m%d %H:%M:%S%.6f");
     let thread = std::process::id();
-    bare(&format!("{level}{now} {thread:>5} {place}] {text}"));
+    bare(&format!("{level}{now} {thread:>5} {location}] {text}"));
 }
 
 /// Writes a line that has no prefix.

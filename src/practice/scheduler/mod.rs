@@ -4,7 +4,6 @@
 //! registers with the practice master, and logs everything in the words of the real scheduler. It schedules nothing,
 //! because there are no agents and no offers.
 
-mod aftermath;
 mod api;
 mod auth;
 mod ballot;
@@ -15,15 +14,16 @@ mod election;
 mod entry;
 mod flags;
 mod http;
+mod leader;
 mod lifecycle;
 mod log_output;
 mod members;
 mod native_log;
+#[cfg(test)]
+mod old_replica_tests;
 mod pages;
 mod recovery;
 mod replica;
-#[cfg(test)]
-mod returning;
 pub mod state;
 mod summaries;
 pub mod thrift;

@@ -65,7 +65,7 @@ impl NativeLog {
     /// Opens the local replica, and answers the requests of the others.
     pub async fn open(
         path: &Path,
-        at: &PlannedScheduler,
+        scheduler: &PlannedScheduler,
         quorum: usize,
         members: Rc<Members>,
     ) -> Result<(Rc<Self>, Task)> {
@@ -76,7 +76,7 @@ impl NativeLog {
             members,
             client,
             quorum,
-            own: at.libprocess_at(),
+            own: scheduler.libprocess_at(),
             proposal: Cell::new(0),
             index: Cell::new(0),
         });
@@ -86,10 +86,10 @@ impl NativeLog {
         let served = Rc::clone(&log);
         let server = web::serve(
             listener,
-            Rc::new(move |asked| {
+            Rc::new(move |request| {
                 let log = Rc::clone(&served);
                 Box::pin(async move {
-                    Some(log.answer(&asked).unwrap_or_else(|why| {
+                    Some(log.answer(&request).unwrap_or_else(|why| {
                         web::plain(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", why)
                     }))
                 })
@@ -120,18 +120,18 @@ impl NativeLog {
         );
     }
 
-    fn answer(&self, asked: &HttpRequest) -> Result<HttpResponse, String> {
-        let from = asked.header("x-from").unwrap_or("?");
+    fn answer(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
+        let from = request.header("x-from").unwrap_or("?");
         let mut replica = self.replica.borrow_mut();
-        Ok(match asked.path.as_str() {
+        Ok(match request.path.as_str() {
             "/log-replica(1)/recover" => web::json(&replica.recover(from)),
-            "/log-replica(1)/promise" => web::json(&replica.promise(from, &asked.json()?)?),
-            "/log-replica(1)/write" => match replica.write(from, asked.json()?)? {
+            "/log-replica(1)/promise" => web::json(&replica.promise(from, &request.json()?)?),
+            "/log-replica(1)/write" => match replica.write(from, request.json()?)? {
                 Some(answer) => web::json(&answer),
                 None => web::empty(StatusCode::NO_CONTENT),
             },
             "/log-replica(1)/learned" => {
-                replica.learn(from, &asked.json()?)?;
+                replica.learn(from, &request.json()?)?;
                 web::empty(StatusCode::OK)
             }
             _ => web::empty(StatusCode::NOT_FOUND),
@@ -139,15 +139,20 @@ impl NativeLog {
     }
 
     /// Asks one member. Returns `None` if it does not answer.
-    async fn ask<A: DeserializeOwned>(&self, peer: &str, what: &str, ask: Vec<u8>) -> Option<A> {
+    async fn ask<A: DeserializeOwned>(
+        &self,
+        peer: &str,
+        endpoint: &str,
+        body: Vec<u8>,
+    ) -> Option<A> {
         let response = self
             .client
-            .post(format!("http://{peer}/log-replica(1)/{what}"))
+            .post(format!("http://{peer}/log-replica(1)/{endpoint}"))
             .header(
                 "x-from",
                 format!("__req_res__({})@{}", self.proposal.get(), self.own),
             )
-            .body(ask)
+            .body(body)
             .send()
             .await;
         match response {
@@ -167,21 +172,21 @@ impl NativeLog {
     /// even if the caller stops waiting.
     pub(super) async fn broadcast<A: DeserializeOwned + 'static>(
         self: &Rc<Self>,
-        what: &'static str,
-        ask: &impl Serialize,
+        endpoint: &'static str,
+        message: &impl Serialize,
     ) -> mpsc::UnboundedReceiver<A> {
-        let (sender, answers) = mpsc::unbounded_channel();
-        let body = serde_json::to_vec(ask).unwrap_or_default();
+        let (sender, responses) = mpsc::unbounded_channel();
+        let body = serde_json::to_vec(message).unwrap_or_default();
         for peer in self.members.list().await {
             let (log, sender, body) = (Rc::clone(self), sender.clone(), body.clone());
             spawn_local(async move {
-                if let Some(answer) = log.ask(&peer, what, body).await {
+                if let Some(response) = log.ask(&peer, endpoint, body).await {
                     // The caller may have stopped waiting.
-                    let _ = sender.send(answer);
+                    let _ = sender.send(response);
                 }
             });
         }
-        answers
+        responses
     }
 
     async fn recover(self: Rc<Self>) {
@@ -203,24 +208,32 @@ impl NativeLog {
 
     /// Runs one round of the recover protocol. Returns true once the replica votes.
     async fn recover_round(self: &Rc<Self>, warned: &mut bool) -> Result<bool, LogError> {
-        let mut answers = self.broadcast::<Recovered>("recover", &()).await;
+        let mut responses = self.broadcast::<Recovered>("recover", &()).await;
         let (mut voting, mut empty) = (Vec::new(), 0);
-        while let Some(answer) = answers.recv().await {
+        while let Some(response) = responses.recv().await {
             mesos_info(
                 "recover.cpp:197",
                 &format!(
                     "Received a recover response from a replica in {} status",
-                    answer.status
+                    response.status
                 ),
             );
-            match answer.status {
-                Status::Voting => voting.push(answer),
+            match response.status {
+                Status::Voting => voting.push(response),
                 Status::Empty => empty += 1,
                 Status::Starting | Status::Recovering => {}
             }
             if voting.len() >= self.quorum {
-                let begin = voting.iter().map(|answer| answer.begin).min().unwrap_or(0);
-                let end = voting.iter().map(|answer| answer.end).max().unwrap_or(0);
+                let begin = voting
+                    .iter()
+                    .map(|response| response.begin)
+                    .min()
+                    .unwrap_or(0);
+                let end = voting
+                    .iter()
+                    .map(|response| response.end)
+                    .max()
+                    .unwrap_or(0);
                 self.catch_up(begin, end).await?;
                 return Ok(true);
             }
@@ -280,7 +293,11 @@ impl NativeLog {
         let proposal = self.replica.borrow().promised + 1;
         self.proposal.set(proposal);
         let index = match self.promise(proposal, None).await {
-            Ballot::Accepted(answers) => answers.iter().map(|answer| answer.end).max().unwrap_or(0),
+            Ballot::Accepted(responses) => responses
+                .iter()
+                .map(|response| response.end)
+                .max()
+                .unwrap_or(0),
             Ballot::Outbid(_) => return Err(LogError::Lost),
             Ballot::Ignored(ignored) => {
                 mesos_info(
@@ -307,14 +324,14 @@ impl NativeLog {
         Ok(index)
     }
 
-    async fn next(self: &Rc<Self>, carried: Carried) -> Result<u64, LogError> {
+    async fn next(self: &Rc<Self>, payload: Carried) -> Result<u64, LogError> {
         let position = self.index.get() + 1;
-        match self.write(self.proposal.get(), position, &carried).await {
+        match self.write(self.proposal.get(), position, &payload).await {
             Ballot::Accepted(_) => {}
             Ballot::Outbid(_) => return Err(LogError::Lost),
             Ballot::Ignored(_) | Ballot::Unanswered => return Err(LogError::NoQuorum("append")),
         }
-        self.learn(self.proposal.get(), position, carried).await;
+        self.learn(self.proposal.get(), position, payload).await;
         self.index.set(position);
         Ok(position)
     }

@@ -7,7 +7,7 @@ use hyper::{StatusCode, header::HeaderValue};
 use serde_json::{Value as Json, json};
 
 use super::{
-    core::{Core, Life, Storage},
+    core::{Core, Lifecycle, Storage},
     state::{State, job_path, mode, status, task_id, task_job},
     thrift::{i32_of, structs, text},
     vars,
@@ -41,30 +41,34 @@ const SERVICES: [&str; 4] = [
 
 /// A failure that no handler caught, as Jetty's page.
 pub fn failed(message: &str) -> HttpResponse {
-    let shown = message
+    let escaped = message
         .replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('\'', "&apos;");
     let body = format!(
         "<html>\n<head>\n<meta http-equiv=\"Content-Type\" content=\"text/html;charset=ISO-8859-1\"/>\n\
-         <title>Error 500 {shown}</title>\n</head>\n<body><h2>HTTP ERROR 500 {shown}</h2>\n<table>\n\
-         <tr><th>STATUS:</th><td>500</td></tr>\n<tr><th>MESSAGE:</th><td>{shown}</td></tr>\n</table>\n</body>\n</html>\n"
+         <title>Error 500 {escaped}</title>\n</head>\n<body><h2>HTTP ERROR 500 {escaped}</h2>\n<table>\n\
+         <tr><th>STATUS:</th><td>500</td></tr>\n<tr><th>MESSAGE:</th><td>{escaped}</td></tr>\n</table>\n</body>\n</html>\n"
     );
-    let answer = web::plain(
+    let response = web::plain(
         StatusCode::INTERNAL_SERVER_ERROR,
         "text/html;charset=iso-8859-1",
         body,
     );
-    web::with_header(answer, "cache-control", "must-revalidate,no-cache,no-store")
+    web::with_header(
+        response,
+        "cache-control",
+        "must-revalidate,no-cache,no-store",
+    )
 }
 
 /// Pages of every scheduler.
-pub fn own(core: &Core, first: &str) -> HttpResponse {
-    match first {
+pub fn own(core: &Core, segment: &str) -> HttpResponse {
+    match segment {
         "services" => {
-            let active = core.life.get() == Life::Active;
-            let led = LED_SERVICES.iter().filter(|_| active);
-            let all = led
+            let active = core.life.get() == Lifecycle::Active;
+            let leader_services = LED_SERVICES.iter().filter(|_| active);
+            let all = leader_services
                 .chain(&SERVICES)
                 .map(|name| json!({ "name": name, "state": "RUNNING" }));
             web::json(&all.collect::<Vec<Json>>())
@@ -86,9 +90,9 @@ pub fn own(core: &Core, first: &str) -> HttpResponse {
 }
 
 /// Pages of the leader.
-pub fn led(core: &Core, first: &str, path: &str) -> HttpResponse {
+pub fn led(core: &Core, segment: &str, path: &str) -> HttpResponse {
     let state = core.state.borrow();
-    match first {
+    match segment {
         "cron" => {
             let all: Json = state
                 .crons
@@ -182,11 +186,11 @@ fn named(state: &State, path: &str) -> HttpResponse {
                      Usage: /mname/{role}/{env}/{job}/{instance}</html>";
         return web::plain(StatusCode::BAD_REQUEST, "application/octet-stream", usage);
     };
-    let wanted = (role.to_owned(), environment.to_owned(), job.to_owned());
+    let key = (role.to_owned(), environment.to_owned(), job.to_owned());
     let location = state.tasks_in(status::RUNNING).find_map(|task| {
         let assigned = task.rec(1)?;
-        let fits = task_job(task) == wanted && i32_of(assigned, 6) == instance.parse().ok();
-        let Some(Value::Map(ports)) = assigned.get(5).filter(|_| fits) else {
+        let is_match = task_job(task) == key && i32_of(assigned, 6) == instance.parse().ok();
+        let Some(Value::Map(ports)) = assigned.get(5).filter(|_| is_match) else {
             return None;
         };
         let port = ports

@@ -17,7 +17,7 @@ use aurora::{
 use hyper::StatusCode;
 
 use super::{
-    core::{Core, End, Life, Storage, StorageError},
+    core::{Core, End, Lifecycle, Storage, StorageError},
     driver::log_exit,
     lifecycle::log_shutdown,
     log_output::{bare, log_error, log_info, log_warn},
@@ -174,12 +174,12 @@ pub async fn commit(core: &Core) -> Result<(), CallError> {
         election.leave().await;
     }
     log_info(thread, "ZooKeeper", "Session: 0x1000015398f0042 closed");
-    let was_active = core.life.get() == Life::Active;
-    core.live(thread, Life::Dead);
+    let was_active = core.life.get() == Lifecycle::Active;
+    core.live(thread, Lifecycle::Dead);
     if was_active {
         not_left(thread);
         log_exit();
-        core.live("BlockingDriverJoin", Life::Dead);
+        core.live("BlockingDriverJoin", Lifecycle::Dead);
         log_info(
             "BlockingDriverJoin",
             "SchedulerLifecycle",
@@ -209,13 +209,13 @@ fn not_left(thread: &str) {
     let text = "Failed to leave leadership: org.apache.aurora.common.zookeeper.SingletonService$LeaveException: \
                 Failed to abdicate leadership of group at /aurora/scheduler";
     log_warn(thread, "SchedulerLifecycle", text);
-    for place in [
+    for frame in [
         "scheduler.discovery.CuratorSingletonService$1$1.leave(CuratorSingletonService.java:172)",
         "scheduler.SchedulerLifecycle$6.accept(SchedulerLifecycle.java:285)",
         "common.application.Lifecycle.shutdown(Lifecycle.java:85)",
         "scheduler.storage.backup.Recovery$RecoveryImpl$PendingRecovery.lambda$commit$0(Recovery.java:186)",
     ] {
-        bare(&format!("\tat org.apache.aurora.{place}"));
+        bare(&format!("\tat org.apache.aurora.{frame}"));
     }
     bare(
         "Caused by: java.io.IOException: java.lang.IllegalStateException: instance must be started before calling this method",

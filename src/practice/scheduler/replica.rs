@@ -171,13 +171,13 @@ impl Replica {
     }
 
     /// Answers a promise request.
-    pub fn promise(&mut self, from: &str, ask: &PromiseRequest) -> Result<Answered, String> {
+    pub fn promise(&mut self, from: &str, request: &PromiseRequest) -> Result<Answered, String> {
         if self.status != Status::Voting {
             return Ok(self.ignore("promise", from));
         }
-        match ask.position {
-            None => self.promise_all(from, ask.proposal),
-            Some(position) => self.promise_one(from, ask.proposal, position),
+        match request.position {
+            None => self.promise_all(from, request.proposal),
+            Some(position) => self.promise_one(from, request.proposal, position),
         }
     }
 
@@ -194,11 +194,11 @@ impl Replica {
         self.answer(Vote::Reject, promised, None)
     }
 
-    fn ignore(&self, what: &str, from: &str) -> Answered {
+    fn ignore(&self, kind: &str, from: &str) -> Answered {
         let status = self.status;
         mesos_info(
             "replica.cpp:355",
-            &format!("Replica ignoring {what} request from {from} as it is in {status} status"),
+            &format!("Replica ignoring {kind} request from {from} as it is in {status} status"),
         );
         self.answer(Vote::Ignored, 0, None)
     }
@@ -234,14 +234,14 @@ impl Replica {
         );
         mesos_info("replica.cpp:391", &text);
         if position < self.begin {
-            let gone = Performed {
+            let tombstone = Performed {
                 position,
                 promised: self.promised,
                 performed: self.promised,
                 learned: true,
                 carried: Carried::Tombstone,
             };
-            return Ok(self.answer(Vote::Accept, proposal, Some(gone)));
+            return Ok(self.answer(Vote::Accept, proposal, Some(tombstone)));
         }
         let Some((action, bytes)) = self.at(position) else {
             if proposal <= self.promised {
@@ -272,7 +272,7 @@ impl Replica {
     }
 
     /// Answers a write request. There is no answer if the position is decided or truncated.
-    pub fn write(&mut self, from: &str, ask: WriteRequest) -> Result<Option<Answered>, String> {
+    pub fn write(&mut self, from: &str, request: WriteRequest) -> Result<Option<Answered>, String> {
         if self.status != Status::Voting {
             return Ok(Some(self.ignore("write", from)));
         }
@@ -280,26 +280,26 @@ impl Replica {
             "replica.cpp:537",
             &format!(
                 "Replica received write request for position {} from {from}",
-                ask.position
+                request.position
             ),
         );
-        if !self.misses(ask.position) {
+        if !self.misses(request.position) {
             return Ok(None);
         }
         let promised = self
-            .at(ask.position)
+            .at(request.position)
             .map_or(self.promised, |(action, _)| action.promised);
-        if ask.proposal < promised {
+        if request.proposal < promised {
             return Ok(Some(self.deny(promised)));
         }
         self.put(&Performed {
-            position: ask.position,
+            position: request.position,
             promised,
-            performed: ask.proposal,
+            performed: request.proposal,
             learned: false,
-            carried: ask.carried,
+            carried: request.carried,
         })?;
-        Ok(Some(self.answer(Vote::Accept, ask.proposal, None)))
+        Ok(Some(self.answer(Vote::Accept, request.proposal, None)))
     }
 
     /// Stores a decided action in every status of this replica, and replaces an earlier value.
@@ -360,10 +360,10 @@ impl Replica {
             Some(ActionKind::Nop { .. }) => "NOP",
             None => return Ok(()),
         };
-        let place = action.position;
+        let position = action.position;
         mesos_info(
             "replica.cpp:712",
-            &format!("Persisted action {kind} at position {place}"),
+            &format!("Persisted action {kind} at position {position}"),
         );
         Ok(())
     }

@@ -207,9 +207,9 @@ impl State {
             15 => self.add_to_update(body, 2),
             16 => self.add_to_update(body, 3),
             18 => {
-                let gone: Vec<&Struct> = structs(body, 1).collect();
+                let removed: Vec<&Struct> = structs(body, 1).collect();
                 self.updates
-                    .retain(|stored| update_key(stored).is_none_or(|key| !gone.contains(&key)));
+                    .retain(|stored| update_key(stored).is_none_or(|key| !removed.contains(&key)));
             }
             // Since 0.20, locks and the pruning of updates are read, but have no effect.
             12 | 13 | 17 => {}
@@ -258,13 +258,13 @@ impl State {
     pub fn active_updates(&self) -> Vec<(Struct, i32)> {
         /// From `ROLLING_FORWARD` to `ROLL_BACK_PAUSED`, and those that wait for a pulse.
         const ACTIVE: [i32; 6] = [0, 1, 2, 3, 9, 10];
-        let found = self.updates.iter().filter_map(|stored| {
+        let updates = self.updates.iter().filter_map(|stored| {
             let last = i32_of(structs(stored.rec(1)?, 2).last()?, 1)?;
             ACTIVE
                 .contains(&last)
                 .then_some((update_key(stored)?.clone(), last))
         });
-        found.collect()
+        updates.collect()
     }
 
     /// Returns the tasks that have a process on this host.
@@ -329,17 +329,17 @@ fn is_wanted(query: &Struct, id: i16, value: &str) -> bool {
         .is_none_or(|wanted| wanted.is_empty() || wanted == value)
 }
 
-fn is_among(query: &Struct, id: i16, fits: impl Fn(&Value) -> bool) -> bool {
+fn is_among(query: &Struct, id: i16, matches: impl Fn(&Value) -> bool) -> bool {
     let wanted = items_of(query, id);
-    wanted.is_empty() || wanted.iter().any(fits)
+    wanted.is_empty() || wanted.iter().any(matches)
 }
 
 /// Returns a struct with one more item in a list of structs.
-fn appended(from: &Struct, id: i16, item: Struct) -> Struct {
+fn appended(record: &Struct, id: i16, item: Struct) -> Struct {
     replaced(
-        from,
+        record,
         id,
-        list(structs(from, id).cloned().chain([item]).collect()),
+        list(structs(record, id).cloned().chain([item]).collect()),
     )
 }
 

@@ -207,14 +207,16 @@ pub fn maintenance(state: &State, hosts: &Struct) -> Vec<Struct> {
 }
 
 /// Returns the `JobUpdateDetails` of this role and job, as far as they are given.
-pub fn updates(state: &State, role: Option<&str>, wanted: Option<JobKey>) -> Vec<Struct> {
+pub fn updates(state: &State, role: Option<&str>, job_filter: Option<JobKey>) -> Vec<Struct> {
     let role = role.filter(|role| !role.is_empty());
-    let found = state.updates.iter().filter(|stored| {
+    let matching = state.updates.iter().filter(|stored| {
         let job = update_key(stored).map(|key| job_key(key.rec(1)));
         role.is_none_or(|role| job.as_ref().is_some_and(|job| job.0 == role))
-            && (wanted.is_none() || job == wanted)
+            && (job_filter.is_none() || job == job_filter)
     });
-    found.filter_map(|stored| stored.rec(1).cloned()).collect()
+    matching
+        .filter_map(|stored| stored.rec(1).cloned())
+        .collect()
 }
 
 /// Returns the `JobUpdateSummary` of a `JobUpdateDetails`, with the state from its events.

@@ -8,9 +8,9 @@ pub fn field(id: i16, value: impl Into<Value>) -> Struct {
 }
 
 /// Returns a struct in which a field has another value, in its old place.
-pub fn replaced(from: &Struct, id: i16, value: impl Into<Value>) -> Struct {
-    let mut fields = from.fields.clone();
-    match fields.iter_mut().find(|(known, _)| *known == id) {
+pub fn replaced(record: &Struct, id: i16, value: impl Into<Value>) -> Struct {
+    let mut fields = record.fields.clone();
+    match fields.iter_mut().find(|(field_id, _)| *field_id == id) {
         Some(slot) => slot.1 = value.into(),
         None => fields.push((id, value.into())),
     }
@@ -49,30 +49,30 @@ pub fn string_map(entries: &[(&str, &str)]) -> Value {
 }
 
 /// Returns the items of a set or list; empty if it is missing.
-pub fn items_of(from: &Struct, id: i16) -> &[Value] {
-    from.get(id).and_then(Value::as_items).unwrap_or_default()
+pub fn items_of(record: &Struct, id: i16) -> &[Value] {
+    record.get(id).and_then(Value::as_items).unwrap_or_default()
 }
 
 /// Returns the structs in a set or list.
-pub fn structs(from: &Struct, id: i16) -> impl Iterator<Item = &Struct> {
-    items_of(from, id).iter().filter_map(Value::as_struct)
+pub fn structs(record: &Struct, id: i16) -> impl Iterator<Item = &Struct> {
+    items_of(record, id).iter().filter_map(Value::as_struct)
 }
 
 /// Returns a copy of a struct field; empty if it is missing.
-pub fn struct_of(from: &Struct, id: i16) -> Struct {
-    from.rec(id).cloned().unwrap_or_default()
+pub fn struct_of(record: &Struct, id: i16) -> Struct {
+    record.rec(id).cloned().unwrap_or_default()
 }
 
 /// Returns a text field; blank if it is missing.
-pub fn text(from: &Struct, id: i16) -> String {
-    from.str(id).unwrap_or_default().to_owned()
+pub fn text(record: &Struct, id: i16) -> String {
+    record.str(id).unwrap_or_default().to_owned()
 }
 
-pub fn i32_of(from: &Struct, id: i16) -> Option<i32> {
-    from.get(id)?.as_i32()
+pub fn i32_of(record: &Struct, id: i16) -> Option<i32> {
+    record.get(id)?.as_i32()
 }
 
 /// Returns a number field; 0 if it is missing.
-pub fn i64_of(from: &Struct, id: i16) -> i64 {
-    from.get(id).and_then(Value::as_i64).unwrap_or(0)
+pub fn i64_of(record: &Struct, id: i16) -> i64 {
+    record.get(id).and_then(Value::as_i64).unwrap_or(0)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::{
-    core::{Core, Life, Storage},
+    core::{Core, Lifecycle, Storage},
     election::Election,
     state::status,
 };
@@ -45,10 +45,10 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
     for (name, value) in core.counters.borrow().iter() {
         vars.set(name, *value);
     }
-    for life in Life::ALL {
+    for lifecycle in Lifecycle::ALL {
         vars.set(
-            &format!("scheduler_lifecycle_{}", life.name()),
-            i32::from(core.life.get() == life),
+            &format!("scheduler_lifecycle_{}", lifecycle.name()),
+            i32::from(core.life.get() == lifecycle),
         );
     }
     vars.set("framework_registered", i32::from(core.registered.get()));
@@ -85,7 +85,7 @@ pub fn collect(core: &Core) -> BTreeMap<String, Value> {
         vars.set("mem_storage_update_size", state.updates.len());
     }
     // Counts of tasks are exported by a service that runs only when ACTIVE.
-    if core.life.get() == Life::Active {
+    if core.life.get() == Lifecycle::Active {
         for (number, name) in status::NAMES {
             vars.set(
                 &format!("task_store_{name}"),

@@ -11,7 +11,7 @@ use std::{
 use firstlight::{
     hosts::{
         Answer, Aside, Attributes, End, FileKind, Host, HostError, LocalHost, Output, Quiet,
-        Replacement, Run, Stop, line::LocalLine, shell::ShellHost,
+        Replacement, Run, Stop, shell::ShellHost, transport::LocalLine,
     },
     runbook::model::HostName,
     session::Stream,

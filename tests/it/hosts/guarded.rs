@@ -12,8 +12,8 @@ use firstlight::{
     actions::{Evidence, Secrets, Sink, World, attempt, check},
     hosts::{
         Aside, DetachedId, HostError, Hosts, Precondition, Quiet, Run, Stop,
-        line::{Line, LocalLine, RunningScript},
         shell::ShellHost,
+        transport::{Line, LocalLine, RunningScript},
     },
     inventory::load_inventory,
     runbook::model::{HostName, Register, StepId},

@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use firstlight::{
     hosts::{
         DetachedId, End, Host as _, HostError, Precondition, Quiet, Run, Stop,
-        line::{Line, LocalLine, RunningScript},
         shell::ShellHost,
+        transport::{Line, LocalLine, RunningScript},
     },
     runbook::model::HostName,
 };

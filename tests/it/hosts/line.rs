@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use firstlight::hosts::line::{Line, LocalLine, RunningScript, ScriptEnd};
+use firstlight::hosts::transport::{Line, LocalLine, RunningScript, ScriptEnd};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// Script, input, expected standard output and standard error, and expected end.

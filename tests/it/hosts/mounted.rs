@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use firstlight::{
     hosts::{
         Aside, Attributes, Host as _, HostError,
-        line::{Line, LocalLine, RunningScript},
         shell::ShellHost,
+        transport::{Line, LocalLine, RunningScript},
     },
     runbook::model::HostName,
 };

@@ -16,7 +16,7 @@ use firstlight::{
     },
     hosts::{
         Host, HostError, Hosts, Person, Quiet, Run, Stop,
-        line::{Line, ScriptEnd},
+        transport::{Line, ScriptEnd},
     },
     inventory::load_inventory,
     runbook::{

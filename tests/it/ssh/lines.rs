@@ -14,9 +14,9 @@ use async_trait::async_trait;
 use firstlight::{
     hosts::{
         Host as _, HostError, Person, Quiet, Run, Stop,
-        line::{Line, RunningScript, ScriptEnd},
         shell::ShellHost,
         ssh::{ControlDir, JumpHosts, Master, Shared, SshLine},
+        transport::{Line, RunningScript, ScriptEnd},
     },
     runbook::model::HostName,
 };

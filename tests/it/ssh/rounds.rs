@@ -8,7 +8,7 @@ use std::{
 
 use firstlight::{
     actions::{Secrets, Sink, Stop, World, attempt},
-    hosts::{Host as _, Hosts, line::Line, shell::ShellHost},
+    hosts::{Host as _, Hosts, shell::ShellHost, transport::Line},
     inventory::load_inventory,
     runbook::model::{HostName, StepId},
     session::{ActionRequest, AttemptId, EarlierOutputs, Outcome},

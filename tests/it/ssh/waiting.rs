@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use firstlight::hosts::{
-    line::{Line, ScriptEnd},
     ssh::SshLine,
+    transport::{Line, ScriptEnd},
 };
 use rustix::process::Signal;
 

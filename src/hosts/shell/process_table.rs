@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::text::MARK;
+use super::syntax::MARK;
 use crate::{
     Proc,
     bytes::{number, split_once},
@@ -25,7 +25,7 @@ exit 0"#;
 
 /// Parses the records, without our scripts, their sessions and the given sessions. `None` if process 1 is
 /// missing, because others may be hidden too.
-pub(super) fn read(bytes: &[u8], ours: &BTreeSet<i32>) -> Option<Vec<Proc>> {
+pub(super) fn read(bytes: &[u8], own_sessions: &BTreeSet<i32>) -> Option<Vec<Proc>> {
     let mut booted_ms = 0;
     let mut stats: BTreeMap<i32, &[u8]> = BTreeMap::new();
     let mut arguments: BTreeMap<i32, Vec<String>> = BTreeMap::new();
@@ -67,12 +67,14 @@ pub(super) fn read(bytes: &[u8], ours: &BTreeSet<i32>) -> Option<Vec<Proc>> {
         .collect();
     // Each script and each program that it starts leads its own session, so a new one may appear here before we
     // know it. A script that is just starting is still in its parent's session, where a service may run too.
-    let begun = all
+    let script_sessions = all
         .iter()
         .filter(|process| process.session == process.pid)
         .filter(|process| scripts.contains(&process.pid) || scripts.contains(&process.parent))
         .map(|process| process.session);
-    let sessions: BTreeSet<i32> = begun.chain(ours.iter().copied()).collect();
+    let sessions: BTreeSet<i32> = script_sessions
+        .chain(own_sessions.iter().copied())
+        .collect();
     all.retain(|process| !scripts.contains(&process.pid) && !sessions.contains(&process.session));
     Some(all)
 }
@@ -124,9 +126,12 @@ mod tests {
             // Started in the foreground by somebody who is gone.
             (50, 1, 50, "java service"),
         ]);
-        let found = read(text.as_bytes(), &BTreeSet::from([40])).unwrap();
+        let processes = read(text.as_bytes(), &BTreeSet::from([40])).unwrap();
         assert_eq!(
-            found.iter().map(|process| process.pid).collect::<Vec<_>>(),
+            processes
+                .iter()
+                .map(|process| process.pid)
+                .collect::<Vec<_>>(),
             [1, 10, 50]
         );
         assert_eq!(

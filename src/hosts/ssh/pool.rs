@@ -27,11 +27,11 @@ impl JumpHosts {
     /// Returns the only connection to a destination.
     pub(super) fn get(&self, shared: &Arc<Shared>, to: &Destination) -> Arc<Master> {
         let mut masters = lock(&self.masters);
-        let known = masters
+        let existing = masters
             .iter()
             .filter_map(Weak::upgrade)
             .find(|master| master.destination == *to);
-        known.unwrap_or_else(|| {
+        existing.unwrap_or_else(|| {
             let master = Arc::new(Master::new(Arc::clone(shared), to.clone(), masters.len()));
             masters.push(Arc::downgrade(&master));
             master
@@ -62,10 +62,10 @@ impl JumpHosts {
     /// Waits until no other login to this server is in progress. A server may accept only a few at a time
     /// (`MaxStartups`), and others log in there too.
     pub(super) async fn turn(&self, server: &str) -> Option<OwnedSemaphorePermit> {
-        let turns = lock(&self.logins)
+        let permits = lock(&self.logins)
             .entry(server.to_owned())
             .or_insert_with(|| Arc::new(Semaphore::new(1)))
             .clone();
-        turns.acquire_owned().await.ok()
+        permits.acquire_owned().await.ok()
     }
 }

@@ -13,15 +13,15 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, BufReader, ReadBuf};
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation},
     mount_point::{is_within, put_back_script, set_aside_script},
-    text::{
+    runner::{Feed, Operation},
+    syntax::{
         ALREADY_THERE, CHANGED, OTHER_DIGEST, OTHER_FILE_SYSTEM, OVERWRITTEN, reading_script, word,
     },
 };
 use crate::{
     Aside, Attributes, HostError, Replacement, Result, Written, disk,
-    line::{Line, Out, RunningScript, ScriptEnd, ScriptEnding},
+    transport::{Line, Out, RunningScript, ScriptEnd, ScriptEnding},
 };
 
 /// Without a known digest, up to this many bytes are read before they are sent, to calculate it: an interrupted
@@ -53,8 +53,8 @@ case $o in '' | *option* | *sage:*) ;; *) printf '%s\\n' \"$o\" >&2; exit 1;; es
 ";
 
 /// Sets owner and mode of `$p`.
-pub(super) fn give(like: &Attributes) -> String {
-    let Attributes { uid, gid, mode } = like;
+pub(super) fn give(attributes: &Attributes) -> String {
+    let Attributes { uid, gid, mode } = attributes;
     format!(
         "[ \"$(stat -c %u:%g -- \"$p\")\" = {uid}:{gid} ] || chown -- {uid}:{gid} \"$p\" || exit 1\n\
          chmod -- {mode:04o} \"$p\" || exit 1"
@@ -96,18 +96,18 @@ pub(super) async fn run_rename(
     host: &ShellHost,
     script: &str,
     operation: Operation<'_>,
-    feed: Feed<'_>,
+    input: Feed<'_>,
     to: &str,
 ) -> Result<Vec<u8>> {
-    let said = host.change_with(script, operation, feed).await?;
+    let output = host.change_with(script, operation, input).await?;
     let to = to.to_owned();
-    match said.code {
+    match output.code {
         ALREADY_THERE => Err(HostError::AlreadyThere(to)),
         OTHER_FILE_SYSTEM => Err(HostError::OtherFileSystem {
-            from: said.operation.path.to_owned(),
+            from: output.operation.path.to_owned(),
             to,
         }),
-        _ => said.success(),
+        _ => output.success(),
     }
 }
 
@@ -131,8 +131,8 @@ pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &Aside<'_>) -
          c=$?; [ \"$c\" = 0 ] || [ -e {t} ] || [ -L {t} ] || rm -f -- {manifest}; exit \"$c\"",
         write = write_script(&manifest, &private, &digest, ""),
     );
-    let feed = Feed::Bytes(aside.text.as_bytes());
-    run_rename(host, &script, operation, feed, to)
+    let input = Feed::Bytes(aside.text.as_bytes());
+    run_rename(host, &script, operation, input, to)
         .await
         .map(drop)
 }
@@ -154,8 +154,8 @@ pub(super) async fn put_back(
     if is_within(from, to) {
         let back = put_back_script(&f, &t, &w);
         let script = format!("( {back} ) || exit\nrm -f -- {m}\n[ ! -e {w} ] || echo {STAYS}");
-        let said = host.change(&script, operation).await?;
-        return Ok(said.starts_with(STAYS.as_bytes()));
+        let stdout = host.change(&script, operation).await?;
+        return Ok(stdout.starts_with(STAYS.as_bytes()));
     }
     let script = format!(
         "s=; if [ -e {t} ] || [ -L {t} ]; then s=1; ( {clear} ) || exit; fi\n( {rename} )\n\
@@ -164,16 +164,16 @@ pub(super) async fn put_back(
         clear = rename_script(&t, &w, [UNLOCKED, ""]),
         rename = rename_script(&f, &t, [""; 2]),
     );
-    let said = run_rename(host, &script, operation, Feed::Nothing, to).await?;
-    Ok(said.starts_with(STAYS.as_bytes()))
+    let stdout = run_rename(host, &script, operation, Feed::Nothing, to).await?;
+    Ok(stdout.starts_with(STAYS.as_bytes()))
 }
 
 /// For [`rename_script`]: creates an empty directory in place of a renamed one, or undoes the rename.
-fn empty_place(like: &Attributes) -> String {
+fn empty_place(attributes: &Attributes) -> String {
     format!(
         "p=$f\n[ ! -d \"$t\" ] || [ -L \"$t\" ] || ( ( umask 077; mkdir -- \"$p\" ) || exit 1\n{} ) || {{ rmdir -- \"$f\" 2> /dev/null\n\
          [ -e \"$f\" ] || mv -n -- \"$t\" \"$f\"; [ ! -e \"$t\" ] || echo \"what was there is at $t\" >&2; exit 1; }}\n",
-        give(like)
+        give(attributes)
     )
 }
 
@@ -192,49 +192,53 @@ pub(super) fn remove_script(path: &str) -> String {
 pub(super) async fn atomic(
     host: &ShellHost,
     path: &str,
-    from: &mut (dyn AsyncRead + Send + Unpin),
-    like: &Attributes,
-    wanted: Option<&str>,
+    source: &mut (dyn AsyncRead + Send + Unpin),
+    attributes: &Attributes,
+    sha256: Option<&str>,
 ) -> Result<Written> {
     let operation = Operation::moment("write", path).long();
-    let (held, wanted) = match wanted {
-        Some(wanted) => (None, wanted.to_ascii_lowercase()),
+    let (buffered, sha256) = match sha256 {
+        Some(sha256) => (None, sha256.to_ascii_lowercase()),
         None => {
-            let bytes = hold(from, path).await?;
+            let bytes = hold(source, path).await?;
             let digest = sha256_hex(&bytes);
             (Some(bytes), digest)
         }
     };
-    let script = write_script(&word(path)?, like, &word(&wanted)?, "");
-    let feed = match &held {
+    let script = write_script(&word(path)?, attributes, &word(&sha256)?, "");
+    let input = match &buffered {
         Some(bytes) => Feed::Bytes(bytes),
-        None => Feed::Stream(from),
+        None => Feed::Stream(source),
     };
-    let said = host.change_with(&script, operation, feed).await?;
-    if said.code == OTHER_DIGEST {
-        let found = String::from_utf8_lossy(&said.out).trim().to_owned();
+    let output = host.change_with(&script, operation, input).await?;
+    if output.code == OTHER_DIGEST {
+        let actual = String::from_utf8_lossy(&output.out).trim().to_owned();
         return Err(HostError::Digest {
             path: path.to_owned(),
-            wanted,
-            found,
+            wanted: sha256,
+            found: actual,
         });
     }
-    let len = said.sent;
-    said.success()?;
-    Ok(Written {
-        len,
-        sha256: wanted,
-    })
+    let len = output.sent;
+    output.success()?;
+    Ok(Written { len, sha256 })
 }
 
 /// Replaces a file in one script, if it is still as it was read.
-pub(super) async fn replace(host: &ShellHost, path: &str, change: &Replacement<'_>) -> Result<()> {
+pub(super) async fn replace(
+    host: &ShellHost,
+    path: &str,
+    replacement: &Replacement<'_>,
+) -> Result<()> {
     let (operation, q) = (Operation::moment("write", path).long(), word(path)?);
-    let (seen, wanted) = (change.seen.map(sha256_hex), sha256_hex(change.with));
+    let (seen, wanted) = (
+        replacement.seen.map(sha256_hex),
+        sha256_hex(replacement.with),
+    );
     let mut script = String::new();
-    if let (Some(keep), Some(seen)) = (change.keep, &seen) {
+    if let (Some(keep), Some(seen)) = (replacement.keep, &seen) {
         // The old content is copied on the host. If its digest differs, the file has changed since it was read.
-        let write = write_script(&word(keep)?, change.like, seen, "");
+        let write = write_script(&word(keep)?, replacement.like, seen, "");
         script = format!(
             "[ -e {q} ] || exit {CHANGED}\n( {write} ) < {q} > /dev/null\n\
              case $? in 0) ;; {OTHER_DIGEST}) exit {CHANGED};; *) exit 1;; esac\n"
@@ -246,20 +250,23 @@ pub(super) async fn replace(host: &ShellHost, path: &str, change: &Replacement<'
         }
         None => format!("[ ! -e \"$t\" ] || exit {CHANGED}\n"),
     };
-    script.push_str(&write_script(&q, change.like, &wanted, &still));
+    script.push_str(&write_script(&q, replacement.like, &wanted, &still));
     let back = format!(
         " || exit 1\nh=$(sha256sum < \"$t\") && [ \"${{h%% *}}\" = {wanted} ] || exit {OVERWRITTEN}"
     );
     script.push_str(&back);
-    host.change_with(&script, operation, Feed::Bytes(change.with))
+    host.change_with(&script, operation, Feed::Bytes(replacement.with))
         .await?
         .success()
         .map(drop)
 }
 
-async fn hold(from: &mut (dyn AsyncRead + Send + Unpin), path: &str) -> Result<Vec<u8>> {
+async fn hold(source: &mut (dyn AsyncRead + Send + Unpin), path: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = from.take(HELD_BYTES_MAX + 1).read_to_end(&mut bytes).await;
+    let read = source
+        .take(HELD_BYTES_MAX + 1)
+        .read_to_end(&mut bytes)
+        .await;
     let len = read.map_err(disk::io_error("read the source of", Path::new(path)))? as u64;
     if len > HELD_BYTES_MAX {
         return Err(HostError::TooLarge {
@@ -272,7 +279,7 @@ async fn hold(from: &mut (dyn AsyncRead + Send + Unpin), path: &str) -> Result<V
 }
 
 /// Returns the script that writes a file. `before` contains commands right before the file gets its name `$t`.
-fn write_script(path: &str, like: &Attributes, wanted: &str, before: &str) -> String {
+fn write_script(path: &str, attributes: &Attributes, wanted: &str, before: &str) -> String {
     format!(
         "q={path}\ntool sha256sum; tool stat\n\
          if [ -L \"$q\" ]; then [ -e \"$q\" ] || {{ cat -- \"$q\" > /dev/null; exit 1; }}\n\
@@ -285,7 +292,7 @@ fn write_script(path: &str, like: &Attributes, wanted: &str, before: &str) -> St
          ( cat > \"$p\" ) || exit 1\n\
          h=$(sha256sum < \"$p\") || exit 1; h=${{h%% *}}\n[ \"$h\" = {wanted} ] || {{ printf '%s\\n' \"$h\"; exit 95; }}\n\
          {give}\n{SYNC}sync_file \"$p\" || exit 1\n{before}mv -f -- \"$p\" \"$t\" || exit 1\ntrap - EXIT\nsync_dir_of \"$t\"",
-        give = give(like),
+        give = give(attributes),
     )
 }
 
@@ -308,34 +315,34 @@ fn read_script(path: &str) -> String {
 }
 
 /// Returns a file as a stream that ends with an error if it is incomplete.
-pub(super) async fn reader(line: &dyn Line, path: &str) -> Result<Out> {
+pub(super) async fn reader(transport: &dyn Line, path: &str) -> Result<Out> {
     let script = reading_script(&read_script(&word(path)?));
     let RunningScript {
         stdin,
         mut stdout,
         mut stderr,
         ended,
-    } = line.open(&script).await?;
+    } = transport.open(&script).await?;
     drop(stdin);
-    if let Some(how) = first_line(&mut stdout).await {
+    if let Some(encoding) = first_line(&mut stdout).await {
         // Unread messages of the script must not block it.
         tokio::spawn(async move { tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await });
-        let whole = ScriptStream {
+        let stream = ScriptStream {
             out: stdout,
             ended: Some(ended),
             path: path.to_owned(),
         };
-        if how.is_empty() {
-            return Ok(Box::new(whole));
+        if encoding.is_empty() {
+            return Ok(Box::new(stream));
         }
-        let mut unpacked = GzipDecoder::new(BufReader::new(whole));
+        let mut unpacked = GzipDecoder::new(BufReader::new(stream));
         // Otherwise the decoder stops early and does not see whether the file was complete.
         unpacked.multiple_members(true);
         return Ok(Box::new(unpacked));
     }
     let mut err = Vec::new();
-    let mut said = stderr.take(WORDS_BYTES_MAX);
-    let (_, ended) = tokio::join!(said.read_to_end(&mut err), ended);
+    let mut messages = stderr.take(WORDS_BYTES_MAX);
+    let (_, ended) = tokio::join!(messages.read_to_end(&mut err), ended);
     Err(match ended {
         ScriptEnd::Exited(code) => Operation::moment("read", path).failure(code, &err),
         ScriptEnd::NotStarted { why } => HostError::NotReached { why },
@@ -346,10 +353,10 @@ pub(super) async fn reader(line: &dyn Line, path: &str) -> Result<Out> {
 }
 
 /// Reads the first line of [`read_script`] byte by byte, so that nothing after it is consumed.
-async fn first_line(from: &mut Out) -> Option<Vec<u8>> {
+async fn first_line(stdout: &mut Out) -> Option<Vec<u8>> {
     let mut line = Vec::new();
     while line.len() <= PACKED.len() {
-        match from.read_u8().await.ok()? {
+        match stdout.read_u8().await.ok()? {
             b'\n' => return Some(line),
             byte => line.push(byte),
         }
@@ -376,15 +383,15 @@ impl AsyncRead for ScriptStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
+        buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let before = into.filled().len();
+        let before = buffer.filled().len();
         // The end must also be polled while the output is read, because the connection may need attention.
-        let over = match &mut self.ended {
+        let end = match &mut self.ended {
             Some(ended) => ended.as_mut().poll(context),
             None => Poll::Pending,
         };
-        if let Poll::Ready(ended) = over {
+        if let Poll::Ready(ended) = end {
             self.ended = None;
             if ended != ScriptEnd::Exited(0) {
                 return Poll::Ready(Err(io::Error::other(format!(
@@ -394,8 +401,8 @@ impl AsyncRead for ScriptStream {
                 ))));
             }
         }
-        match Pin::new(&mut self.out).poll_read(context, into) {
-            Poll::Ready(Ok(())) if into.filled().len() == before && self.ended.is_some() => {
+        match Pin::new(&mut self.out).poll_read(context, buffer) {
+            Poll::Ready(Ok(())) if buffer.filled().len() == before && self.ended.is_some() => {
                 Poll::Pending
             }
             other => other,

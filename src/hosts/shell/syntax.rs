@@ -69,11 +69,11 @@ pub(super) fn reading_script(body: &str) -> String {
 }
 
 /// Returns a script that first checks that it runs on this machine, if one is given.
-pub(super) fn script_on(own: Option<&Identity>, body: &str) -> String {
-    let Some(own) = own else {
+pub(super) fn script_on(machine: Option<&Identity>, body: &str) -> String {
+    let Some(machine) = machine else {
         return reading_script(body);
     };
-    let [name, id] = [&own.host_name, &own.machine_id]
+    let [name, id] = [&machine.host_name, &machine.machine_id]
         .map(|text| argument(text).unwrap_or_else(|_| "''".to_owned()));
     format!(
         "{BEGIN}m=; n=; [ -r /etc/machine-id ] && IFS= read -r m < /etc/machine-id; IFS= read -r n < /proc/sys/kernel/hostname\n\

@@ -267,19 +267,19 @@ impl Generator {
 
     /// Adds tasks and updates that are in progress while the newest backup is written.
     fn busy(&mut self, state: &mut State, at_ms: i64) {
-        let begun = at_ms - 20_000;
+        let started_ms = at_ms - 20_000;
         for job in [UPDATED.0, UPDATING] {
-            apply(state, self.update(job, begun));
+            apply(state, self.update(job, started_ms));
         }
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
         let draining = save_host(host_attributes(&host, &agent, mode::DRAINING));
         let request = field(1, host)
             .with(2, no_sla())
             .with(3, 1800_i64)
-            .with(4, begun);
+            .with(4, started_ms);
         apply(state, [draining, field(19, field(1, request))]);
         let [pending, assigned, ..] = TO_RUNNING;
-        let waiting = self.task_at(&WAITING, 0, begun, None, &[pending]);
+        let waiting = self.task_at(&WAITING, 0, started_ms, None, &[pending]);
         let at = self.random.usize(..self.open_hosts);
         let starting = self.task_at(&ASSIGNED, 0, at_ms - 900, Some(at), &[pending, assigned]);
         let old = self.now_ms - DAY_MS * 3;
@@ -378,7 +378,7 @@ impl Generator {
     /// everything in progress, and a new schedule and quota.
     fn since(&mut self, state: &State, at_ms: i64) -> Vec<Vec<Struct>> {
         self.open_hosts = HOSTS;
-        let young = self.tasks(&YOUNG, at_ms);
+        let new_tasks = self.tasks(&YOUNG, at_ms);
         let mut changed = self.replaced_instances(state, at_ms);
         if let Some(task) = find(state, &ENDING, 0) {
             changed.push(with_status(
@@ -396,7 +396,7 @@ impl Generator {
             .map(|task| with_status(task, status::FINISHED, at_ms + 9000, None))
             .collect();
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
-        let administered = vec![
+        let admin_ops = vec![
             save_host(host_attributes(&host, &agent, mode::NONE)),
             field(20, field(1, host)),
             save_cron(&CRONS[0].0, NEW_SCHEDULE),
@@ -404,10 +404,10 @@ impl Generator {
             update_event(UPDATED.0, update_status::ROLLED_FORWARD, at_ms + 5000),
         ];
         vec![
-            vec![save_tasks(young)],
+            vec![save_tasks(new_tasks)],
             vec![save_tasks(changed)],
             vec![save_tasks(ended)],
-            administered,
+            admin_ops,
         ]
     }
 
@@ -431,7 +431,7 @@ impl Generator {
                 false,
             ),
         ];
-        for (job, instance, over, why, rescheduled) in cases {
+        for (job, instance, final_status, why, rescheduled) in cases {
             let Some(task) = find(state, job, instance) else {
                 continue;
             };
@@ -439,7 +439,10 @@ impl Generator {
             if rescheduled {
                 successor = replaced(&successor, 5, task_id(task));
             }
-            changed.extend([with_status(task, over, at_ms + 3000, Some(why)), successor]);
+            changed.extend([
+                with_status(task, final_status, at_ms + 3000, Some(why)),
+                successor,
+            ]);
         }
         changed
     }
@@ -586,8 +589,8 @@ mod tests {
 
     #[test]
     fn the_history_has_what_a_recovery_is_about() {
-        let told = history(Scenario::CorruptLog, 1, 60.0, 3, NOW);
-        let newest = State::from_snapshot(&told.backups.last().unwrap().snapshot);
+        let generated = history(Scenario::CorruptLog, 1, 60.0, 3, NOW);
+        let newest = State::from_snapshot(&generated.backups.last().unwrap().snapshot);
         let running = |state: &State| {
             let tasks = state
                 .tasks
@@ -597,7 +600,7 @@ mod tests {
                 .map(|(id, _)| id.clone())
                 .collect::<std::collections::BTreeSet<_>>()
         };
-        let (before, after) = (running(&newest), running(&told.state));
+        let (before, after) = (running(&newest), running(&generated.state));
         assert!(before.len() >= 38, "{}", before.len());
         let new = after
             .difference(&before)
@@ -631,34 +634,38 @@ mod tests {
         assert_eq!(
             (
                 of(&newest, status::KILLING),
-                of(&told.state, status::KILLING)
+                of(&generated.state, status::KILLING)
             ),
             (1, 0)
         );
         assert_eq!(
             (
                 of(&newest, status::DRAINING),
-                of(&told.state, status::DRAINING)
+                of(&generated.state, status::DRAINING)
             ),
             (1, 0)
         );
         assert_eq!(
-            (newest.maintenance.len(), told.state.maintenance.len()),
+            (newest.maintenance.len(), generated.state.maintenance.len()),
             (1, 0)
         );
         assert_eq!(
             (
                 newest.active_updates().len(),
-                told.state.active_updates().len()
+                generated.state.active_updates().len()
             ),
             (2, 1)
         );
-        assert_eq!((newest.updates.len(), told.state.updates.len()), (3, 3));
-        assert_ne!(newest.quotas, told.state.quotas);
-        assert_ne!(newest.crons, told.state.crons);
+        assert_eq!(
+            (newest.updates.len(), generated.state.updates.len()),
+            (3, 3)
+        );
+        assert_ne!(newest.quotas, generated.state.quotas);
+        assert_ne!(newest.crons, generated.state.crons);
         assert_eq!(newest.crons.len(), 2);
         assert!(
-            told.backups
+            generated
+                .backups
                 .windows(2)
                 .all(|pair| pair[0].at_ms + 60_000 <= pair[1].at_ms)
         );

@@ -7,14 +7,14 @@ use tokio::{
     time::timeout,
 };
 
-use super::text;
+use super::syntax;
 use crate::{
     HostError, Result,
     bytes::{keep_last, number, random_key, split_line, split_once},
     capture::{LEAK, Pipe},
     clean, disk,
     host::{HIDDEN, NOT_A_FILE},
-    line::{Input, Line, Out, ScriptEnd},
+    transport::{Input, Line, Out, ScriptEnd},
 };
 
 /// Longest time for a short operation.
@@ -41,9 +41,9 @@ pub(super) struct Operation<'a> {
 
 impl<'a> Operation<'a> {
     /// Creates a short operation with a short answer.
-    pub fn moment(doing: &'static str, path: &'a str) -> Self {
+    pub fn moment(verb: &'static str, path: &'a str) -> Self {
         Self {
-            doing,
+            doing: verb,
             path,
             limit: READ_BYTES,
             within: MOMENT_MAX,
@@ -54,8 +54,11 @@ impl<'a> Operation<'a> {
         self.within(LONG_MAX)
     }
 
-    pub fn within(self, within: Duration) -> Self {
-        Self { within, ..self }
+    pub fn within(self, time_limit: Duration) -> Self {
+        Self {
+            within: time_limit,
+            ..self
+        }
     }
 
     pub fn at_most(self, limit: usize) -> Self {
@@ -69,7 +72,7 @@ impl<'a> Operation<'a> {
     fn late(&self) -> HostError {
         self.lost(format!(
             "no answer within {}",
-            ::text::words::span(self.within)
+            text::words::span(self.within)
         ))
     }
 
@@ -78,38 +81,38 @@ impl<'a> Operation<'a> {
     }
 
     /// Interprets the exit code and the messages of a failed script.
-    pub fn failure(&self, code: i32, err: &[u8]) -> HostError {
-        let (path, words) = (self.path.to_owned(), last_line(err));
+    pub fn failure(&self, code: i32, stderr: &[u8]) -> HostError {
+        let (path, message) = (self.path.to_owned(), last_line(stderr));
         match code {
-            text::OTHER_FILE_SYSTEM => HostError::OtherFileSystem {
+            syntax::OTHER_FILE_SYSTEM => HostError::OtherFileSystem {
                 from: path,
-                to: words,
+                to: message,
             },
-            text::ALREADY_THERE => HostError::AlreadyThere(path),
-            text::IN_USE => {
+            syntax::ALREADY_THERE => HostError::AlreadyThere(path),
+            syntax::IN_USE => {
                 HostError::refused(&path, "it is in use: a process has locked its file LOCK")
             }
-            text::NO_LONGER => HostError::NoLonger(words),
-            text::CHANGED => HostError::Changed(path),
-            text::OVERWRITTEN => self
+            syntax::NO_LONGER => HostError::NoLonger(message),
+            syntax::CHANGED => HostError::Changed(path),
+            syntax::OVERWRITTEN => self
                 .lost("it does not contain what was just written: someone else is writing to it"),
-            text::NOT_A_FILE => self.io(NOT_A_FILE),
-            text::OTHER_MACHINE => {
+            syntax::NOT_A_FILE => self.io(NOT_A_FILE),
+            syntax::OTHER_MACHINE => {
                 HostError::refused(&path, "this is not the machine that answered at first")
             }
-            text::HIDDEN => self.io(HIDDEN),
-            _ if words.contains("No such file") => HostError::NotFound(path),
-            _ if words.contains("Permission denied")
-                || words.contains("Operation not permitted") =>
+            syntax::HIDDEN => self.io(HIDDEN),
+            _ if message.contains("No such file") => HostError::NotFound(path),
+            _ if message.contains("Permission denied")
+                || message.contains("Operation not permitted") =>
             {
                 HostError::Denied {
                     doing: self.doing,
                     path,
                 }
             }
-            _ if words.contains("File exists") => HostError::AlreadyThere(path),
-            _ if words.is_empty() => self.io(format!("the command exited with {code}")),
-            _ => self.io(words),
+            _ if message.contains("File exists") => HostError::AlreadyThere(path),
+            _ if message.is_empty() => self.io(format!("the command exited with {code}")),
+            _ => self.io(message),
         }
     }
 }
@@ -124,25 +127,25 @@ pub(super) enum Feed<'a> {
 impl Feed<'_> {
     /// Sends the input and returns its size. It is no error if the script does not read everything, because its
     /// exit code shows why.
-    async fn give(self, to: &mut Input, path: &str) -> Result<u64> {
-        let from = match self {
+    async fn give(self, stdin: &mut Input, path: &str) -> Result<u64> {
+        let reader = match self {
             Self::Nothing => return Ok(0),
             Self::Bytes(bytes) => {
-                let _ = to.write_all(bytes).await;
+                let _ = stdin.write_all(bytes).await;
                 return Ok(bytes.len() as u64);
             }
-            Self::Stream(from) => from,
+            Self::Stream(reader) => reader,
         };
         let mut sent = 0;
         let mut bytes = vec![0; READ_BYTES];
         loop {
-            let count = from.read(&mut bytes).await;
+            let count = reader.read(&mut bytes).await;
             let count = count.map_err(disk::io_error("read the source of", Path::new(path)))?;
-            let some = bytes.get(..count).unwrap_or_default();
-            if some.is_empty() || to.write_all(some).await.is_err() {
+            let chunk = bytes.get(..count).unwrap_or_default();
+            if chunk.is_empty() || stdin.write_all(chunk).await.is_err() {
                 return Ok(sent);
             }
-            sent += some.len() as u64;
+            sent += chunk.len() as u64;
         }
     }
 }
@@ -173,8 +176,8 @@ impl ScriptOutput<'_> {
 }
 
 /// Returns the last line that is not blank.
-pub(super) fn last_line(err: &[u8]) -> String {
-    let lines = clean::lines(err, usize::MAX);
+pub(super) fn last_line(stderr: &[u8]) -> String {
+    let lines = clean::lines(stderr, usize::MAX);
     let last = lines
         .iter()
         .map(|line| line.trim())
@@ -184,32 +187,38 @@ pub(super) fn last_line(err: &[u8]) -> String {
 
 /// Runs a script that only reads, or that needs no check of the machine.
 pub(super) async fn look<'a>(
-    line: &dyn Line,
+    transport: &dyn Line,
     body: &str,
     operation: Operation<'a>,
 ) -> Result<ScriptOutput<'a>> {
-    ask(line, &text::reading_script(body), operation, Feed::Nothing).await
+    ask(
+        transport,
+        &syntax::reading_script(body),
+        operation,
+        Feed::Nothing,
+    )
+    .await
 }
 
 /// Runs several reading scripts as one, and returns a separate answer for each.
 pub(super) async fn look_together<'a>(
-    line: &dyn Line,
-    looks: &[String],
+    transport: &dyn Line,
+    scripts: &[String],
     operation: Operation<'a>,
 ) -> Result<Vec<ScriptOutput<'a>>> {
     let key = random_key();
-    let all: String = looks
+    let all: String = scripts
         .iter()
         .map(|look| {
             format!("(\n{look}\n); printf '\\n{key}%s\\n' \"$?\"; printf '\\n{key}0\\n' >&2\n")
         })
         .collect();
-    let said = look(line, &all, operation).await?;
-    let (outs, errs) = (parts(&said.out, &key), parts(&said.err, &key));
-    if outs.len() != looks.len() {
-        return Err(said.failure());
+    let output = look(transport, &all, operation).await?;
+    let (outs, errs) = (parts(&output.out, &key), parts(&output.err, &key));
+    if outs.len() != scripts.len() {
+        return Err(output.failure());
     }
-    let mut answers: Vec<_> = outs
+    let mut outputs: Vec<_> = outs
         .into_iter()
         .map(|(out, code)| ScriptOutput {
             operation,
@@ -220,74 +229,80 @@ pub(super) async fn look_together<'a>(
         })
         .collect();
     // If there are too many error messages, the first ones are missing.
-    for (answer, (err, _)) in answers.iter_mut().rev().zip(errs.into_iter().rev()) {
-        answer.err = err;
+    for (part, (err, _)) in outputs.iter_mut().rev().zip(errs.into_iter().rev()) {
+        part.err = err;
     }
-    Ok(answers)
+    Ok(outputs)
 }
 
 /// Splits the text at the markers, and returns each part with the number in its marker.
-fn parts(mut said: &[u8], key: &str) -> Vec<(Vec<u8>, i32)> {
-    let mut found = Vec::new();
-    while let Some((part, rest)) = split_once(said, format!("\n{key}")) {
+fn parts(mut output: &[u8], key: &str) -> Vec<(Vec<u8>, i32)> {
+    let mut parts = Vec::new();
+    while let Some((part, rest)) = split_once(output, format!("\n{key}")) {
         let (code, rest) = split_line(rest);
-        found.push((part.to_vec(), number(code).unwrap_or(1)));
-        said = rest;
+        parts.push((part.to_vec(), number(code).unwrap_or(1)));
+        output = rest;
     }
-    found
+    parts
 }
 
 /// Runs a script, and sends its input while its output is read.
 pub(super) async fn ask<'a>(
-    line: &dyn Line,
+    transport: &dyn Line,
     script: &str,
     operation: Operation<'a>,
-    feed: Feed<'_>,
+    input: Feed<'_>,
 ) -> Result<ScriptOutput<'a>> {
-    let answer = timeout(operation.within, exchange(line, script, operation, feed)).await;
-    answer.map_err(|_| operation.late())?
+    let result = timeout(
+        operation.within,
+        exchange(transport, script, operation, input),
+    )
+    .await;
+    result.map_err(|_| operation.late())?
 }
 
 async fn exchange<'a>(
-    line: &dyn Line,
+    transport: &dyn Line,
     script: &str,
     operation: Operation<'a>,
-    feed: Feed<'_>,
+    input: Feed<'_>,
 ) -> Result<ScriptOutput<'a>> {
-    let mut open = match feed {
-        Feed::Nothing => line.open_plain(script).await,
+    let mut running = match input {
+        Feed::Nothing => transport.open_plain(script).await,
         Feed::Bytes(bytes) if bytes.len() <= WITH_SCRIPT_BYTES => {
-            line.open_plain(&text::with_input(script, bytes)).await
+            transport
+                .open_plain(&syntax::with_input(script, bytes))
+                .await
         }
-        _ => line.open(script).await,
+        _ => transport.open(script).await,
     }?;
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let feeding = async {
-        let mut input = open.stdin;
-        let fed = feed.give(&mut input, operation.path).await;
-        let _ = input.shutdown().await;
-        Ok(fed)
+    let writing = async {
+        let mut stdin = running.stdin;
+        let sent = input.give(&mut stdin, operation.path).await;
+        let _ = stdin.shutdown().await;
+        Ok(sent)
     };
     let reading = async {
         // If the answer is too long, nobody reads the rest, so the script would never end.
         let mut both = pin!(async {
             tokio::try_join!(
-                read_answer(&mut open.stdout, &mut out, operation),
-                read_errors(&mut open.stderr, &mut err)
+                read_answer(&mut running.stdout, &mut out, operation),
+                read_errors(&mut running.stderr, &mut err)
             )
         });
         tokio::select! {
-            ended = &mut open.ended => match timeout(LEAK, both).await {
+            ended = &mut running.ended => match timeout(LEAK, both).await {
                 Ok(Err(error)) => Err(error),
                 _ => Ok(Some(ended)),
             },
             read = &mut both => read.map(|_| None),
         }
     };
-    let (fed, ended) = tokio::try_join!(feeding, reading)?;
+    let (sent, ended) = tokio::try_join!(writing, reading)?;
     let ended = match ended {
         Some(ended) => ended,
-        None => open.ended.await,
+        None => running.ended.await,
     };
     match ended {
         ScriptEnd::Exited(code) => Ok(ScriptOutput {
@@ -295,7 +310,7 @@ async fn exchange<'a>(
             code,
             out,
             err,
-            sent: fed?,
+            sent: sent?,
         }),
         ScriptEnd::Signalled(signal) => {
             Err(operation.lost(format!("it was killed by signal {signal}")))
@@ -307,12 +322,16 @@ async fn exchange<'a>(
 
 /// Reads to the end, within the operation's limit. A read error counts as the end, because the exit code is more
 /// important.
-async fn read_answer(from: &mut Out, into: &mut Vec<u8>, operation: Operation<'_>) -> Result<()> {
+async fn read_answer(
+    stdout: &mut Out,
+    buffer: &mut Vec<u8>,
+    operation: Operation<'_>,
+) -> Result<()> {
     let limit = operation.limit;
     let mut bytes = vec![0; READ_BYTES];
-    while let Ok(count @ 1..) = from.read(&mut bytes).await {
-        into.extend_from_slice(bytes.get(..count).unwrap_or_default());
-        if into.len() > limit {
+    while let Ok(count @ 1..) = stdout.read(&mut bytes).await {
+        buffer.extend_from_slice(bytes.get(..count).unwrap_or_default());
+        if buffer.len() > limit {
             return Err(operation.io(format!("its answer has more than {limit} bytes")));
         }
     }
@@ -320,10 +339,10 @@ async fn read_answer(from: &mut Out, into: &mut Vec<u8>, operation: Operation<'_
 }
 
 /// Reads to the end, and keeps the last messages.
-async fn read_errors(from: &mut Out, into: &mut Vec<u8>) -> Result<()> {
-    let mut pipe = Pipe::new(Some(from));
+async fn read_errors(stderr: &mut Out, buffer: &mut Vec<u8>) -> Result<()> {
+    let mut pipe = Pipe::new(Some(stderr));
     while pipe.is_open() {
-        keep_last(into, pipe.read().await, STDERR_BYTES);
+        keep_last(buffer, pipe.read().await, STDERR_BYTES);
     }
     Ok(())
 }

@@ -119,15 +119,16 @@ impl Hosts {
     }
 
     fn with(inventory: &Inventory, stub: Option<&Path>, shared: Option<Arc<ssh::Shared>>) -> Self {
-        let own = HostName::from(LOCAL);
-        let at_once = usize::from(inventory.ssh.at_once.max(1));
-        let mut by_name = BTreeMap::from([(own.clone(), local_host(inventory, &own, stub))]);
+        let local_name = HostName::from(LOCAL);
+        let concurrency = usize::from(inventory.ssh.at_once.max(1));
+        let mut by_name =
+            BTreeMap::from([(local_name.clone(), local_host(inventory, &local_name, stub))]);
         let shared = shared.unwrap_or_else(|| {
             Arc::new(ssh::Shared {
                 stub: local::stub_path(stub),
                 config: inventory.ssh.config.clone(),
                 control: ssh::ControlDir::default(),
-                beginnings: Arc::new(Semaphore::new(at_once)),
+                beginnings: Arc::new(Semaphore::new(concurrency)),
                 knows_no_command: OnceCell::new(),
                 jump_hosts: ssh::JumpHosts::default(),
             })
@@ -135,7 +136,7 @@ impl Hosts {
         let binary = Binary::wanted(&inventory.ssh.helper, &shared.stub).map(Arc::new);
         let (mut ssh_hosts, mut local_hosts) = (Vec::new(), Vec::new());
         for host in inventory.groups.values().flat_map(|group| &group.hosts) {
-            let reached = match &host.reach {
+            let implementation = match &host.reach {
                 Reach::Local => {
                     local_hosts.push(host.name.clone());
                     local_host(inventory, &host.name, stub)
@@ -154,14 +155,14 @@ impl Hosts {
                     Arc::new(shell)
                 }
             };
-            by_name.insert(host.name.clone(), reached);
+            by_name.insert(host.name.clone(), implementation);
         }
         Self {
             by_name: Arc::new(by_name),
             ssh_hosts: ssh_hosts.into(),
             local_hosts: Arc::new(local_hosts),
             shared,
-            at_once,
+            at_once: concurrency,
         }
     }
 
@@ -192,39 +193,47 @@ impl Hosts {
     /// Connects to all ssh hosts in parallel and asks for their identity. If there is a user to ask, connections
     /// that need a password or an answer are opened one by one after that: first the jump hosts, each once for all
     /// hosts behind it.
-    pub async fn connect(&self, person: Person, tell: &dyn Fn(ReachEvent<'_>)) -> Vec<Reached> {
+    pub async fn connect(
+        &self,
+        interaction: Person,
+        report: &dyn Fn(ReachEvent<'_>),
+    ) -> Vec<Reached> {
         if self.ssh_hosts.is_empty() {
             return Vec::new();
         }
         open_files_for(self.ssh_hosts.len());
         ssh::sweep(&self.shared).await;
-        let mut connecting = Connecting {
+        let mut connector = Connecting {
             hosts: self,
-            person,
-            tell,
+            person: interaction,
+            tell: report,
             finished: BTreeMap::new(),
             logins: BTreeMap::new(),
             asked: Vec::new(),
         };
         let mut next: Vec<usize> = (0..self.ssh_hosts.len()).collect();
         while !next.is_empty() {
-            let behind_jump_hosts = connecting.open(&next).await;
+            let logins = connector.open(&next).await;
             next.clear();
-            for behind in behind_jump_hosts {
-                next.extend(connecting.log_in_to_jump_host(behind).await);
+            for login in logins {
+                next.extend(connector.log_in_to_jump_host(login).await);
             }
         }
-        for (at, error) in std::mem::take(&mut connecting.logins) {
-            connecting.log_in(at, &error).await;
+        for (index, error) in std::mem::take(&mut connector.logins) {
+            connector.log_in(index, &error).await;
         }
-        connecting.finished.into_values().collect()
+        connector.finished.into_values().collect()
     }
 
     /// Opens the connection to the ssh host with this index, and asks for its identity.
-    async fn reach(&self, at: usize, person: Person) -> Option<(Reached, Option<NotOpened>)> {
-        let SshHost { name, master, .. } = &**self.ssh_hosts.get(at)?;
-        let error = master.open(person).await.err();
-        let found = match &error {
+    async fn reach(
+        &self,
+        index: usize,
+        interaction: Person,
+    ) -> Option<(Reached, Option<NotOpened>)> {
+        let SshHost { name, master, .. } = &**self.ssh_hosts.get(index)?;
+        let error = master.open(interaction).await.err();
+        let identity = match &error {
             Some(error) => Err(error.why.clone()),
             None => self.get(name)?.identity().await.map_err(String::from),
         };
@@ -232,7 +241,7 @@ impl Hosts {
             Reached {
                 name: name.clone(),
                 to: master.to().to_owned(),
-                found,
+                found: identity,
             },
             error,
         ))
@@ -241,28 +250,33 @@ impl Hosts {
     /// Returns a warning for each pair of names that are one machine, because everything would be done twice
     /// there.
     pub fn doubles(&self, reached: &[Reached]) -> Vec<String> {
-        let mut known: Vec<(&HostName, Identity)> = self
+        let mut machines: Vec<(&HostName, Identity)> = self
             .local_hosts
             .iter()
             .map(|name| (name, identity::own()))
             .collect();
-        let mut said = Vec::new();
-        for Reached { name, found, .. } in reached {
-            let Ok(identity) = found else { continue };
-            for (other, machine) in &known {
+        let mut warnings = Vec::new();
+        for Reached {
+            name,
+            found: result,
+            ..
+        } in reached
+        {
+            let Ok(identity) = result else { continue };
+            for (other, machine) in &machines {
                 let is_intended = self.may_share(name) && self.may_share(other);
                 if is_intended || !machine.same_machine(identity) {
                     continue;
                 }
-                said.push(format!(
+                warnings.push(format!(
                     "{name} and {other} are the same machine ({}, machine-id {}): every step would run there twice. \
                      If this is intended, add `same_machine: true` below `reach: ssh:` of both hosts in the inventory",
                     identity.host_name, identity.machine_id
                 ));
             }
-            known.push((name, identity.clone()));
+            machines.push((name, identity.clone()));
         }
-        said
+        warnings
     }
 
     /// Returns whether a host may be the same machine as another one. In practice clusters, several names for this
@@ -285,13 +299,13 @@ impl Hosts {
     /// Returns a sentence about other sessions that recently started something on these hosts and have not
     /// ended, and one about hosts where that is unknown. Unreachable hosts were already reported.
     pub async fn others(&self, session: &str) -> Vec<String> {
-        let looked = self.on_all(|host| {
+        let results = self.on_all(|host| {
             let session = session.to_owned();
             async move { (host.name.clone(), host.shell.others(&session).await) }
         });
-        let (mut sessions, mut hosts, mut unseen, mut why) =
+        let (mut sessions, mut hosts, mut unknown_hosts, mut why) =
             (BTreeSet::new(), Vec::new(), Vec::new(), None);
-        for (name, others) in looked.await {
+        for (name, others) in results.await {
             match others {
                 Ok(others) if others.is_empty() => {}
                 Ok(others) => {
@@ -300,7 +314,7 @@ impl Hosts {
                 }
                 Err(HostError::NotReached { .. }) => {}
                 Err(error) => {
-                    unseen.push(name.0);
+                    unknown_hosts.push(name.0);
                     why.get_or_insert(error);
                 }
             }
@@ -316,7 +330,7 @@ impl Hosts {
         let unknown = why.map(|why| {
             format!(
                 "it is unknown whether someone else is working on {}: {why}",
-                first_names(unseen)
+                first_names(unknown_hosts)
             )
         });
         others.into_iter().chain(unknown).collect()
@@ -324,11 +338,11 @@ impl Hosts {
 
     /// Deletes the files that hosts kept about a session's programs. Returns what could not be deleted.
     pub async fn clear(&self, session: &str) -> Vec<String> {
-        let said = self.on_all(|host| {
+        let warnings = self.on_all(|host| {
             let session = session.to_owned();
             async move { host.shell.clear(&session).await }
         });
-        said.await.into_iter().flatten().collect()
+        warnings.await.into_iter().flatten().collect()
     }
 
     /// Deletes the copies of Firstlight and closes all connections. If a program still runs over a connection,
@@ -349,16 +363,16 @@ impl Hosts {
         &self,
         work: impl Fn(Arc<SshHost>) -> W,
     ) -> Vec<W::Output> {
-        let turns = Arc::new(Semaphore::new(self.at_once));
-        let mut doing = JoinSet::new();
+        let permits = Arc::new(Semaphore::new(self.at_once));
+        let mut tasks = JoinSet::new();
         for work in self.ssh_hosts.iter().cloned().map(work) {
-            let turns = Arc::clone(&turns);
-            doing.spawn(async move {
-                let _turn = turns.acquire().await;
+            let permits = Arc::clone(&permits);
+            tasks.spawn(async move {
+                let _permit = permits.acquire().await;
                 work.await
             });
         }
-        doing.join_all().await
+        tasks.join_all().await
     }
 }
 
@@ -367,11 +381,11 @@ fn first_names(mut names: Vec<String>) -> String {
     names.sort();
     let more = names.len().saturating_sub(NAMED_MAX);
     names.truncate(NAMED_MAX);
-    let named = names.join(", ");
+    let list = names.join(", ");
     if more > 0 {
-        format!("{named} and {more} more")
+        format!("{list} and {more} more")
     } else {
-        named
+        list
     }
 }
 
@@ -379,8 +393,8 @@ fn first_names(mut names: Vec<String>) -> String {
 fn open_files_for(hosts: usize) {
     let limit = getrlimit(Resource::Nofile);
     let needed = FILES_MIN + FILES_EACH * hosts as u64;
-    let needed = limit.maximum.map_or(needed, |most| most.min(needed));
-    if limit.current.is_some_and(|now| now < needed) {
+    let needed = limit.maximum.map_or(needed, |maximum| maximum.min(needed));
+    if limit.current.is_some_and(|current| current < needed) {
         // With a lower limit, commands on some hosts fail with an error.
         let _ = setrlimit(
             Resource::Nofile,
@@ -405,35 +419,35 @@ struct Connecting<'a> {
 }
 
 impl Connecting<'_> {
-    fn finish(&mut self, at: usize, reached: Reached) {
+    fn finish(&mut self, index: usize, reached: Reached) {
         (self.tell)(ReachEvent::Settled(&reached));
-        self.finished.insert(at, reached);
+        self.finished.insert(index, reached);
     }
 
     /// Connects to these hosts without the user. Returns the jump hosts that need the user.
     async fn open(&mut self, hosts: &[usize]) -> Vec<Behind> {
-        let turns = Arc::new(Semaphore::new(self.hosts.at_once));
-        let mut opening = JoinSet::new();
-        for &at in hosts {
-            let (turns, hosts) = (Arc::clone(&turns), self.hosts.clone());
-            opening.spawn(async move {
-                let _turn = turns.acquire().await;
-                (at, hosts.reach(at, Person::Away).await)
+        let permits = Arc::new(Semaphore::new(self.hosts.at_once));
+        let mut tasks = JoinSet::new();
+        for &index in hosts {
+            let (permits, hosts) = (Arc::clone(&permits), self.hosts.clone());
+            tasks.spawn(async move {
+                let _permit = permits.acquire().await;
+                (index, hosts.reach(index, Person::Away).await)
             });
         }
         let mut waiting: Vec<Behind> = Vec::new();
-        while let Some(done) = opening.join_next().await {
-            let Ok((at, Some((reached, error)))) = done else {
+        while let Some(result) = tasks.join_next().await {
+            let Ok((index, Some((reached, error)))) = result else {
                 continue;
             };
             let error = error
                 .filter(|error| self.person == Person::AtTheTerminal && error.trouble.needs_user());
             let Some(error) = error else {
-                self.finish(at, reached);
+                self.finish(index, reached);
                 continue;
             };
             let Some(jump_host) = error.jump_host.clone() else {
-                self.logins.insert(at, error);
+                self.logins.insert(index, error);
                 continue;
             };
             if self
@@ -441,18 +455,18 @@ impl Connecting<'_> {
                 .iter()
                 .any(|other| Arc::ptr_eq(other, &jump_host))
             {
-                self.finish(at, reached);
+                self.finish(index, reached);
                 continue;
             }
             match waiting
                 .iter_mut()
-                .find(|one| Arc::ptr_eq(&one.jump_host, &jump_host))
+                .find(|login| Arc::ptr_eq(&login.jump_host, &jump_host))
             {
-                Some(behind) => behind.hosts.push((at, reached)),
+                Some(pending) => pending.hosts.push((index, reached)),
                 None => waiting.push(Behind {
                     jump_host,
                     error,
-                    hosts: vec![(at, reached)],
+                    hosts: vec![(index, reached)],
                 }),
             }
         }
@@ -460,13 +474,13 @@ impl Connecting<'_> {
     }
 
     /// Lets the user log in to a jump host. Returns the hosts to try again.
-    async fn log_in_to_jump_host(&mut self, behind: Behind) -> Vec<usize> {
+    async fn log_in_to_jump_host(&mut self, login: Behind) -> Vec<usize> {
         let Behind {
             jump_host,
             error,
             mut hosts,
-        } = behind;
-        hosts.sort_by_key(|(at, _)| *at);
+        } = login;
+        hosts.sort_by_key(|(index, _)| *index);
         let names = hosts
             .iter()
             .map(|(_, reached)| reached.name.to_string())
@@ -475,25 +489,25 @@ impl Connecting<'_> {
         let opened = jump_host.open(self.person).await;
         self.asked.push(jump_host);
         let Err(error) = opened else {
-            return hosts.into_iter().map(|(at, _)| at).collect();
+            return hosts.into_iter().map(|(index, _)| index).collect();
         };
-        for (at, mut reached) in hosts {
+        for (index, mut reached) in hosts {
             reached.found = Err(error.why.clone());
-            self.finish(at, reached);
+            self.finish(index, reached);
         }
         Vec::new()
     }
 
     /// Lets the user log in to a host.
-    async fn log_in(&mut self, at: usize, error: &NotOpened) {
+    async fn log_in(&mut self, index: usize, error: &NotOpened) {
         // The same login may have been necessary for another host.
-        if let Some(host) = self.hosts.ssh_hosts.get(at)
+        if let Some(host) = self.hosts.ssh_hosts.get(index)
             && !host.master.is_open().await
         {
             self.announce(&host.master, error, host.name.to_string(), false);
         }
-        if let Some((reached, _)) = self.hosts.reach(at, self.person).await {
-            self.finish(at, reached);
+        if let Some((reached, _)) = self.hosts.reach(index, self.person).await {
+            self.finish(index, reached);
         }
     }
 

@@ -32,8 +32,8 @@ use super::{
 use crate::{
     HostError, Result,
     frame::{Frame, Marks},
-    line::{Input, Line, RunningScript, ScriptEnd},
     lock,
+    transport::{Input, Line, RunningScript, ScriptEnd},
 };
 
 /// A healthy host sends the script's first marker within this time. After that, the connection is tested.
@@ -65,8 +65,8 @@ impl SshLine {
 
     /// Waits until another script may run on the host.
     async fn turn(&self) -> Result<OwnedSemaphorePermit> {
-        let turn = Arc::clone(&self.master.sessions).acquire_owned().await;
-        turn.map_err(|_| {
+        let permit = Arc::clone(&self.master.sessions).acquire_owned().await;
+        permit.map_err(|_| {
             HostError::not_reached(format!("the connection to {} was closed", self.master.to()))
         })
     }
@@ -77,43 +77,44 @@ impl SshLine {
             .master
             .waiting()
             .take_if(|waiting| waiting.sudo == self.sudo)?;
-        let is_heard = waiting.runtime == Handle::current().id();
-        Some(waiting.session).filter(|session| is_heard && session.rests())
+        let is_same_runtime = waiting.runtime == Handle::current().id();
+        Some(waiting.session).filter(|session| is_same_runtime && session.rests())
     }
 
     /// Follows a script in a session. `to_send` is the script, if the session's shell reads one after the other.
     fn follow(
         &self,
         session: Session,
-        marks: &Marks,
+        markers: &Marks,
         to_send: Option<String>,
-        turn: OwnedSemaphorePermit,
-        beginning: Option<OwnedSemaphorePermit>,
+        permit: OwnedSemaphorePermit,
+        start_permit: Option<OwnedSemaphorePermit>,
     ) -> RunningScript {
         let until = if to_send.is_some() {
             Until::Mark
         } else {
             Until::End
         };
-        let [out, err] = [session.stdout, session.stderr].map(|from| Pump::new(from, marks, until));
+        let [out, err] =
+            [session.stdout, session.stderr].map(|from| Pump::new(from, markers, until));
         let mut pipe = session.stdin;
-        let (stdin, given): (Input, _) = match to_send {
+        let (stdin, stdin_writer): (Input, _) = match to_send {
             None => (Box::new(pipe), None),
             Some(script) => {
-                let given = tokio::spawn(async move {
+                let stdin_writer = tokio::spawn(async move {
                     let text = format!("{}\n{script}", script.len());
                     pipe.write_all(text.as_bytes()).await.ok().map(|()| pipe)
                 });
-                (Box::new(sink()), Some(given))
+                (Box::new(sink()), Some(stdin_writer))
             }
         };
         let script = Script {
             line: self.clone(),
             link: session.link,
             over: session.over,
-            given,
-            turn,
-            beginning,
+            given: stdin_writer,
+            turn: permit,
+            beginning: start_permit,
             out: out.task,
             err: err.task,
         };
@@ -129,26 +130,32 @@ impl SshLine {
 #[async_trait]
 impl Line for SshLine {
     async fn open(&self, script: &str) -> Result<RunningScript> {
-        let marks = Marks::new(fastrand::u128(..));
-        let command = self.command(&marks.around(script))?;
-        let turn = self.turn().await?;
-        let beginning = self.master.beginning().await;
+        let markers = Marks::new(fastrand::u128(..));
+        let command = self.command(&markers.around(script))?;
+        let permit = self.turn().await?;
+        let start_permit = self.master.beginning().await;
         let session = Session::open(&self.master, command).await?;
-        Ok(self.follow(session, &marks, None, turn, beginning))
+        Ok(self.follow(session, &markers, None, permit, start_permit))
     }
 
     async fn open_plain(&self, script: &str) -> Result<RunningScript> {
-        let marks = Marks::new(fastrand::u128(..));
-        let turn = self.turn().await?;
-        let (session, beginning) = match self.waiting() {
+        let markers = Marks::new(fastrand::u128(..));
+        let permit = self.turn().await?;
+        let (session, start_permit) = match self.waiting() {
             Some(session) => (session, None),
             None => {
                 let command = self.command(remote_command::ONE_AFTER_THE_OTHER)?;
-                let beginning = self.master.beginning().await;
-                (Session::open(&self.master, command).await?, beginning)
+                let start_permit = self.master.beginning().await;
+                (Session::open(&self.master, command).await?, start_permit)
             }
         };
-        Ok(self.follow(session, &marks, Some(marks.around(script)), turn, beginning))
+        Ok(self.follow(
+            session,
+            &markers,
+            Some(markers.around(script)),
+            permit,
+            start_permit,
+        ))
     }
 }
 
@@ -172,14 +179,21 @@ struct Pump {
 }
 
 impl Pump {
-    fn new(from: pipe::Receiver, marks: &Marks, until: Until) -> Self {
-        let (to, own) = duplex(PIPE_BYTES);
-        let (begun_to, begun) = oneshot::channel();
-        let (code_to, code) = oneshot::channel();
-        let task = tokio::spawn(pump(from, until, Frame::new(marks), to, begun_to, code_to));
+    fn new(from: pipe::Receiver, markers: &Marks, until: Until) -> Self {
+        let (to, output) = duplex(PIPE_BYTES);
+        let (started_sender, started) = oneshot::channel();
+        let (code_sender, code) = oneshot::channel();
+        let task = tokio::spawn(pump(
+            from,
+            until,
+            Frame::new(markers),
+            to,
+            started_sender,
+            code_sender,
+        ));
         Self {
-            own,
-            begun,
+            own: output,
+            begun: started,
             code,
             task,
         }
@@ -191,25 +205,25 @@ async fn pump(
     until: Until,
     mut frame: Frame,
     mut to: DuplexStream,
-    begun: oneshot::Sender<()>,
+    started: oneshot::Sender<()>,
     code: oneshot::Sender<i32>,
 ) -> (Frame, pipe::Receiver) {
-    let (mut begun, mut code) = (Some(begun), Some(code));
+    let (mut started, mut code) = (Some(started), Some(code));
     let mut bytes = vec![0; PIPE_BYTES];
     while !(until == Until::Mark && frame.over())
         && let Ok(count @ 1..) = from.read(&mut bytes).await
     {
-        let own = frame.take(bytes.get(..count).unwrap_or_default());
+        let output = frame.take(bytes.get(..count).unwrap_or_default());
         if frame.begun()
-            && let Some(begun) = begun.take()
+            && let Some(started) = started.take()
         {
-            let _ = begun.send(());
+            let _ = started.send(());
         }
-        let _ = to.write_all(&own).await;
-        if let Some(found) = frame.exit_code()
+        let _ = to.write_all(&output).await;
+        if let Some(exit_code) = frame.exit_code()
             && let Some(code) = code.take()
         {
-            let _ = code.send(found);
+            let _ = code.send(exit_code);
         }
     }
     let _ = to.write_all(&frame.rest()).await;
@@ -234,18 +248,18 @@ struct Script {
 impl Script {
     async fn until_end(
         mut self,
-        begun: oneshot::Receiver<()>,
+        started: oneshot::Receiver<()>,
         code: oneshot::Receiver<i32>,
     ) -> ScriptEnd {
         let code = tokio::select! {
             code = code => code,
-            why = self.until_unreachable(begun) => return self.without_a_start(why).await,
+            why = self.until_unreachable(started) => return self.without_a_start(why).await,
         };
         let Ok(code) = code else {
             return self.without_a_code().await;
         };
         match self.given.take() {
-            Some(given) => self.wait_for_another(given).await,
+            Some(stdin_writer) => self.wait_for_another(stdin_writer).await,
             // The caller may still be reading. The session ends when no process has the output open any more.
             None => drop(tokio::spawn(self.see_out())),
         }
@@ -254,8 +268,8 @@ impl Script {
 
     /// Returns the reason if the script does not start and the connection does not answer. Otherwise, it never
     /// returns.
-    async fn until_unreachable(&mut self, begun: oneshot::Receiver<()>) -> String {
-        if timeout(BEGIN_MAX, begun).await.is_err() {
+    async fn until_unreachable(&mut self, started: oneshot::Receiver<()>) -> String {
+        if timeout(BEGIN_MAX, started).await.is_err() {
             let link = lock(&self.link).clone();
             if let Err(why) = self.line.master.probe(&link).await {
                 return why;
@@ -268,20 +282,20 @@ impl Script {
     /// Handles a connection that does not answer. An account that runs no commands may have printed the reason.
     async fn without_a_start(mut self, why: String) -> ScriptEnd {
         let (out, err) = self.give_up().await;
-        let said = said_instead(&out, &err);
-        if said.is_empty() {
+        let noise = said_instead(&out, &err);
+        if noise.is_empty() {
             return ScriptEnd::Lost { why };
         }
         let to = self.line.master.to();
         ScriptEnd::Lost {
-            why: format!("{to} does not run commands for this login. It says: {said} ({why})"),
+            why: format!("{to} does not run commands for this login. It says: {noise} ({why})"),
         }
     }
 
     /// Keeps the shell for the next script, if this one left it in good order.
-    async fn wait_for_another(mut self, given: JoinHandle<Option<pipe::Sender>>) {
+    async fn wait_for_another(mut self, stdin_writer: JoinHandle<Option<pipe::Sender>>) {
         let settled = timeout(SETTLED_MAX, async {
-            tokio::join!(given, &mut self.out, &mut self.err)
+            tokio::join!(stdin_writer, &mut self.out, &mut self.err)
         })
         .await;
         let Ok((Ok(Some(stdin)), Ok((out, stdout)), Ok((err, stderr)))) = settled else {
@@ -307,37 +321,37 @@ impl Script {
 
     /// Handles the end of the streams without an exit code.
     async fn without_a_code(mut self) -> ScriptEnd {
-        let over = timeout(HELD_MAX, self.over.join_next())
+        let session_end = timeout(HELD_MAX, self.over.join_next())
             .await
             .ok()
             .flatten()
             .and_then(Result::ok);
         let (out, err) = self.give_up().await;
-        let begun = out.begun() || err.begun();
-        let words = diagnostics::in_brackets(&said_instead(&out, &err));
+        let started = out.begun() || err.begun();
+        let noise = diagnostics::in_brackets(&said_instead(&out, &err));
 
         let to = self.line.master.to();
-        if !begun
+        if !started
             && let Some(user) = &self.line.sudo
-            && matches!(over, Some(SessionEnd::Exited(_)))
+            && matches!(session_end, Some(SessionEnd::Exited(_)))
             && let Some(why) = diagnostics::sudo_refusal(err.noise(), user, login(to))
         {
             return ScriptEnd::NotStarted {
                 why: format!("{to}: {why}"),
             };
         }
-        match over {
+        match session_end {
             // The remote shell ended normally, so all its output has arrived, and the script did not run.
-            Some(SessionEnd::Exited(code)) if !begun => ScriptEnd::NotStarted {
+            Some(SessionEnd::Exited(code)) if !started => ScriptEnd::NotStarted {
                 why: format!(
-                    "the login shell on {to} exited with {code} before it ran anything{words}"
+                    "the login shell on {to} exited with {code} before it ran anything{noise}"
                 ),
             },
-            Some(SessionEnd::Refused(why)) if !begun => ScriptEnd::NotStarted {
+            Some(SessionEnd::Refused(why)) if !started => ScriptEnd::NotStarted {
                 why: format!("the connection to {to} accepts no more commands ({why})"),
             },
             _ => ScriptEnd::Lost {
-                why: format!("the connection to {to} broke{words}"),
+                why: format!("the connection to {to} broke{noise}"),
             },
         }
     }
@@ -359,8 +373,8 @@ impl Script {
 }
 
 /// Returns the parser of a stream that has ended; an empty one if the stream stays open.
-async fn last_frame(pumped: &mut Pumped) -> Frame {
-    match timeout(HELD_MAX, pumped).await {
+async fn last_frame(task: &mut Pumped) -> Frame {
+    match timeout(HELD_MAX, task).await {
         Ok(Ok((frame, _))) => frame,
         _ => Frame::default(),
     }

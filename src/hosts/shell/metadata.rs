@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    ask::{Operation, ScriptOutput},
     mount_point::LOST_AND_FOUND,
+    runner::{Operation, ScriptOutput},
 };
 use crate::{
     Attributes, Entry, FileKind, HostError, Result, Stat,
@@ -60,8 +60,8 @@ pub(super) fn mount_points_script(path: &str) -> String {
 }
 
 /// Returns whether the path is a mount point, from the output of [`mount_points_script`].
-pub(super) fn is_mount_point(said: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(said);
+pub(super) fn is_mount_point(stdout: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(stdout);
     let mut lines = text.lines();
     let path = lines.next().unwrap_or_default();
     lines.any(|point| unescaped(point) == path.as_bytes())
@@ -92,30 +92,30 @@ pub(super) fn tree_script(path: &str, digested: u64) -> String {
 /// Parses the records. One entry more than `limit` is enough, because that is an error for the caller.
 pub(super) fn read(bytes: &[u8], limit: usize) -> Result<Vec<Entry>, String> {
     let mut records = bytes.split(|byte| *byte == 0).map(name_text);
-    let mut found: Vec<Entry> = Vec::new();
-    while let (Some(facts), Some(name)) = (records.next(), records.next()) {
-        if facts == DIGESTS {
+    let mut entries: Vec<Entry> = Vec::new();
+    while let (Some(record), Some(name)) = (records.next(), records.next()) {
+        if record == DIGESTS {
             let mut digests = BTreeMap::new();
             while let (Some(digest), Some(name)) = (records.next(), records.next()) {
                 digests.insert(name, digest);
             }
-            for entry in found.iter_mut().filter(|entry| entry.is_file()) {
+            for entry in entries.iter_mut().filter(|entry| entry.is_file()) {
                 entry.sha256 = digests.remove(&entry.name);
             }
             break;
         }
-        if found.len() > limit {
+        if entries.len() > limit {
             break;
         }
-        let stat = stat(&facts).ok_or_else(|| format!("its facts cannot be read: {facts:?}"))?;
-        found.push(Entry::new(name, stat));
+        let stat = stat(&record).ok_or_else(|| format!("its facts cannot be read: {record:?}"))?;
+        entries.push(Entry::new(name, stat));
     }
-    Ok(found)
+    Ok(entries)
 }
 
 /// Parses the metadata of one file in either format.
-fn stat(facts: &str) -> Option<Stat> {
-    let (kind, mode, rest) = match facts.split_once(' ')? {
+fn stat(record: &str) -> Option<Stat> {
+    let (kind, mode, rest) = match record.split_once(' ')? {
         ("F", rest) => {
             let (letter, rest) = rest.split_once(' ')?;
             let (mode, rest) = rest.split_once(' ')?;
@@ -185,61 +185,65 @@ fn unescaped(mut rest: &str) -> Vec<u8> {
 }
 
 /// Parses the output of [`walk_script`], up to a limit.
-fn parse_walk(said: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
+fn parse_walk(output: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
     // Files that disappear in the meantime are skipped; find reports them and continues.
-    let vanished = String::from_utf8_lossy(&said.err)
+    let vanished = String::from_utf8_lossy(&output.err)
         .lines()
         .all(|line| line.contains("No such file"));
-    if said.code != 0 && (said.out.is_empty() || !vanished) {
-        return Err(said.failure());
+    if output.code != 0 && (output.out.is_empty() || !vanished) {
+        return Err(output.failure());
     }
-    let mut found =
-        read(&said.out, limit.saturating_add(1)).map_err(|why| said.operation.io(why))?;
-    sort_by_name(&mut found);
-    Ok(found)
+    let mut entries =
+        read(&output.out, limit.saturating_add(1)).map_err(|why| output.operation.io(why))?;
+    sort_by_name(&mut entries);
+    Ok(entries)
 }
 
-fn at_most(found: Vec<Entry>, path: &str, limit: usize) -> Result<Vec<Entry>> {
-    if found.len() > limit {
+fn at_most(entries: Vec<Entry>, path: &str, limit: usize) -> Result<Vec<Entry>> {
+    if entries.len() > limit {
         return Err(HostError::too_many(path, limit));
     }
-    Ok(found)
+    Ok(entries)
 }
 
 /// Parses the output of [`list_script`].
-pub(super) fn parse_list(said: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
-    at_most(parse_walk(said, limit)?, said.operation.path, limit)
+pub(super) fn parse_list(output: &ScriptOutput, limit: usize) -> Result<Vec<Entry>> {
+    at_most(parse_walk(output, limit)?, output.operation.path, limit)
 }
 
 /// Parses the output of [`tree_script`].
-pub(super) fn parse_tree(said: &ScriptOutput, limit: usize, digested: u64) -> Result<Vec<Entry>> {
-    let path = said.operation.path;
-    let mut found = parse_walk(said, limit.saturating_add(1))?;
+pub(super) fn parse_tree(
+    output: &ScriptOutput,
+    limit: usize,
+    digest_limit: u64,
+) -> Result<Vec<Entry>> {
+    let path = output.operation.path;
+    let mut entries = parse_walk(output, limit.saturating_add(1))?;
     // For a directory, only its contents are returned; for anything else, itself.
-    found.retain(|entry| !(entry.name.is_empty() && entry.stat.kind == FileKind::Directory));
-    if digested > 0
-        && bytes_of(&found) <= digested
-        && let Some(entry) = found
+    entries.retain(|entry| !(entry.name.is_empty() && entry.stat.kind == FileKind::Directory));
+    if digest_limit > 0
+        && bytes_of(&entries) <= digest_limit
+        && let Some(entry) = entries
             .iter()
             .find(|entry| entry.is_file() && entry.sha256.is_none())
     {
         return Err(HostError::NotFound(format!("{path}/{}", entry.name)));
     }
-    at_most(found, path, limit)
+    at_most(entries, path, limit)
 }
 
 /// Parses the output of [`stat_script`] for this path.
-pub(super) fn parse_stat(said: &ScriptOutput, path: &str) -> Result<Option<Stat>> {
+pub(super) fn parse_stat(output: &ScriptOutput, path: &str) -> Result<Option<Stat>> {
     let operation = Operation::moment("look at", path);
-    if said.code != 0 {
-        return match operation.failure(said.code, &said.err) {
+    if output.code != 0 {
+        return match operation.failure(output.code, &output.err) {
             HostError::NotFound(_) => Ok(None),
             HostError::Io { why, .. } if why.contains("Not a directory") => Ok(None),
             error => Err(error),
         };
     }
-    let found = read(&said.out, 1).map_err(|why| operation.io(why))?;
-    Ok(found.into_iter().next().map(|entry| entry.stat))
+    let entries = read(&output.out, 1).map_err(|why| operation.io(why))?;
+    Ok(entries.into_iter().next().map(|entry| entry.stat))
 }
 
 #[cfg(test)]
@@ -264,14 +268,17 @@ mod tests {
             inode: 77,
         };
         assert_eq!(stat(find), Some(expected.clone()));
-        assert_eq!(stat(by_stat).map(|found| found.kind), Some(FileKind::File));
+        assert_eq!(
+            stat(by_stat).map(|parsed| parsed.kind),
+            Some(FileKind::File)
+        );
         for (text, kind) in [
             ("S 41ed", FileKind::Directory),
             ("S a1ff", FileKind::Link),
             ("S 1180", FileKind::Other),
         ] {
             assert_eq!(
-                stat(&format!("{text} 1 0 0 1 1 1 root")).map(|found| found.kind),
+                stat(&format!("{text} 1 0 0 1 1 1 root")).map(|parsed| parsed.kind),
                 Some(kind),
                 "{text}"
             );

@@ -98,11 +98,11 @@ impl Line for LocalLine {
         else {
             return Err(HostError::io("run", "sh", "it has no pipes"));
         };
-        let listed = child::Listed::of(&child);
+        let tracked = child::Listed::of(&child);
         let ended = async move {
             let status = child.wait().await;
-            if let Some(listed) = listed {
-                listed.ended();
+            if let Some(tracked) = tracked {
+                tracked.ended();
             }
             match status {
                 Ok(status) => status.code().map_or_else(

@@ -50,7 +50,7 @@ pub struct Leader<'a> {
 
 impl Leader<'_> {
     /// Does everything that happens while the scheduler is registered. Returns only after a failure.
-    pub async fn serve(&self, asked: &mut mpsc::Receiver<Wish>) -> Option<()> {
+    pub async fn serve(&self, requests: &mut mpsc::Receiver<Wish>) -> Option<()> {
         let Core { flags, plan, .. } = self.core;
         self.core.registered.set(true);
         // The real scheduler rounds these times down to whole minutes.
@@ -65,7 +65,7 @@ impl Leader<'_> {
         let mut explicit = every(now, initial, explicit);
         let mut implicit = every(now, initial + spread, implicit);
         let (transient, updates) = (self.transient(), self.rolling_updates());
-        let (mut timed, mut updated) = (transient.is_empty(), updates.is_empty());
+        let (mut timeouts_done, mut updates_done) = (transient.is_empty(), updates.is_empty());
         for (key, _) in &updates {
             let (role, environment, name) = job_key(key.rec(1));
             let text = format!(
@@ -84,25 +84,29 @@ impl Leader<'_> {
             tokio::select! {
                 _ = explicit.tick() => self.explicit().await,
                 _ = implicit.tick() => self.implicit().await,
-                Some(wish) = asked.recv() => match wish {
+                Some(request) = requests.recv() => match request {
                     Wish::Explicit => self.explicit().await,
                     Wish::Implicit => self.implicit().await,
                     Wish::Launch => self.launch_pending().await,
                 },
-                () = sleep_until(now + plan.wait(TRANSIENT_TIMEOUT)), if !timed => {
-                    timed = true;
+                () = sleep_until(now + plan.wait(TRANSIENT_TIMEOUT)), if !timeouts_done => {
+                    timeouts_done = true;
                     self.time_out(&transient).await
                 }
-                () = sleep_until(now + plan.wait(UPDATE_TAKES)), if !updated => {
-                    updated = true;
+                () = sleep_until(now + plan.wait(UPDATE_TAKES)), if !updates_done => {
+                    updates_done = true;
                     self.finish_updates(&updates).await
                 }
             }?;
         }
     }
 
-    async fn call<A: DeserializeOwned>(&self, what: &str, ask: &impl Serialize) -> Option<A> {
-        let response = self.driver.post(self.master, what, ask).await?;
+    async fn call<A: DeserializeOwned>(
+        &self,
+        endpoint: &str,
+        request: &impl Serialize,
+    ) -> Option<A> {
+        let response = self.driver.post(self.master, endpoint, request).await?;
         web::decode(response.error_for_status().ok()?).await
     }
 
@@ -140,7 +144,7 @@ impl Leader<'_> {
             .tasks
             .values()
             .map(|task| (task_id(task), task_status(task)))
-            .filter(|(_, own)| status::TRANSIENT.contains(own))
+            .filter(|(_, current)| status::TRANSIENT.contains(current))
             .collect()
     }
 
@@ -148,8 +152,8 @@ impl Leader<'_> {
     fn rolling_updates(&self) -> Vec<(Struct, i32)> {
         let active = self.core.state.borrow().active_updates().into_iter();
         active
-            .filter_map(|(key, own)| {
-                let (_, end) = ROLLING.iter().find(|(begun, _)| *begun == own)?;
+            .filter_map(|(key, current)| {
+                let (_, end) = ROLLING.iter().find(|(from, _)| *from == current)?;
                 Some((key, *end))
             })
             .collect()
@@ -216,7 +220,7 @@ impl Leader<'_> {
 
     /// Asks for every task that the storage believes to be on an agent.
     async fn explicit(&self) -> Option<()> {
-        let known: Vec<_> = self
+        let task_ids: Vec<_> = self
             .core
             .state
             .borrow()
@@ -230,10 +234,10 @@ impl Leader<'_> {
             "TaskReconciler",
             &format!(
                 "Performing explicit reconciliation for {} tasks",
-                known.len()
+                task_ids.len()
             ),
         );
-        self.reconcile(Some(known)).await?;
+        self.reconcile(Some(task_ids)).await?;
         self.core.count("reconciliation_explicit_runs", 1);
         Some(())
     }
@@ -251,17 +255,17 @@ impl Leader<'_> {
     }
 
     async fn reconcile(&self, task_ids: Option<Vec<String>>) -> Option<()> {
-        let ask = Reconcile {
+        let request = Reconcile {
             framework_id: self.framework_id.to_owned(),
             task_ids,
         };
-        let reported: Vec<TaskStatus> = self.call("reconcile", &ask).await?;
+        let reported: Vec<TaskStatus> = self.call("reconcile", &request).await?;
         let (mut lost, mut started) = (Vec::new(), Vec::new());
         for TaskStatus { task_id: id, state } in reported {
             match (state.as_str(), self.status(&id)) {
-                ("TASK_LOST", Some(own)) if status::ON_AGENT.contains(&own) => lost.push(id),
+                ("TASK_LOST", Some(stored)) if status::ON_AGENT.contains(&stored) => lost.push(id),
                 ("TASK_RUNNING", Some(status::ASSIGNED | status::STARTING)) => started.push(id),
-                ("TASK_RUNNING", known) => self.check_running(&id, known).await?,
+                ("TASK_RUNNING", stored_status) => self.check_running(&id, stored_status).await?,
                 _ => {}
             }
         }
@@ -277,16 +281,18 @@ impl Leader<'_> {
     }
 
     /// Handles a running task whose status here may not lead to RUNNING.
-    async fn check_running(&self, id: &str, known: Option<i32>) -> Option<()> {
-        let reason = match known {
+    async fn check_running(&self, id: &str, stored: Option<i32>) -> Option<()> {
+        let reason = match stored {
             None => Some("unknown to the scheduler: DELETED -> RUNNING is not allowed"),
-            Some(own) if !status::ACTIVE.contains(&own) => Some("the scheduler holds it for ended"),
+            Some(current) if !status::ACTIVE.contains(&current) => {
+                Some("the scheduler holds it for ended")
+            }
             Some(status::KILLING) => Some("it was to be killed already"),
-            Some(own) if status::ON_AGENT.contains(&own) => return Some(()),
+            Some(current) if status::ON_AGENT.contains(&current) => return Some(()),
             // The status is refused, and the task keeps running without a scheduler.
             Some(_) => None,
         };
-        let from = known.map_or("DELETED", status::name);
+        let from = stored.map_or("DELETED", status::name);
         step(id, from, "RUNNING (not allowed)");
         log_error(
             STATUS_THREAD,
@@ -298,7 +304,7 @@ impl Leader<'_> {
         if let Some(reason) = reason {
             self.kill(id, reason).await?;
         }
-        if known == Some(status::KILLING)
+        if stored == Some(status::KILLING)
             && let Some(task) = self.task(id)
         {
             step(id, "KILLING", "KILLED");
@@ -313,9 +319,9 @@ impl Leader<'_> {
         let now = now_ms();
         let mut saved = Vec::new();
         for task in lost.iter().filter_map(|id| self.task(id)) {
-            let own = task_status(&task);
-            step(&task_id(&task), status::name(own), "LOST");
-            if own != status::KILLING {
+            let current = task_status(&task);
+            step(&task_id(&task), status::name(current), "LOST");
+            if current != status::KILLING {
                 saved.push(successor(&task, now));
             }
             saved.push(with_status(&task, status::LOST, now, Some(why)));
@@ -362,7 +368,7 @@ impl Leader<'_> {
                 let id = task_id(task);
                 step(&id, "PENDING", "ASSIGNED");
                 let assigned = with_status(task, status::ASSIGNED, now, None);
-                if refused.iter().any(|one| one.task_id == id) {
+                if refused.iter().any(|refusal| refusal.task_id == id) {
                     step(&id, "ASSIGNED", "LOST");
                     saved.push(successor(task, now));
                     let why = format!("Task has duplicate ID: {id}");
@@ -392,12 +398,12 @@ impl Leader<'_> {
     }
 }
 
-fn every(now: Instant, first: Duration, then: Duration) -> Interval {
+fn every(now: Instant, delay: Duration, period: Duration) -> Interval {
     // A year is long enough to mean never, and the clock cannot count much further.
     const FAR: Duration = Duration::from_hours(365 * 24);
     let mut ticks = interval_at(
-        now + first.min(FAR),
-        then.clamp(Duration::from_millis(100), FAR),
+        now + delay.min(FAR),
+        period.clamp(Duration::from_millis(100), FAR),
     );
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticks

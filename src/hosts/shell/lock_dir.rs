@@ -9,9 +9,9 @@ use std::fmt::Write as _;
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation},
-    text::{ALREADY_THERE, CHANGED, one_line, word},
-    write::SYNC,
+    files::SYNC,
+    runner::{Feed, Operation},
+    syntax::{ALREADY_THERE, CHANGED, one_line, word},
 };
 use crate::{HostError, Result, above};
 
@@ -67,18 +67,18 @@ sync_dir_of "$t"
 "#;
 
 /// Sets the paths of a claim: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
-fn places(claim: &Claim) -> Result<String> {
+fn places(lock_dir: &Claim) -> Result<String> {
     Ok(format!(
         "t={}; c={}; w={}\n{SYNC}",
-        word(&claim.path)?,
-        word(&claim.by)?,
-        word(&claim.draft()?)?
+        word(&lock_dir.path)?,
+        word(&lock_dir.by)?,
+        word(&lock_dir.draft()?)?
     ))
 }
 
 pub(super) async fn take(
     host: &ShellHost,
-    claim: &Claim,
+    lock_dir: &Claim,
     files: &[(String, String)],
 ) -> Result<()> {
     let mut fill = ":".to_owned();
@@ -93,22 +93,22 @@ pub(super) async fn take(
     let take = TAKE
         .replace("ALREADY_THERE", &ALREADY_THERE.to_string())
         .replace("OPEN_TO_ALL", OPEN_TO_ALL);
-    let script = format!("{}fill() {{ {fill}; }}\n{take}", places(claim)?);
-    host.change(&script, Operation::moment("take", &claim.path))
+    let script = format!("{}fill() {{ {fill}; }}\n{take}", places(lock_dir)?);
+    host.change(&script, Operation::moment("take", &lock_dir.path))
         .await
         .map(drop)
 }
 
-pub(super) async fn let_go(host: &ShellHost, claim: &Claim) -> Result<bool> {
+pub(super) async fn let_go(host: &ShellHost, lock_dir: &Claim) -> Result<bool> {
     let script = format!(
         "{}rm -rf -- \"$w\"; [ -d \"$t/$c\" ] || {{ echo absent; exit 0; }}\n\
          mv -f -T -- \"$t/$c\" \"$w\" || exit 1\n\
          rmdir -- \"$t\" 2> /dev/null; rm -rf -- \"$w\" || exit 1\nsync_dir_of \"$t\" && echo removed",
-        places(claim)?
+        places(lock_dir)?
     );
-    let operation = Operation::moment("release", &claim.path);
-    let said = host.change(&script, operation).await?;
-    Ok(said.starts_with(b"removed"))
+    let operation = Operation::moment("release", &lock_dir.path);
+    let stdout = host.change(&script, operation).await?;
+    Ok(stdout.starts_with(b"removed"))
 }
 
 pub(super) async fn append(host: &ShellHost, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
@@ -134,9 +134,9 @@ mod tests {
 
     #[test]
     fn a_claim_is_drafted_beside_its_place() {
-        let claim = |path: &str, by: &str| Claim {
+        let lock_dir = |path: &str, owner: &str| Claim {
             path: path.to_owned(),
-            by: by.to_owned(),
+            by: owner.to_owned(),
         };
         assert_eq!(
             claim("/a/db.session", "x").draft().unwrap(),
@@ -144,14 +144,14 @@ mod tests {
         );
         assert_eq!(claim("/db", "x").draft().unwrap(), "/.db.x.firstlight-tmp");
         assert_eq!(claim("/a/b", "x").file("f"), "/a/b/x/f");
-        for (path, by) in [
+        for (path, owner) in [
             ("a/b", "x"),
             ("/a/", "x"),
             ("/a", ""),
             ("/a", ".."),
             ("/a", "b/c"),
         ] {
-            assert!(claim(path, by).draft().is_err(), "{path} {by}");
+            assert!(claim(path, owner).draft().is_err(), "{path} {owner}");
         }
     }
 }

@@ -16,14 +16,14 @@ use text::directory::{FileEntry, Source, SourceError};
 use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{
-    ask::{Operation, look},
-    facts,
-    text::word,
+    metadata,
+    runner::{Operation, look},
+    syntax::word,
 };
 use crate::{
     Entry, FileKind, HostError,
     bytes::{random_key, split_once},
-    line::Line,
+    transport::Line,
 };
 
 /// Maximum size of a copied directory; the data of a coordination service usually has some ten million bytes.
@@ -56,9 +56,9 @@ struct File {
 
 impl Copied {
     /// Creates it for a path. It must be read outside the runtime's threads.
-    pub(super) fn new(line: Arc<dyn Line>, path: &str) -> Self {
+    pub(super) fn new(transport: Arc<dyn Line>, path: &str) -> Self {
         Self {
-            line,
+            line: transport,
             path: path.to_owned(),
             runtime: Handle::try_current().ok(),
             found: OnceLock::new(),
@@ -76,10 +76,10 @@ impl Copied {
     fn fetched(&self) -> Result<Vec<File>, SourceError> {
         let lost = || SourceError::Io("the host cannot be reached from here".to_owned());
         let runtime = self.runtime.as_ref().ok_or_else(lost)?;
-        let (to, from) = oneshot::channel();
-        let (line, path) = (Arc::clone(&self.line), self.path.clone());
-        runtime.spawn(async move { drop(to.send(fetch_one_state(&*line, &path).await)) });
-        from.blocking_recv().unwrap_or_else(|_| Err(lost()))
+        let (sender, receiver) = oneshot::channel();
+        let (transport, path) = (Arc::clone(&self.line), self.path.clone());
+        runtime.spawn(async move { drop(sender.send(fetch_one_state(&*transport, &path).await)) });
+        receiver.blocking_recv().unwrap_or_else(|_| Err(lost()))
     }
 }
 
@@ -97,12 +97,12 @@ impl Source for Copied {
     }
 
     fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError> {
-        let found = self
+        let copy = self
             .found()?
             .iter()
             .find(|file| file.entry.name == name)
             .ok_or(SourceError::NotFound)?;
-        let content = found.content.as_ref().map_err(Clone::clone)?;
+        let content = copy.content.as_ref().map_err(Clone::clone)?;
         let [offset, len] =
             [offset, len].map(|number| usize::try_from(number).unwrap_or(usize::MAX));
         let rest = content.get(offset..).unwrap_or_default();
@@ -119,49 +119,51 @@ fn source_error(error: HostError) -> SourceError {
     }
 }
 
-async fn fetch_one_state(line: &dyn Line, path: &str) -> Result<Vec<File>, SourceError> {
+async fn fetch_one_state(transport: &dyn Line, path: &str) -> Result<Vec<File>, SourceError> {
     for _ in 1..COPIES_MAX {
-        match fetch(line, path).await {
+        match fetch(transport, path).await {
             Ok((files, false)) => return Ok(files),
             Ok((_, true)) | Err(SourceError::Changed) => tokio::time::sleep(BETWEEN).await,
             Err(error) => return Err(error),
         }
     }
     // A file that disappeared causes an error when it is read.
-    fetch(line, path).await.map(|(files, _)| files)
+    fetch(transport, path).await.map(|(files, _)| files)
 }
 
 /// Returns the files, and whether some appeared or disappeared in the meantime.
-async fn fetch(line: &dyn Line, path: &str) -> Result<(Vec<File>, bool), SourceError> {
+async fn fetch(transport: &dyn Line, path: &str) -> Result<(Vec<File>, bool), SourceError> {
     let key = random_key();
     let script = script(&word(path).map_err(source_error)?, &key);
     let limit = BYTES_MAX + AROUND_BYTES_MAX;
     let operation = Operation::moment("read", path).long().at_most(limit);
-    let said = look(line, &script, operation).await.map_err(source_error)?;
-    match said.code {
-        0 => parse_copy(&said.out, &key),
+    let output = look(transport, &script, operation)
+        .await
+        .map_err(source_error)?;
+    match output.code {
+        0 => parse_copy(&output.out, &key),
         3 => Err(SourceError::NoParent),
         4 => Err(SourceError::NotADirectory),
         5 => {
-            let bytes = String::from_utf8_lossy(&said.out).trim().to_owned();
+            let bytes = String::from_utf8_lossy(&output.out).trim().to_owned();
             Err(SourceError::Io(format!(
                 "{bytes} bytes are too many to copy (at most {BYTES_MAX}); a static build of Firstlight reads them \
                  on the host itself: see `ssh.helper` in the inventory"
             )))
         }
         // The directory exists, so the error is about a file that was just in it.
-        LISTING => Err(match source_error(said.failure()) {
+        LISTING => Err(match source_error(output.failure()) {
             SourceError::NotFound => SourceError::Changed,
             other => other,
         }),
-        _ => Err(source_error(said.failure())),
+        _ => Err(source_error(output.failure())),
     }
 }
 
 /// Returns a script that prints the metadata and content of each file and a marker with the result of reading.
 /// At the end, it prints all metadata again, as the content of a file without a name.
 fn script(path: &str, key: &str) -> String {
-    let names = facts::list_script("\"$q\"");
+    let names = metadata::list_script("\"$q\"");
     format!(
         "q={path}\nif ! [ -d \"$q\" ]; then [ -e \"$q\" ] && exit 4; a=${{q%/*}}; [ -d \"${{a:-/}}\" ] || exit 3; \
          ls -d -- \"$q\" > /dev/null; exit 1; fi\n\
@@ -176,16 +178,16 @@ fn script(path: &str, key: &str) -> String {
     )
 }
 
-fn parse_copy(said: &[u8], key: &str) -> Result<(Vec<File>, bool), SourceError> {
+fn parse_copy(stdout: &[u8], key: &str) -> Result<(Vec<File>, bool), SourceError> {
     let broken = || SourceError::Io("the copy is damaged".to_owned());
-    let (names, rest) = split_once(said, format!("{key}\n")).ok_or_else(broken)?;
+    let (names, rest) = split_once(stdout, format!("{key}\n")).ok_or_else(broken)?;
     let names = read(names)?;
     let mut contents = contents(rest, key).ok_or_else(broken)?;
     let after = contents
         .remove("")
         .ok_or_else(broken)?
         .and_then(|bytes| read(&bytes));
-    let turned_over = after.map_or(true, |after| identities(&names) != identities(&after));
+    let has_changed = after.map_or(true, |after| identities(&names) != identities(&after));
     let files = names.into_iter().map(|entry| {
         let content = match (entry.name.as_str(), entry.stat.kind) {
             (LOCK, FileKind::File) => Ok(Vec::new()),
@@ -204,15 +206,15 @@ fn parse_copy(said: &[u8], key: &str) -> Result<(Vec<File>, bool), SourceError> 
             content,
         }
     });
-    Ok((files.collect(), turned_over))
+    Ok((files.collect(), has_changed))
 }
 
 fn read(names: &[u8]) -> Result<Vec<Entry>, SourceError> {
-    let found = facts::read(names, NAMES_MAX).map_err(SourceError::Io)?;
-    if found.len() > NAMES_MAX {
+    let entries = metadata::read(names, NAMES_MAX).map_err(SourceError::Io)?;
+    if entries.len() > NAMES_MAX {
         return Err(SourceError::Io(format!("more than {NAMES_MAX} names")));
     }
-    Ok(found)
+    Ok(entries)
 }
 
 /// Identifies files by name and inode: a file that grows stays the same, a replaced one does not.
@@ -226,7 +228,7 @@ fn identities(entries: &[Entry]) -> BTreeSet<(&str, u64)> {
 type Contents = std::collections::BTreeMap<String, Result<Vec<u8>, SourceError>>;
 
 fn contents(mut rest: &[u8], key: &str) -> Option<Contents> {
-    let mut found = Contents::new();
+    let mut files = Contents::new();
     while !rest.is_empty() {
         let (name, after) = split_once(rest, "\0")?;
         let (content, after) = split_once(after, format!("\n{key}"))?;
@@ -235,7 +237,7 @@ fn contents(mut rest: &[u8], key: &str) -> Option<Contents> {
         let content = (code == b"0")
             .then(|| content.to_vec())
             .ok_or(SourceError::Denied);
-        found.insert(String::from_utf8_lossy(name).into_owned(), content);
+        files.insert(String::from_utf8_lossy(name).into_owned(), content);
     }
-    Some(found)
+    Some(files)
 }
