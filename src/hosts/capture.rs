@@ -54,7 +54,7 @@ pub struct Capture<'a> {
     output: &'a dyn Output,
     keep_bytes: usize,
     stdout: Vec<u8>,
-    /// Whether there was more.
+    /// Whether standard output was longer than the limit.
     pub stdout_cut: bool,
     stderr: Vec<u8>,
 }
@@ -93,12 +93,12 @@ impl<'a> Capture<'a> {
             .take(Stream::Note, format!("{text}\n").as_bytes());
     }
 
-    /// Removes and returns standard error, if it belongs to a script.
+    /// Removes and returns standard error, for example if a script wrote it and not the program.
     pub fn take_err(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.stderr)
     }
 
-    /// Returns how it ended, with the captured output.
+    /// Returns how the program ended, with the captured output.
     pub fn ran(&mut self, end: End, output_left_open: bool) -> Ran {
         Ran {
             end,

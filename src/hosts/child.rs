@@ -63,11 +63,10 @@ pub struct Run {
     pub argv: Vec<String>,
     /// Additional environment variables. They may contain secrets, so they are never shown.
     pub env: BTreeMap<String, String>,
-    /// Working directory.
     pub cwd: Option<String>,
     /// Standard input; empty if missing.
     pub stdin: Option<Vec<u8>>,
-    /// Longest time.
+    /// The program is terminated after this time.
     pub timeout: Duration,
     /// Number of bytes of standard output to keep for the caller.
     pub keep_bytes: usize,
@@ -138,11 +137,10 @@ pub enum End {
 /// A program that has run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ran {
-    /// How it ended.
     pub end: End,
     /// The beginning of its standard output, up to the requested size.
     pub stdout: Vec<u8>,
-    /// Whether there was more.
+    /// Whether standard output was longer than that.
     pub stdout_cut: bool,
     /// The end of its standard error.
     pub stderr: Vec<u8>,
@@ -150,7 +148,7 @@ pub struct Ran {
     pub held: bool,
 }
 
-/// Sessions of running children, so that they are not taken for a service. One list for all hosts, because
+/// Sessions of running children, so that they are not mistaken for a service. One list for all hosts, because
 /// several host names can be this machine.
 static SESSIONS: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
 
@@ -168,7 +166,7 @@ pub(super) fn sessions() -> BTreeSet<i32> {
     lock(&SESSIONS).clone()
 }
 
-/// Runs a program through the helper program.
+/// Runs a program through the exec stub.
 pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop) -> Result<Ran> {
     let stdin = if run.stdin.is_some() {
         Stdio::piped()
@@ -204,7 +202,7 @@ pub(super) async fn run(stub: &Path, run: &Run, output: &dyn Output, stop: &Stop
     result
 }
 
-/// Starts a program through the helper program, with pipes for its output.
+/// Starts a program through the exec stub, with pipes for its output.
 pub(super) fn spawn(stub: &Path, run: &Run, stdin: Stdio) -> Result<Child> {
     run.check_program()?;
     let mut command = Command::new(stub);
@@ -337,7 +335,7 @@ impl Watch<'_> {
         self.signal(Signal::KILL);
     }
 
-    /// Signals the group, or only the helper program if there is no group yet. A `Pid` is never 0 or negative,
+    /// Signals the group, or only the exec stub if there is no group yet. A `Pid` is never 0 or negative,
     /// so this cannot hit our own process.
     fn signal(&self, signal: Signal) {
         let Some(pid) = self.pid else { return };

@@ -32,11 +32,9 @@ pub enum FileKind {
 /// Metadata of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stat {
-    /// Type.
     pub kind: FileKind,
     /// Size in bytes.
     pub len: u64,
-    /// Owner, group and mode.
     pub attributes: Attributes,
     /// Name of the owner, or the user id if the machine has no name for it.
     pub owner: String,
@@ -44,7 +42,6 @@ pub struct Stat {
     pub modified_ms: i64,
     /// Device number of the file system.
     pub device: u64,
-    /// Inode number.
     pub inode: u64,
 }
 
@@ -53,16 +50,13 @@ pub struct Stat {
 pub struct FileContent {
     /// Metadata of the file itself, after following links.
     pub stat: Stat,
-    /// The content.
     pub bytes: Vec<u8>,
 }
 
 /// Owner, group and mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Attributes {
-    /// User id.
     pub uid: u32,
-    /// Group id.
     pub gid: u32,
     /// Permission bits, including set-id and sticky bits.
     pub mode: u32,
@@ -73,7 +67,6 @@ pub struct Attributes {
 pub struct Entry {
     /// Path relative to the listed directory. Bytes that are not UTF-8 are shown like `\xff`.
     pub name: String,
-    /// Its metadata.
     pub stat: Stat,
     /// SHA-256 (hex) of a regular file, if requested.
     pub sha256: Option<String>,

@@ -1,4 +1,4 @@
-//! The helper program between this process and a child: `firstlight __exec PARENT -- PROGRAM ARGUMENTS`.
+//! The exec stub, which runs between this process and a child: `firstlight __exec PARENT -- PROGRAM ARGUMENTS`.
 //!
 //! It starts a new session, so that the program has no terminal and its whole group can be ended. Then it asks
 //! the kernel to be killed when the parent dies, and replaces itself with the program. This only needs safe
@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, getppid, set_parent_process_death_signal, set
 
 use crate::bytes::number;
 
-/// First argument that selects the helper program.
+/// First argument that selects the exec stub.
 pub const EXEC_STUB: &str = "__exec";
 
 /// Exit code if the program exists but cannot be run, as in shells.

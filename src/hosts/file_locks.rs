@@ -44,7 +44,7 @@ pub fn holder_in(locks: &str, inode: u64, devices: &[Option<(u32, u32)>]) -> Opt
 mod tests {
     use super::*;
 
-    /// As a btrfs has it: its files are on device 0:42, and the kernel lists their locks under 0:41.
+    /// On btrfs, the files are on device 0:42, and the kernel lists their locks under 0:41.
     #[test]
     fn a_lock_is_found_under_the_device_of_the_mount() {
         let mounts = "22 1 254:1 / / rw - ext4 /dev/vda1 rw\n30 22 0:41 /log /var/lib/se\\040rvice rw - btrfs /dev/vdb rw\n\

@@ -171,7 +171,7 @@ impl Frame {
 mod tests {
     use super::*;
 
-    /// A stream in pieces of one size; what is the script's, and the exit code.
+    /// Parses a stream in chunks of one size. Returns the script's output, its exit code and the other text.
     fn taken(markers: &Marks, stream: &[u8], piece: usize) -> (Vec<u8>, Option<i32>, Vec<u8>) {
         let mut frame = Frame::new(markers);
         let mut output = Vec::new();
@@ -220,7 +220,7 @@ mod tests {
             ),
             ([&begin, &end[..], b"1"].concat(), b"", None),
             ([&begin, &end[..], b"one\n"].concat(), b"", None),
-            // Marks of another script are bytes like others.
+            // Markers of another script are ordinary output.
             (
                 [&begin, &Marks::new(8).end()[..], b"0\n", &end, b"9\n"].concat(),
                 &[&Marks::new(8).end()[..], b"0\n"].concat(),

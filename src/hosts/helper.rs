@@ -43,7 +43,7 @@ pub struct Packed {
 }
 
 impl Binary {
-    /// Returns the program that the inventory requests; `own` is the running program.
+    /// Returns the program that the inventory's setting `ssh.helper` selects.
     pub fn wanted(helper: &Helper, current_exe: &Path) -> Option<Self> {
         let (path, only_static) = match helper {
             Helper::Bring => (current_exe.to_path_buf(), true),
@@ -161,7 +161,7 @@ fn number(head: &[u8], at: usize, len: usize) -> Option<usize> {
 mod tests {
     use super::*;
 
-    /// A header with parts of these types.
+    /// Returns a header with segments of these types.
     fn elf(machine: u8, segments: &[u8]) -> Vec<u8> {
         let mut head = vec![0; 64 + segments.len() * 56];
         head[..6].copy_from_slice(b"\x7fELF\x02\x01");
@@ -207,7 +207,7 @@ mod tests {
             .read_to_string(&mut unpacked)
             .unwrap();
         assert!(unpacked == text && packed.sha256 == text::digest::sha256_hex(&text));
-        // The running binary is brought only if it is static.
+        // The running binary is sent only if it is static.
         assert!(
             Binary::wanted(&Helper::Bring, &path)
                 .unwrap()

@@ -31,11 +31,7 @@ pub enum HostError {
     NotFound(String),
     /// The user lacks the permission.
     #[error("cannot {doing} {path}: permission denied for this user")]
-    Denied {
-        /// The operation.
-        doing: &'static str,
-        path: String,
-    },
+    Denied { doing: &'static str, path: String },
     /// The file is longer than the limit.
     #[error("{path} has {len} bytes; the limit is {limit}")]
     TooLarge {
@@ -58,18 +54,12 @@ pub enum HostError {
     AlreadyThere(String),
     /// This path must never be changed.
     #[error("refused to use {path:?}: {why}")]
-    Refused {
-        path: String,
-        /// The reason.
-        why: &'static str,
-    },
+    Refused { path: String, why: &'static str },
     /// The digest is wrong.
     #[error("{path} has SHA-256 {found}, not {wanted}")]
     Digest {
         path: String,
-        /// The expected digest.
         wanted: String,
-        /// The actual digest.
         found: String,
     },
     /// Somebody has changed it since it was read.
@@ -87,16 +77,13 @@ pub enum HostError {
     /// The connection was lost before the answer: it is unknown whether it happened.
     #[error("{doing} {path}: {why}")]
     Lost {
-        /// The operation.
         doing: &'static str,
         path: String,
-        /// The reason.
         why: String,
     },
     /// Any other system error.
     #[error("cannot {doing} {path}: {why}")]
     Io {
-        /// The operation.
         doing: &'static str,
         path: String,
         /// The message of the system.
@@ -104,7 +91,7 @@ pub enum HostError {
     },
 }
 
-/// The result of an attempt to connect.
+/// The result of an attempt to connect to a port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     /// The connection was accepted.
@@ -122,11 +109,10 @@ pub enum Answer {
 pub struct Replacement<'a> {
     /// The content that was read and must still be there; `None` if there was no file.
     pub seen: Option<&'a [u8]>,
-    /// The new content.
     pub with: &'a [u8],
     /// Owner and mode.
     pub like: &'a Attributes,
-    /// The place for a copy of the old content.
+    /// Path for a copy of the old content.
     pub keep: Option<&'a str>,
 }
 
@@ -145,7 +131,7 @@ pub struct Site {
     pub is_mount_point: bool,
 }
 
-/// The destination of something that is moved away.
+/// Describes where a file or directory is moved aside to.
 #[derive(Debug, Clone, Copy)]
 pub struct Aside<'a> {
     /// The new path. For a mount point, this is a directory inside it: it receives all contents except what was
@@ -153,7 +139,6 @@ pub struct Aside<'a> {
     pub to: &'a str,
     /// Path of the manifest, which is written before anything is moved.
     pub manifest: &'a str,
-    /// Content of the manifest.
     pub text: &'a str,
     /// Owner and mode of the moved directory. Only its owner can read the manifest.
     pub like: &'a Attributes,
@@ -195,7 +180,7 @@ impl HostError {
 }
 
 impl From<HostError> for String {
-    /// Checks describe in words why they found nothing out.
+    /// Checks report the reason for an unknown result as text.
     fn from(error: HostError) -> Self {
         error.to_string()
     }
@@ -239,7 +224,7 @@ pub trait Host: Debug + Send + Sync {
         Ok(None)
     }
 
-    /// Reads a whole file of at most `limit` bytes.
+    /// Reads a complete file of at most `limit` bytes.
     async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>>;
 
     /// Reads the last `limit` bytes of a file, starting at the beginning of a line; the whole file if it is
@@ -249,7 +234,7 @@ pub trait Host: Debug + Send + Sync {
     /// Returns the file as a stream.
     async fn reader(&self, path: &str) -> Result<Box<dyn AsyncRead + Send + Unpin>>;
 
-    /// Writes a file atomically: temporary name, sync, digest check, rename, and sync of the directory. `like`
+    /// Writes a file atomically: temporary name, sync, digest check, rename, and sync of the directory. `attributes`
     /// sets owner and mode. For a link, the target file is replaced.
     async fn write_atomic(
         &self,
@@ -274,7 +259,7 @@ pub trait Host: Debug + Send + Sync {
     async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>>;
 
     /// Lists all files below a path, sorted by relative path. Includes SHA-256 if all files together have at
-    /// most `digested` bytes; 0 turns that off. More than `limit` entries are an error.
+    /// most `digest_limit` bytes; 0 turns that off. More than `limit` entries are an error.
     async fn tree(&self, path: &str, limit: usize, digest_limit: u64) -> Result<Vec<Entry>>;
 
     /// Renames within one file system; never overwrites.
@@ -288,7 +273,7 @@ pub trait Host: Debug + Send + Sync {
     /// Creates one directory with this owner and mode; its parent must exist.
     async fn make_dir(&self, path: &str, attributes: &Attributes) -> Result<()>;
 
-    /// Examines two paths in one round trip; `limit` and `digested` are those of [`Host::tree`].
+    /// Examines two paths in one round trip; `limit` and `digest_limit` are those of [`Host::tree`].
     async fn survey(&self, path: &str, to: &str, limit: usize, digest_limit: u64) -> Result<Site> {
         let stat = self.stat(path).await?;
         let entries = if stat.is_some() {
@@ -315,17 +300,17 @@ pub trait Host: Debug + Send + Sync {
     /// if a process has locked its file `LOCK`.
     async fn set_aside(&self, path: &str, aside: &Aside<'_>) -> Result<()>;
 
-    /// Renames something back. A file at the destination is renamed to `aside` first; an empty directory is
+    /// Undoes [`Host::set_aside`]. A file at the destination is renamed to `aside` first; an empty directory is
     /// removed. Either everything happens or nothing. A directory that is in use is refused, as in
     /// [`Host::set_aside`]. The manifest is removed. Returns whether there is something at `aside` now.
     async fn put_back(&self, from: &str, to: &str, aside: &str, manifest: &str) -> Result<bool>;
 
-    /// Creates a claim with these small files (name and text) in one step, so that only one of several attempts
-    /// succeeds. [`HostError::AlreadyThere`] if it has an owner. It gets the owner and the write permissions of
-    /// its parent directory, but refuses if everybody can write there.
+    /// Creates a lock directory with these small files (name and text) in one step, so that only one of several
+    /// attempts succeeds. [`HostError::AlreadyExists`] if it has an owner. It gets the owner and the write permissions
+    /// of its parent directory, but refuses if everybody can write there.
     async fn take(&self, lock_dir: &Claim, files: &[(String, String)]) -> Result<()>;
 
-    /// Removes a claim with all files of the owner; false if somebody else owns it now. A takeover renames the
+    /// Removes a lock directory with all files of the owner; false if somebody else owns it now. A takeover renames the
     /// owner's directory.
     async fn let_go(&self, lock_dir: &Claim) -> Result<bool>;
 

@@ -29,14 +29,14 @@ use crate::{
 const FILES_EACH: u64 = 12;
 /// Host variable in a practice cluster: while this file exists, the host counts as switched off.
 const OFF_FILE: &str = "off_file";
-/// The same for a full disk.
+/// Host variable in a practice cluster: while this file exists, the disk counts as full.
 const FULL_FILE: &str = "full_file";
 /// Maximum number of names in a sentence.
 const NAMED_MAX: usize = 2;
 /// Number of open files that are needed without any host.
 const FILES_MIN: u64 = 256;
 
-/// Returns hosts by name. Cheap to clone.
+/// The hosts of an inventory, by name. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Hosts {
     by_name: Arc<BTreeMap<HostName, Arc<dyn Host>>>,
@@ -89,11 +89,11 @@ pub struct Login<'a> {
     pub is_jump_host: bool,
     /// Why the user is needed.
     pub trouble: Trouble,
-    /// The same in a sentence.
+    /// The reason as a sentence.
     pub why: &'a str,
 }
 
-/// Hosts that wait until the user has logged in to their jump host.
+/// A jump host that needs the user to log in, with the hosts that wait for it.
 struct Behind {
     jump_host: Arc<Master>,
     error: NotOpened,
@@ -101,7 +101,7 @@ struct Behind {
 }
 
 impl Hosts {
-    /// Creates the hosts of an inventory and the operator's machine. `stub` is the helper program for child
+    /// Creates the hosts of an inventory and the operator's machine. `stub` is the exec stub for child
     /// processes, by default the running program. Connections are opened when they are first needed.
     pub fn new(inventory: &Inventory, stub: Option<&Path>) -> Self {
         Self::with(inventory, stub, None)
@@ -406,7 +406,7 @@ fn open_files_for(hosts: usize) {
     }
 }
 
-/// The progress of [`Hosts::connect`]. Hosts are counted as in [`Hosts::ssh_hosts`].
+/// The progress of [`Hosts::connect`]. A host is identified by its index in [`Hosts::ssh_hosts`].
 struct Connecting<'a> {
     hosts: &'a Hosts,
     person: Person,
@@ -524,7 +524,8 @@ impl Connecting<'_> {
     }
 }
 
-/// Returns this machine under one of its names. In a practice cluster, it can be switched off, and its disk can be full.
+/// Returns this machine under one of its names. In a practice cluster, it can be switched off, and its disk can be
+/// full.
 fn local_host(inventory: &Inventory, name: &HostName, stub: Option<&Path>) -> Arc<dyn Host> {
     let [off, full] = [OFF_FILE, FULL_FILE].map(|var| {
         let file = inventory.host_var(name, var)?;

@@ -18,7 +18,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// Creates it from the texts of its fields, in their order. Only the start of each first line counts.
+    /// Creates an identity from the texts of its fields, in their order. Only the start of each first line counts.
     pub(crate) fn from_texts<'a>(mut texts: impl Iterator<Item = &'a str>) -> Self {
         Self {
             host_name: first_line(texts.next()),

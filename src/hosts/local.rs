@@ -1,6 +1,6 @@
 //! Implements the host for this machine.
 //!
-//! Changes and rare questions use the same scripts as on other machines. Reading files and processes, appending and
+//! Changes and rare queries use the same scripts as on other machines. Reading files and processes, appending and
 //! running programs need no shell: a session does that hundreds of times, and a program must end if this process is
 //! killed.
 
@@ -39,7 +39,7 @@ pub struct LocalHost {
 }
 
 impl LocalHost {
-    /// Creates it; `stub` is the program that knows [`super::EXEC_STUB`], by default the running one.
+    /// Creates the host; `stub` is the program that knows [`super::EXEC_STUB`], by default the running one.
     pub fn new(name: HostName, stub: Option<&Path>) -> Self {
         Self {
             shell: ShellHost::local(name, stub),

@@ -19,7 +19,6 @@ const TICKS: i64 = 100;
 /// One process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proc {
-    /// Its id.
     pub pid: i32,
     /// Id of its parent.
     pub parent: i32,

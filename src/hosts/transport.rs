@@ -29,7 +29,7 @@ pub trait Line: Debug + Send + Sync {
     /// is on its way.
     async fn open(&self, script: &str) -> Result<RunningScript>;
 
-    /// Does the same for a script that reads no input and starts nothing that keeps its outputs open. Such
+    /// Starts a script that reads no input and starts nothing that keeps its outputs open. Such
     /// scripts can share one shell.
     async fn open_plain(&self, script: &str) -> Result<RunningScript> {
         self.open(script).await
@@ -40,10 +40,9 @@ pub trait Line: Debug + Send + Sync {
 ///
 /// Read both outputs while waiting for `ended`, because a full pipe blocks the script. Output that was written
 /// before the end can still be read after it, but the stream may never end if another process keeps it open.
-/// The input ends when it is dropped. Dropping `ended` early gives up the script: on this machine it is killed,
+/// The input ends when it is dropped. Dropping `ended` early cancels the script: on this machine it is killed,
 /// on another one its result is unknown.
 pub struct RunningScript {
-    /// Its standard input.
     pub stdin: Input,
     /// Its standard output, without any other text.
     pub stdout: Out,
@@ -66,10 +65,7 @@ pub enum ScriptEnd {
         why: String,
     },
     /// The connection was lost: it is unknown whether it started, still runs or has ended.
-    Lost {
-        /// The reason.
-        why: String,
-    },
+    Lost { why: String },
 }
 
 /// This machine, through `sh -c`.
@@ -79,7 +75,7 @@ pub struct LocalLine {
 }
 
 impl LocalLine {
-    /// Creates it; `stub` is the program that knows [`super::EXEC_STUB`], by default the running one.
+    /// Creates the transport; `stub` is the program that knows [`super::EXEC_STUB`], by default the running one.
     pub fn new(stub: Option<&Path>) -> Self {
         Self {
             stub: local::stub_path(stub),

@@ -100,17 +100,14 @@ impl Cluster {
         Ok(Self { layout, plan })
     }
 
-    /// Returns its directory.
     pub fn dir(&self) -> &Path {
         self.layout.dir()
     }
 
-    /// Its files.
     pub fn layout(&self) -> &Layout {
         &self.layout
     }
 
-    /// Its settings.
     pub fn plan(&self) -> &Plan {
         &self.plan
     }
@@ -157,7 +154,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Whether its supervisor lives.
+    /// Returns whether its supervisor is alive.
     pub fn is_supervised(&self) -> bool {
         Pids::read(&self.layout).is_supervised()
     }
@@ -168,7 +165,7 @@ impl Cluster {
         pids.is_supervised() && pids.starter.is_some_and(StartedProcess::alive)
     }
 
-    /// What runs.
+    /// Returns the running processes, and the status of each scheduler.
     pub fn status(&self) -> Status {
         let pids = Pids::read(&self.layout);
         let supervised = pids.is_supervised();
@@ -218,7 +215,7 @@ fn stop_all(layout: &Layout) -> Result<()> {
         wait_for(&[supervisor], DOWN_WAIT);
         supervisor.signal(Signal::KILL);
     }
-    // Its children end with it. Make sure of all that are in the record.
+    // Its children end with it. Kill those in the record that remain.
     let mut processes: Vec<_> = pids.children.into_values().collect();
     wait_for(&processes, LOOK_EVERY * 5);
     for child in &processes {

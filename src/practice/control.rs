@@ -27,9 +27,9 @@ const REPLY_WAIT: Duration = Duration::from_secs(30);
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "ask")]
 pub enum Ask {
-    /// Whether everything was started once.
+    /// Asks whether all services have been started.
     Ready,
-    /// About one service of a scheduler.
+    /// Controls one service of a scheduler's host.
     Service {
         host: String,
         service: Service,

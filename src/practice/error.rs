@@ -5,15 +5,14 @@ use std::path::{Path, PathBuf};
 /// An error of the practice cluster: what was being done, to what.
 #[derive(Debug, thiserror::Error)]
 pub enum PracticeError {
-    /// A file of the cluster.
+    /// An operation on a file failed.
     #[error("{doing} {path}: {source}")]
     Io {
         doing: &'static str,
         path: PathBuf,
-        /// Why it failed.
         source: std::io::Error,
     },
-    /// A name that is no scenario.
+    /// No scenario has this name.
     #[error("unknown scenario {0:?}; `firstlight practice --list` names them")]
     UnknownScenario(String),
     /// A number of schedulers outside the limits.
@@ -22,24 +21,24 @@ pub enum PracticeError {
     /// Too few schedulers for one of them to be dead.
     #[error("this scenario has a dead host, and needs 3 schedulers or more, not {0}")]
     DeadHost(usize),
-    /// A speed that is no positive number.
+    /// The speed is outside the limits.
     #[error("a speed of {0} is not possible: choose 1 to 10000")]
     Speed(f64),
     /// A name that cannot be a directory.
     #[error("{0:?} cannot be the name of a practice cluster: use letters, digits and dashes")]
     Name(String),
-    /// There is something there already.
+    /// A running cluster uses the directory.
     #[error(
         "{0} holds a practice cluster that still runs; leave the wizard that is open over it, or stop it with `firstlight practice down --dir {0}`"
     )]
     Running(PathBuf),
-    /// There is something else there.
+    /// The directory contains other files.
     #[error("{0} is not empty, and is no practice cluster: choose another directory")]
     NotOurs(PathBuf),
     /// There is no cluster there.
     #[error("there is no practice cluster in {0}: start one with `firstlight practice up`")]
     None(PathBuf),
-    /// The cluster's own record does not read.
+    /// A JSON file of the cluster cannot be parsed.
     #[error("cannot read {path}, the record of the practice cluster: {why}")]
     Record { path: PathBuf, why: String },
     /// A process did not start.
@@ -53,18 +52,18 @@ pub enum PracticeError {
     /// The supervisor refused or could not be asked.
     #[error("supervisor of the practice cluster: {0}")]
     Control(String),
-    /// ZooKeeper said no.
+    /// A call to ZooKeeper failed.
     #[error("{doing} in the practice cluster's ZooKeeper: {why}")]
     ZooKeeper { doing: &'static str, why: String },
-    /// The replicated log.
+    /// An operation on the replicated log failed.
     #[error("{doing} the replicated log {path}: {why}")]
     Log {
         doing: &'static str,
         path: PathBuf,
-        /// The store's own words.
+        /// The message of the store.
         why: String,
     },
-    /// Something that is written cannot be encoded.
+    /// A value cannot be encoded as JSON.
     #[error("encoding {what}: {why}")]
     Encode { what: &'static str, why: String },
 }

@@ -17,7 +17,7 @@ pub const SERVERSET: &str = "/aurora/scheduler";
 /// The path of the log's group in ZooKeeper.
 pub const LOG_GROUP: &str = "/aurora/replicated-log";
 
-/// Writes all of them.
+/// Writes all text files of a new cluster.
 pub fn write(layout: &Layout, plan: &Plan) -> Result<()> {
     for scheduler in &plan.schedulers {
         let home = layout.home(&scheduler.name);
@@ -203,7 +203,7 @@ fn describe_scheduler(name: String, scheduler: &PlannedScheduler) -> Value {
     json!({ "name": name, "auth_mechanism": "UNAUTHENTICATED", "scheduler_uri": uri })
 }
 
-/// Lists the clusters for `aurora_admin`: the whole one if ZooKeeper runs, and one for each scheduler.
+/// Lists the clusters for `aurora_admin`: one entry for the cluster, and one for each scheduler.
 fn clusters(plan: &Plan) -> Value {
     let cluster = match (plan.zookeeper_port, plan.schedulers.first()) {
         (Some(port), _) => Some(json!({

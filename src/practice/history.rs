@@ -2,7 +2,7 @@
 //! seed and time give the same history. Pure.
 //!
 //! The newest backup was written while much was going on, as real ones are: tasks wait, start, drain and end, job
-//! updates are in progress, and a host is under maintenance. `since` has the outcome of each.
+//! updates are in progress, and a host is under maintenance. The later transactions have the outcome of each.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use super::{
 
 /// How many backups there are on disk.
 const BACKUPS: usize = 6;
-/// An hour.
+/// The time between the backups of a real scheduler.
 const HOUR: Duration = Duration::from_hours(1);
 /// Backup names end with the minute. Two in the same minute would be one file.
 const SPACING_MIN: Duration = Duration::from_mins(1);
@@ -30,7 +30,7 @@ const SPACING_MIN: Duration = Duration::from_mins(1);
 const STALE: Duration = Duration::from_hours(9);
 /// How long ago most tasks were started.
 const DAY_MS: i64 = 86_400_000;
-/// Agents.
+/// The number of agents.
 const HOSTS: usize = 8;
 /// The last of them is under maintenance while the newest backup is made.
 const DRAINED_HOST: usize = HOSTS - 1;
@@ -96,18 +96,18 @@ const MOVED: Job = job("search", "staging1", "exporter", 1, 0.5, 1024);
 const UPDATED: (&Job, i32) = (&OLD[4], 3);
 /// The job whose update was in progress in the newest backup, and still is.
 const UPDATING: &Job = &OLD[7];
-/// Quotas of roles, as processors.
+/// Quotas of roles, in CPUs.
 const QUOTAS: [(&str, f64); 4] = [
     ("payments", 40.0),
     ("search", 60.0),
     ("media", 40.0),
     ("ops", 10.0),
 ];
-/// One of them since the newest backup.
+/// The quota that was changed after the newest backup.
 const NEW_QUOTA: (&str, f64) = ("payments", 56.0);
 /// The first cron job's schedule since the newest backup.
 const NEW_SCHEDULE: &str = "45 4 * * *";
-/// Run by the clock.
+/// Cron jobs with their schedules.
 const CRONS: [(Job, &str); 2] = [
     (
         job("ops", "prod", "nightly-report", 1, 0.5, 512),
@@ -203,7 +203,7 @@ struct Generator {
     now_ms: i64,
     framework_id: String,
     hosts: Vec<(String, String)>,
-    /// How many of the hosts take tasks.
+    /// How many of the hosts accept tasks.
     open_hosts: usize,
 }
 
@@ -411,7 +411,7 @@ impl Generator {
         ]
     }
 
-    /// One failed, one was moved off its host, one was updated: each with what runs in its place.
+    /// Returns a failed, a drained and an updated task, each with its successor.
     fn replaced_instances(&mut self, state: &State, at_ms: i64) -> Vec<Struct> {
         let mut changed = Vec::new();
         let cases = [
@@ -510,7 +510,7 @@ fn update_event(job: &Job, status: i32, at_ms: i64) -> Struct {
     save_update_event(update_key(job), event)
 }
 
-/// `SlaPolicy` of hosts that are drained: 95 of 100 over half an hour, as the administrator's tool has it.
+/// `SlaPolicy` of hosts that are drained: 95 % over half an hour, the default of `aurora_admin`.
 fn no_sla() -> Struct {
     let percentage = field(1, Value::Double(95.0)).with(2, 1800_i64);
     field(1, percentage)

@@ -25,13 +25,14 @@ pub struct Home {
     dir: PathBuf,
 }
 
-/// The name of the file that makes a disk count as full. A disk that is really full would need root, or fill that of the
-/// user.
+/// The name of the file that makes a disk count as full. A disk that is really full would need root, or fill that of
+/// the user.
 const FULL: &str = "disk.full";
 /// The log and the backups are this many directories below the scheduler's home.
 const BELOW_HOME: usize = 5;
 
-/// Fails as on a full disk, if the disk of this practice scheduler counts as full. `dir` is its log or its backups.
+/// Returns the error of a full disk, if the disk of this practice scheduler counts as full. `dir` is its log or its
+/// backups.
 pub fn has_space(dir: &Path) -> io::Result<()> {
     match dir.ancestors().nth(BELOW_HOME) {
         Some(home) if home.join(FULL).exists() => Err(io::ErrorKind::StorageFull.into()),
@@ -57,12 +58,10 @@ pub fn default_dir(name: &str) -> Result<PathBuf> {
 }
 
 impl Layout {
-    /// The cluster in `dir`.
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self { dir: dir.into() }
     }
 
-    /// The directory itself.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
@@ -121,12 +120,10 @@ impl Layout {
 }
 
 impl Home {
-    /// The home in `dir`.
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self { dir: dir.into() }
     }
 
-    /// The directory itself.
     pub fn dir(&self) -> &Path {
         &self.dir
     }

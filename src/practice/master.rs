@@ -38,7 +38,7 @@ pub struct MasterState {
     pub id: String,
     /// Frameworks by id.
     pub frameworks: BTreeMap<String, Framework>,
-    /// Frameworks that were removed for good.
+    /// Frameworks that were removed permanently.
     pub removed: BTreeMap<String, Framework>,
     /// Agents: host names by id.
     #[serde(default)]
@@ -69,11 +69,11 @@ pub struct Framework {
     pub webui_url: String,
     /// When it first registered, seconds since the epoch.
     pub registered_time: f64,
-    /// When it last came back.
+    /// When it last registered again.
     pub reregistered_time: f64,
-    /// When it was removed; 0 as long as it is not, whether or not its scheduler is there.
+    /// When it was removed; 0 until then, even if its scheduler is disconnected.
     pub unregistered_time: f64,
-    /// How many seconds it may stay away.
+    /// How many seconds it may stay disconnected.
     pub failover_timeout: f64,
 }
 
@@ -83,7 +83,6 @@ pub struct MasterTask {
     pub id: String,
     /// Its name: `role/environment/job`.
     pub name: String,
-    /// Whose it is.
     pub framework_id: String,
     /// The agent on which it runs.
     pub slave_id: String,
@@ -104,7 +103,7 @@ pub struct MasterTask {
     pub disk: f64,
 }
 
-/// A scheduler registers, or comes back with the framework id it had.
+/// Registers a scheduler, with its earlier framework id if it has one.
 #[derive(Serialize, Deserialize)]
 pub struct Register {
     /// The id from its storage, if there was one.
@@ -115,7 +114,7 @@ pub struct Register {
     pub hostname: String,
     /// Its web page.
     pub webui_url: String,
-    /// How many seconds it may stay away.
+    /// How many seconds it may stay disconnected.
     pub failover_timeout: f64,
 }
 
@@ -259,7 +258,7 @@ struct Master {
     state: RefCell<MasterState>,
     /// How many connections each framework's scheduler has open.
     linked: RefCell<BTreeMap<String, u32>>,
-    /// A framework was removed.
+    /// Signals that a framework was removed.
     torn_down: Notify,
 }
 
@@ -306,7 +305,7 @@ impl Master {
         }
     }
 
-    /// Frameworks whose scheduler is there.
+    /// Counts the frameworks whose scheduler is connected.
     fn active(&self) -> usize {
         self.state
             .borrow()
@@ -357,7 +356,7 @@ impl Master {
         }))
     }
 
-    /// Answers nothing while a registered scheduler keeps this connection open.
+    /// Counts a scheduler as connected while this request is open. Responds only if its framework is removed.
     async fn hold(self: &Rc<Self>, id: String) -> Result<HttpResponse, Refused> {
         *self.linked.borrow_mut().entry(id.clone()).or_default() += 1;
         let link = Link {

@@ -9,12 +9,10 @@ use super::replica_store::{ReplicaStore, StoreError, initialize};
 /// The line between actions.
 const LINE: &str = "----------------------------------------------";
 
-/// Its output and exit code.
+/// The output and exit code of the tool.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// On standard output.
     pub out: String,
-    /// On standard error.
     pub err: String,
     pub code: i32,
 }
@@ -88,7 +86,7 @@ fn read(path: &Path, from: Option<&str>, to: Option<&str>) -> Result<String, Str
         .collect())
 }
 
-/// Protobuf's text form.
+/// Formats an action in Protobuf's text format.
 fn shown(action: &Action, bytes: &[u8]) -> String {
     let mut out = format!(
         "position: {}\npromised: {}\n",

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::{PracticeError, Result};
 
-/// More than seven replicas vote nowhere: quorum 4 already waits for four disks on every write.
+/// No real cluster has more than seven replicas: quorum 4 already waits for four disks on every write.
 pub const SCHEDULERS_MAX: usize = 7;
 /// The cluster waits a second instead of a minute: short enough to practise, long enough to see.
 pub const SPEED_DEFAULT: f64 = 60.0;
@@ -151,19 +151,18 @@ pub struct Machines {
 pub struct Options {
     /// Its directory. `None` means [`super::layout::default_dir`] of its scenario.
     pub dir: Option<PathBuf>,
-    /// Its damage.
     pub scenario: Scenario,
     /// How many schedulers, 1 to [`SCHEDULERS_MAX`].
     pub schedulers: usize,
     /// Seeds names, ids and counts.
     pub seed: u64,
-    /// By how much waits are compressed.
+    /// The factor by which waits are shortened.
     pub speed: f64,
     /// Whether a real ZooKeeper may be used if one is installed.
     pub zookeeper: bool,
     /// Separate machines for the schedulers.
     pub machines: Option<Machines>,
-    /// Whether the cluster's files name the scenario. In a drill they do not.
+    /// Whether the cluster's files omit the scenario, as in a drill.
     pub secret: bool,
     /// The `firstlight` binary whose hidden subcommands are the cluster's processes.
     pub program: PathBuf,

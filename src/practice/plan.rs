@@ -22,14 +22,14 @@ use super::{
 
 /// The address of everything that runs on this machine.
 pub const LOOPBACK: &str = "127.0.0.1";
-/// The address that stands for the network outside the operator's reach.
+/// The address that represents the outside network.
 pub const OUTSIDE: &str = "127.0.0.2";
 
 /// The settings of a cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
-    /// The version of this shape.
+    /// The version of the file format.
     pub format: u32,
     /// The cluster's name.
     pub cluster: String,
@@ -38,13 +38,13 @@ pub struct Plan {
     pub scenario: Option<Scenario>,
     /// The seed of its content.
     pub seed: u64,
-    /// By how much waits are compressed.
+    /// The factor by which waits are shortened.
     pub speed: f64,
     /// The binary that runs it.
     pub program: PathBuf,
     /// When its history ends, milliseconds since the epoch.
     pub created_ms: i64,
-    /// The user whose files they are.
+    /// The user who owns the cluster's files.
     pub user: String,
     /// Votes needed in the log.
     pub quorum: usize,
@@ -61,7 +61,7 @@ pub struct Plan {
     pub schedulers: Vec<PlannedScheduler>,
 }
 
-/// A scheduler's place.
+/// A scheduler's name, address and ports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedScheduler {
@@ -99,7 +99,7 @@ pub struct StartedProcess {
     pub start: u64,
 }
 
-/// What runs.
+/// The processes of a cluster.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Pids {
     pub supervisor: Option<StartedProcess>,
@@ -178,7 +178,7 @@ impl StartedProcess {
     /// Finds the process with this id. A zombie does not count.
     pub fn of(pid: i32) -> Option<Self> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name in parentheses may hold anything, also spaces and parentheses.
+        // The name in parentheses may contain anything, even spaces and parentheses.
         let (_, rest) = stat.rsplit_once(')')?;
         let mut fields = rest.split_whitespace();
         let state = fields.next()?;
@@ -186,7 +186,7 @@ impl StartedProcess {
         (state != "Z" && state != "X").then_some(Self { pid, start })
     }
 
-    /// Returns whether this very process is alive.
+    /// Returns whether this process is alive, and not another one with its id.
     pub fn alive(self) -> bool {
         Self::of(self.pid) == Some(self)
     }

@@ -24,7 +24,7 @@ pub use hosts::Disk as Directory;
 /// Why a practice log cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// As the real program says it.
+    /// The log cannot be opened. The message is that of the real program.
     #[error("Failed to recover the log: {0}")]
     Recover(String),
     /// Initialization is for an EMPTY log only.
@@ -151,7 +151,7 @@ impl ReplicaStore {
         }
     }
 
-    /// Actions of these positions that are there, with the bytes of APPENDs.
+    /// Returns the stored actions at these positions, with the bytes of APPENDs.
     pub fn read(&self, positions: RangeInclusive<u64>) -> Vec<(Action, Vec<u8>)> {
         let range = key_of(*positions.start())..=key_of(*positions.end());
         if range.start() > range.end() {
@@ -252,7 +252,7 @@ pub fn write_initialized(dir: &Path) -> Result<(), StoreError> {
     write_new(dir, initialized_files())
 }
 
-/// The same for a log that begins beyond the end of older ones.
+/// Like [`write_initialized`], for a log that begins beyond the end of older ones.
 pub fn write_begun(dir: &Path, begin: Begin) -> Result<(), StoreError> {
     write_new(dir, begun_files(begin))
 }

@@ -288,7 +288,7 @@ impl Supervisor {
     }
 
     async fn end_children(&self) {
-        // The schedulers end first, because they sign off at ZooKeeper and the master.
+        // The schedulers end first, because they deregister from ZooKeeper and the master.
         let children = lock(&self.pids).children.clone();
         let (first, last): (Vec<_>, _) = children
             .into_iter()

@@ -29,7 +29,7 @@ const HEADER_WAIT: Duration = Duration::from_secs(10);
 /// The error of a connection that ends without an answer.
 const NO_ANSWER: &str = "closed without an answer";
 
-/// A request with its whole body.
+/// A request with its complete body.
 pub struct HttpRequest {
     pub method: Method,
     /// Its path, without the query.
@@ -51,7 +51,6 @@ impl HttpRequest {
     }
 }
 
-/// A response.
 pub type HttpResponse = Response<Full<Bytes>>;
 /// Answers a request.
 pub type Handler = Rc<dyn Fn(HttpRequest) -> Pin<Box<dyn Future<Output = Option<HttpResponse>>>>>;
@@ -73,7 +72,7 @@ pub fn runtime(dir: &Path) -> Result<Runtime> {
         .context("starting a runtime for", dir)
 }
 
-/// Creates a client for calls between the cluster's processes; `limit` sets its time limit.
+/// Creates a client for calls between the cluster's processes; `set_timeout` sets its time limit.
 pub fn client(set_timeout: fn(ClientBuilder) -> ClientBuilder) -> Result<Client> {
     let builder = hosts::tls::http_builder().map_err(PracticeError::Control)?;
     set_timeout(builder)

@@ -35,7 +35,7 @@ const FRAMEWORK: &str = "Aurora";
 /// `-framework_failover_timeout`, 21 days.
 const FAILOVER_SECONDS: f64 = 1_814_400.0;
 
-/// Writes everything that lies on disk before the first process starts.
+/// Writes everything that is on disk before the first process starts.
 pub fn write(layout: &Layout, plan: &Plan, scenario: Scenario) -> Result<()> {
     let count = plan.schedulers.len();
     let history = history::history(scenario, plan.seed, plan.speed, count, plan.created_ms);

@@ -65,7 +65,7 @@ pub fn argv(layout: &Layout) -> Vec<OsString> {
     ]
 }
 
-/// A session with the cluster's `ZooKeeper`.
+/// Opens a session with the cluster's `ZooKeeper`; `None` if it has none.
 pub async fn connect(plan: &Plan) -> Result<Option<zk::Client>> {
     let Some(servers) = plan.zookeeper() else {
         return Ok(None);
@@ -78,7 +78,7 @@ pub async fn connect(plan: &Plan) -> Result<Option<zk::Client>> {
     connecting.map(Some).map_err(failed("connecting"))
 }
 
-/// Makes a path and everything above it.
+/// Creates a path with its parents.
 pub async fn make_path(client: &zk::Client, path: &str) -> Result<()> {
     let options = zk::CreateMode::Persistent.with_acls(zk::Acls::anyone_all());
     client
@@ -87,7 +87,7 @@ pub async fn make_path(client: &zk::Client, path: &str) -> Result<()> {
         .map_err(failed("creating a path"))
 }
 
-/// Makes an ephemeral node whose name ends with a sequence number; gives its whole path.
+/// Makes an ephemeral node whose name ends with a sequence number; returns its full path.
 pub async fn announce(client: &zk::Client, prefix: &str, data: &[u8]) -> Result<String> {
     let options = zk::CreateMode::EphemeralSequential.with_acls(zk::Acls::anyone_all());
     let (_, sequence) = client
@@ -97,7 +97,7 @@ pub async fn announce(client: &zk::Client, prefix: &str, data: &[u8]) -> Result<
     Ok(format!("{prefix}{sequence}"))
 }
 
-/// An error of one call.
+/// Converts the error of a call.
 pub fn failed(operation: &'static str) -> impl FnOnce(zk::Error) -> PracticeError {
     move |error| PracticeError::ZooKeeper {
         doing: operation,
@@ -118,7 +118,8 @@ pub async fn read_children(client: &zk::Client, dir: &str, prefix: &str) -> Vec<
     nodes
 }
 
-/// Returns `HOST:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the host.
+/// Returns `HOST:PORT` from the JSON object at `pointer` in a node's data. `host` is the name of its member for the
+/// host.
 pub fn address_in(data: &[u8], pointer: &str, host: &str) -> Option<String> {
     let data: serde_json::Value = serde_json::from_slice(data).ok()?;
     let address = data.pointer(pointer)?;

@@ -55,7 +55,7 @@ struct File {
 }
 
 impl Copied {
-    /// Creates it for a path. It must be read outside the runtime's threads.
+    /// Creates the reader for a path. It must be read outside the runtime's threads.
     pub(super) fn new(transport: Arc<dyn Line>, path: &str) -> Self {
         Self {
             line: transport,
@@ -72,7 +72,7 @@ impl Copied {
             .map_err(Clone::clone)
     }
 
-    /// Programs must be started in the runtime's threads, because they end with the thread that starts them.
+    /// Copies the directory in a thread of the runtime, because programs end with the thread that starts them.
     fn fetched(&self) -> Result<Vec<File>, SourceError> {
         let lost = || SourceError::Io("the host cannot be reached from here".to_owned());
         let runtime = self.runtime.as_ref().ok_or_else(lost)?;

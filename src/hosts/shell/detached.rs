@@ -62,7 +62,7 @@ pub(super) async fn run(
     follower.until_end(stop).await
 }
 
-/// The purpose of the next connection.
+/// Whether the next connection starts the program or searches for it.
 #[derive(Clone, Copy, PartialEq)]
 enum NextLine {
     Begin,
@@ -71,7 +71,7 @@ enum NextLine {
 
 /// The result of a connection.
 enum Round {
-    /// The host said how the program ended.
+    /// The host reported how the program ended.
     Told,
     /// The connection was lost.
     Broke(String),
@@ -88,11 +88,11 @@ struct Follow<'a> {
     /// Number of received bytes of both outputs.
     known: [u64; 2],
     pid: Option<i32>,
-    /// The last message of the host.
+    /// The host's report of how the program ended.
     last: Option<String>,
     /// Whether the host has confirmed that the program exists.
     met: bool,
-    /// Whether it is being searched for over a new connection.
+    /// Whether the connection was lost, and the host has not answered since.
     broken: bool,
 }
 
@@ -234,7 +234,7 @@ impl Follow<'_> {
         self.why_broken(script_end, &errors, mode).map(Round::Broke)
     }
 
-    /// Returns why a connection ended before the host said how the program ended, or an error if another connection
+    /// Returns why a connection ended before the host reported how the program ended, or an error if another connection
     /// would not help.
     fn why_broken(
         &self,

@@ -1,16 +1,16 @@
 //! Parses what a host reports about a program that it keeps.
 //!
-//! The output comes in pieces with their length in front, so that the exact position is known if the connection
-//! is lost. Each piece begins with a marker and an unpredictable number. Text between pieces is ignored.
+//! The output comes in chunks with their length in front, so that the exact position is known if the connection
+//! is lost. Each chunk begins with a marker and an unpredictable number. Text between chunks is ignored.
 
 use session::Stream;
 
 use crate::bytes::cut;
 
-/// Maximum length of a piece's first line.
+/// Maximum length of a chunk's first line.
 const HEAD_BYTES_MAX: usize = 256;
 
-/// One piece or a part of it.
+/// One chunk or a part of it.
 #[derive(Debug, PartialEq)]
 pub(super) enum Piece {
     /// The program runs as this process, which leads its own session.
@@ -21,7 +21,7 @@ pub(super) enum Piece {
     Ended(String),
 }
 
-/// Splits a stream into pieces.
+/// Splits a stream into chunks.
 pub(super) struct Pieces {
     sign: Vec<u8>,
     pending: Vec<u8>,
@@ -37,7 +37,7 @@ impl Pieces {
         }
     }
 
-    /// Adds received bytes and returns complete pieces.
+    /// Adds received bytes and returns complete chunks.
     pub fn take(&mut self, bytes: &[u8]) -> Vec<Piece> {
         self.pending.extend_from_slice(bytes);
         let mut chunks = Vec::new();

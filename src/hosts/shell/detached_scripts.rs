@@ -13,7 +13,7 @@
 //! The line has its final length from the beginning, and a mode needs no space, so both can be changed even if
 //! the disk is full by then.
 //!
-//! Creating the first file claims the attempt. This succeeds only once, so a program starts at most once, even
+//! Creating the first file reserves the attempt. This succeeds only once, so a program starts at most once, even
 //! if scripts arrive late. A script that searches for a missing program also creates the file, and so
 //! prevents a delayed script from starting it.
 
@@ -118,12 +118,12 @@ group TERM "$p" || exit 0
 n=0; while [ $n -lt 30 ] && group 0 "$p"; do sleep 0.1 2> /dev/null || sleep 1; n=$((n + 1)); done
 group KILL "$p"; exit 0"#;
 
-/// The place of a kept program, and how much of its output is known.
+/// Builds the scripts that start, find and terminate one detached program.
 pub(super) struct KeptProgram<'a> {
     /// The host's name in the inventory, because two names may be one machine.
     pub host: &'a str,
     pub detached: &'a DetachedId,
-    /// Marker at the start of each piece of [`FOLLOW`].
+    /// Marker at the start of each chunk of [`FOLLOW`].
     pub key: &'a str,
     /// Number of received bytes of both outputs.
     pub known: [u64; 2],
@@ -176,7 +176,7 @@ impl KeptProgram<'_> {
         ))
     }
 
-    /// Returns the script that ends the program. It answers `never` if it prevented the start.
+    /// Returns the script that ends the program. It prints `never` if it prevented the start.
     pub fn end(&self) -> Result<String> {
         Ok(format!(
             "{sought}[ -n \"$j\" ] || {{ echo never; exit 0; }}\n\

@@ -217,7 +217,7 @@ impl Watch<'_> {
             Some(ScriptEnd::Exited(code)) => {
                 match self.ending.or(self.frame.exit_code().map(end_of)) {
                     Some(end) => return Ok(self.heard.ran(end, output_left_open)),
-                    // The program was not started, and the script says why.
+                    // The program was not started, and the script printed why.
                     None if self.started.is_none() => {
                         let operation = Operation::moment("run", self.run.program());
                         return Err(operation.failure(code, &self.heard.take_err()));

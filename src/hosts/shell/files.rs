@@ -29,9 +29,9 @@ use crate::{
 const HELD_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Files of at least this size are compressed for the transfer, if the host can do that.
 const PACKED_FROM: usize = 256 * 1024;
-/// Says that the file is compressed.
+/// First line of a stream that is compressed.
 const PACKED: &str = "gz";
-/// Says that something was at the destination and was kept.
+/// Printed if something was at the destination and was kept.
 const STAYS: &str = "stays";
 /// Maximum size of an error message.
 const WORDS_BYTES_MAX: u64 = 64 * 1024;
@@ -137,7 +137,7 @@ pub(super) async fn set_aside(host: &ShellHost, path: &str, aside: &Aside<'_>) -
         .map(drop)
 }
 
-/// Renames something back in one script. An empty directory at the destination is removed last.
+/// Restores something that was moved aside, in one script. An empty directory at the destination is removed last.
 pub(super) async fn put_back(
     host: &ShellHost,
     from: &str,
@@ -304,8 +304,8 @@ pub(super) fn whole_script(path: &str, limit: u64) -> String {
     )
 }
 
-/// Returns a script that streams a file. Its first line says that the file is open, and is empty or [`PACKED`].
-/// Large files often shrink to a tenth, which saves most of the time on a slow connection.
+/// Returns a script that streams a file. Its first line confirms that the file is open, and is empty or
+/// [`GZIP_HEADER`]. Large files often shrink to a tenth, which saves most of the time on a slow connection.
 fn read_script(path: &str) -> String {
     format!(
         "regular {path}; exec 3< {path} || exit 1\n\
@@ -352,7 +352,7 @@ pub(super) async fn reader(transport: &dyn Line, path: &str) -> Result<Out> {
     })
 }
 
-/// Reads the first line of [`read_script`] byte by byte, so that nothing after it is consumed.
+/// Reads the first line of [`stream_script`] byte by byte, so that nothing after it is consumed.
 async fn first_line(stdout: &mut Out) -> Option<Vec<u8>> {
     let mut line = Vec::new();
     while line.len() <= PACKED.len() {

@@ -25,7 +25,7 @@ const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
 const TRIES: usize = 2;
 /// Longest time to delete it when everything is closed.
 const LEAVE_MAX: Duration = Duration::from_secs(10);
-/// Its name in errors.
+/// The name of the copy in error messages.
 const OWN: &str = "firstlight's own binary";
 /// A directory without use for this many minutes belongs to a killed process. If it is still in use, a running
 /// program continues, and the next request sends a new copy.
@@ -45,7 +45,7 @@ pub(super) struct Helper {
 
 #[derive(Clone, Default)]
 enum State {
-    /// It was never sent.
+    /// It was never sent, or has been removed.
     #[default]
     Away,
     /// The transfer failed for this reason.
@@ -135,7 +135,7 @@ impl Helper {
         ))
     }
 
-    /// After a failure, it is not tried again.
+    /// Records a failure, so that the copy is not tried again.
     fn useless(&self, why: impl Display, dir: Option<String>) -> HostError {
         let error = io(why);
         self.state.send_replace(State::Useless(error.clone(), dir));
@@ -188,7 +188,7 @@ impl Helper {
         }
     }
 
-    /// Another request may already have sent a new copy.
+    /// Removes a changed copy. Another request may already have sent a new one, which stays.
     async fn forget(&self, transport: &dyn Line, dir: String) {
         change_if(
             &self.state,
@@ -199,7 +199,7 @@ impl Helper {
     }
 }
 
-/// If a directory remains, the next session that sends a copy finds it.
+/// Removes the directory of a copy. If that fails, the next session that sends a copy finds it.
 async fn remove(transport: &dyn Line, dir: &str) {
     let operation = Operation::moment("remove", OWN).within(LEAVE_MAX);
     if let Ok(dir) = word(dir) {
@@ -246,7 +246,7 @@ impl Drop for Coming {
 }
 
 /// Returns a script that creates a private directory on a disk with enough space where files can be executed,
-/// and writes its input there as a whole.
+/// and writes its input there atomically.
 fn bring_script(packed: &Packed, key: &str) -> String {
     format!(
         "tool gzip; tool sha256sum\nm=$(uname -m)\n\

@@ -60,7 +60,7 @@ pub struct ShellHost {
     /// Whether the scripts run on this machine. Then they need not check which machine they are on.
     is_local: bool,
     own: Arc<OnceCell<Identity>>,
-    /// Sessions of the programs that we currently run there, so that they are not taken for services.
+    /// Sessions of the programs that we currently run there, so that they are not mistaken for services.
     running: Arc<Mutex<BTreeSet<i32>>>,
     helper: Option<Arc<Helper>>,
     /// Conditions of the next change.
@@ -87,7 +87,7 @@ impl ShellHost {
         }
     }
 
-    /// Creates the host for this machine; `stub` is the same as for [`LocalLine::new`].
+    /// Creates the host for this machine; `stub` is the same as for [`LocalTransport::new`].
     pub fn local(name: HostName, stub: Option<&Path>) -> Self {
         Self {
             is_local: true,
@@ -140,7 +140,7 @@ impl ShellHost {
         look(&*self.line, body, operation).await
     }
 
-    /// Returns the answer of a reading script that must succeed.
+    /// Returns the output of a read-only script that must succeed.
     async fn read(&self, body: &str, operation: Operation<'_>) -> Result<Vec<u8>> {
         self.look(body, operation).await?.success()
     }
@@ -161,7 +161,7 @@ impl ShellHost {
         Ok(script_on(self.expected_machine().await?, body))
     }
 
-    /// Does the same for a script that changes something. The first such script also tests the conditions.
+    /// Adds the machine check to a script that changes something. The first such script also tests the conditions.
     pub(super) async fn change_script(&self, body: &str) -> Result<String> {
         let machine = self.expected_machine().await?;
         let conditions = std::mem::take(&mut *lock(&self.still));
@@ -585,7 +585,7 @@ fn room_for(len: u64) -> usize {
     usize::try_from(len.saturating_add(64)).unwrap_or(usize::MAX)
 }
 
-/// Parses the output of [`files::whole_script`].
+/// Parses the output of [`files::content_script`].
 fn parse_content(output: ScriptOutput, limit: u64) -> Result<Vec<u8>> {
     let path = output.operation.path;
     let (len, bytes) = split_size(output)?;

@@ -1,4 +1,4 @@
-//! A directory that only one owner can hold, with a file to which the owner appends.
+//! A lock directory with a single owner, and with a file to which the owner appends.
 //!
 //! It is prepared under another name, including the owner's subdirectory, and then renamed. No kernel renames a
 //! directory over one that is not empty, even over NFS, so only one of several attempts succeeds, independent
@@ -18,7 +18,7 @@ use crate::{HostError, Result, above};
 /// Reason why a directory cannot be used.
 pub const OPEN_TO_ALL: &str = "everybody can write to its parent directory, and could replace it";
 
-/// The owner of a directory.
+/// A lock directory and its owner.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     /// Path of the directory.
@@ -51,8 +51,8 @@ impl Claim {
     }
 }
 
-/// Creates the claim at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
-/// renames within one directory. If mv does not support it, nothing is claimed.
+/// Creates the lock directory at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
+/// renames within one directory. If mv does not support it, the lock is not acquired.
 const TAKE: &str = r#"tool stat; u=${t%/*}; u=${u:-/}
 held() { rm -rf -- "$w"; if [ -e "$t" ] || [ -L "$t" ]; then exit ALREADY_THERE; fi; [ -z "$1" ] || printf '%s\n' "$1" >&2; exit 1; }
 o=$(stat -L -c '%u %g %a' -- "$u" 2>&1) || held "$o"
@@ -66,7 +66,7 @@ o=$(mv -f -T -- "$w" "$t" 2>&1); [ ! -d "$w" ] || held "$o"
 sync_dir_of "$t"
 "#;
 
-/// Sets the paths of a claim: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
+/// Sets the paths of a lock directory: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
 fn places(lock_dir: &Claim) -> Result<String> {
     Ok(format!(
         "t={}; c={}; w={}\n{SYNC}",
@@ -139,11 +139,14 @@ mod tests {
             by: owner.to_owned(),
         };
         assert_eq!(
-            claim("/a/db.session", "x").draft().unwrap(),
+            lock_dir("/a/db.session", "x").draft().unwrap(),
             "/a/.db.session.x.firstlight-tmp"
         );
-        assert_eq!(claim("/db", "x").draft().unwrap(), "/.db.x.firstlight-tmp");
-        assert_eq!(claim("/a/b", "x").file("f"), "/a/b/x/f");
+        assert_eq!(
+            lock_dir("/db", "x").draft().unwrap(),
+            "/.db.x.firstlight-tmp"
+        );
+        assert_eq!(lock_dir("/a/b", "x").file("f"), "/a/b/x/f");
         for (path, owner) in [
             ("a/b", "x"),
             ("/a/", "x"),
@@ -151,7 +154,7 @@ mod tests {
             ("/a", ".."),
             ("/a", "b/c"),
         ] {
-            assert!(claim(path, owner).draft().is_err(), "{path} {owner}");
+            assert!(lock_dir(path, owner).draft().is_err(), "{path} {owner}");
         }
     }
 }

@@ -68,7 +68,7 @@ pub(super) fn is_mount_point(stdout: &[u8]) -> bool {
 }
 
 /// Returns the script for a path and everything below it, with digests if all files together have at most
-/// `digested` bytes.
+/// `digest_limit` bytes.
 pub(super) fn tree_script(path: &str, digested: u64) -> String {
     // Usually only root can read `lost+found`.
     let tests = format!(

@@ -6,8 +6,8 @@
 //!
 //! The scripts need sh and the small programs of coreutils or busybox. If a necessary program is missing, that
 //! is an error, never a weaker guarantee. If the connection is lost during a read, the result is unknown;
-//! during a change, it is [`super::HostError::Lost`]. No program is started twice. How a script gets to the
-//! machine is up to the connection.
+//! during a change, it is [`super::HostError::ConnectionLost`]. No program is started twice. How a script gets to the
+//! machine is up to the transport.
 
 mod copied_dir;
 mod detached;

@@ -32,8 +32,8 @@ const ENDED: &str = r#"ended() { [ -e "$1" ] || return 0; [ -r /proc/1/stat ] ||
 a=; [ ! -d "/proc/$o" ] || IFS= read -r a 2> /dev/null < "/proc/$o/stat"; case ${a##*) } in '' | Z* | X*) ;; *) return 1;; esac; }
 "#;
 
-/// Returns the script. At the first condition that is no longer met, it exits with [`NO_LONGER`] and prints the
-/// reason to standard error.
+/// Returns the script. At the first condition that is no longer met, it exits with [`PRECONDITION_FAILED`] and prints
+/// the reason to standard error.
 pub(super) fn script(conditions: &[Precondition]) -> Result<String> {
     let mut script = String::new();
     if conditions
@@ -87,7 +87,7 @@ mod tests {
     use super::CUT_OFF;
     use crate::processes::{from_stat, split_args};
 
-    /// The shell on a host and the program here judge alike what an old kernel shows.
+    /// The script and `ProcessInfo` agree on the truncated command lines of an old kernel.
     #[test]
     fn what_is_cut_off_may_hold_the_text() {
         let dir = tempfile::TempDir::new().unwrap();

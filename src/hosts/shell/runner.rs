@@ -1,4 +1,4 @@
-//! Runs one script, reads its whole answer, and interprets its errors.
+//! Runs one script, reads its complete output, and interprets its errors.
 
 use std::{fmt::Display, path::Path, pin::pin, time::Duration};
 
@@ -34,13 +34,13 @@ const READ_BYTES: usize = 64 * 1024;
 pub(super) struct Operation<'a> {
     pub doing: &'static str,
     pub path: &'a str,
-    /// Maximum length of the answer in bytes.
+    /// Maximum length of standard output in bytes.
     pub limit: usize,
     pub within: Duration,
 }
 
 impl<'a> Operation<'a> {
-    /// Creates a short operation with a short answer.
+    /// Creates a short operation with little output.
     pub fn moment(verb: &'static str, path: &'a str) -> Self {
         Self {
             doing: verb,
@@ -161,7 +161,7 @@ pub(super) struct ScriptOutput<'a> {
 }
 
 impl ScriptOutput<'_> {
-    /// Returns the answer of a successful script, or its error.
+    /// Returns the output of a successful script, or its error.
     pub fn success(self) -> Result<Vec<u8>> {
         if self.code == 0 {
             Ok(self.out)
@@ -200,7 +200,7 @@ pub(super) async fn look<'a>(
     .await
 }
 
-/// Runs several reading scripts as one, and returns a separate answer for each.
+/// Runs several read-only scripts in one round trip, and returns the output of each.
 pub(super) async fn look_together<'a>(
     transport: &dyn Line,
     scripts: &[String],
@@ -284,7 +284,7 @@ async fn exchange<'a>(
         Ok(sent)
     };
     let reading = async {
-        // If the answer is too long, nobody reads the rest, so the script would never end.
+        // If the output is too long, nobody reads the rest, so the script would never end.
         let mut both = pin!(async {
             tokio::try_join!(
                 read_answer(&mut running.stdout, &mut out, operation),

@@ -2,8 +2,7 @@
 
 use crate::{HostError, Identity, Result};
 
-/// Exit codes for results that no program's message tells. This one: a condition of the change is no longer
-/// met.
+/// A condition of the change is no longer met. This and the next constants are the scripts' own exit codes.
 pub(super) const NO_LONGER: i32 = 86;
 /// The written content is not there.
 pub(super) const OVERWRITTEN: i32 = 87;

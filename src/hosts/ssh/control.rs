@@ -76,7 +76,7 @@ fn make(name_bytes: usize) -> Result<PathBuf> {
     )))
 }
 
-/// Returns the directories and sockets of this user's processes that have ended.
+/// Returns the sockets and the directories of this user's processes that have ended.
 pub fn left_behind() -> (Vec<PathBuf>, Vec<PathBuf>) {
     let dirs: Vec<_> = entries(&bases())
         .filter(|path| is_left_behind(path))

@@ -73,7 +73,7 @@ fn trouble(stderr: &[u8]) -> Trouble {
     }
 }
 
-/// Explains why a connection was not opened, and says what to do. `by_hand` is the equivalent command for a user.
+/// Explains why a connection was not opened, and what to do. `manual_command` is the equivalent for a user.
 pub fn explain(
     result: &Ran,
     to: &str,
@@ -131,7 +131,7 @@ pub fn explain(
     (trouble, why)
 }
 
-/// Returns messages as an addition to a sentence, if there are any.
+/// Returns messages in parentheses for the end of a sentence, if there are any.
 pub fn in_brackets(messages: &str) -> String {
     if messages.is_empty() {
         String::new()

@@ -79,7 +79,7 @@ const AS_MASTER: &[&str] = &["-M", "-N", "-f", "-oControlPersist=15m"];
 /// Settings and state that all connections share.
 #[derive(Debug)]
 pub struct Shared {
-    /// The helper program for child processes.
+    /// The exec stub for child processes.
     pub stub: PathBuf,
     /// A configuration file to use instead of the engineer's own.
     pub config: Option<String>,
@@ -87,9 +87,9 @@ pub struct Shared {
     pub control: ControlDir,
     /// Limits how many scripts can start at the same time on all hosts together, because each needs a login.
     pub beginnings: Arc<Semaphore>,
-    /// Whether this machine's ssh supports [`NO_COMMAND`]; tested before the first connection.
+    /// Whether this machine's ssh supports [`NO_REMOTE_COMMAND`]; tested before the first connection.
     pub knows_no_command: OnceCell<bool>,
-    /// The jump hosts on the way.
+    /// The connections to all hosts and jump hosts.
     pub jump_hosts: JumpHosts,
 }
 
@@ -105,7 +105,7 @@ impl Shared {
         .await
     }
 
-    /// With `-V`, ssh reports an unknown option before it prints its version.
+    /// Detects which options ssh supports. With `-V`, it reports an unknown option before it prints its version.
     async fn ask_client(&self) {
         self.knows_no_command
             .get_or_init(async || {
@@ -132,7 +132,6 @@ pub enum Person {
 /// Why a connection could not be opened.
 #[derive(Debug, Clone)]
 pub struct NotOpened {
-    /// The type of the error.
     pub trouble: Trouble,
     /// A sentence with the reason and what to do.
     pub why: String,
@@ -183,7 +182,7 @@ struct State {
     /// Additional connections, if the server allows fewer parallel commands per connection (`MaxSessions`) than
     /// needed.
     more: Vec<Link>,
-    /// Another connection is not possible. It is not tried repeatedly, because servers could take that for an
+    /// Another connection is not possible. It is not tried repeatedly, because servers could mistake that for an
     /// attack.
     no_more: bool,
     opened: u32,
@@ -274,7 +273,7 @@ impl Master {
             .map_err(|error| HostError::NotReached { why: error.why })
     }
 
-    /// Does the same and connects to its socket.
+    /// Returns a working connection, and a stream to its control socket.
     pub(super) async fn asked(&self) -> Result<(Link, UnixStream)> {
         let link = self.link().await?;
         if let Ok(master) = UnixStream::connect(&link.socket).await {
@@ -310,7 +309,7 @@ impl Master {
             else {
                 return session_end;
             };
-            // The waiting shell may occupy the last session.
+            // The idle shell may occupy the last session.
             let freed = master.waiting().take().is_some();
             let may_open = !freed && delays.len() < AGAIN_AFTER_MS.len();
             let current = lock(link).clone();
@@ -335,7 +334,7 @@ impl Master {
         }
     }
 
-    /// Returns the slot of the waiting shell.
+    /// Returns the slot of the idle shell.
     pub(super) fn waiting(&self) -> std::sync::MutexGuard<'_, Option<Waiting>> {
         lock(&self.waiting)
     }
@@ -528,7 +527,7 @@ impl Master {
         }))
     }
 
-    /// Says that this jump host is the reason why a host behind it cannot be reached.
+    /// Names this jump host as the reason why a host behind it cannot be reached.
     fn is_why(self: &Arc<Self>, error: NotOpened) -> NotOpened {
         let why = format!(
             "the way there is the jump host {}: {}",
@@ -543,7 +542,7 @@ impl Master {
         }
     }
 
-    /// ssh asks the user directly on the terminal: for a password, a second factor, or an unknown key.
+    /// Lets ssh ask the user directly on the terminal for a password, a second factor, or an unknown key.
     async fn open_with_a_person(&self, through: &[&str], socket: &str) -> Result<(), String> {
         let options = [
             through,
@@ -650,7 +649,7 @@ impl Master {
 }
 
 impl Drop for Master {
-    /// Nothing can wait for a normal end here.
+    /// Kills the connections, because a destructor cannot wait for a normal end.
     fn drop(&mut self) {
         self.state.get_mut().all().iter().for_each(Link::end);
     }

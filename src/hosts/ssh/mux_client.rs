@@ -114,7 +114,7 @@ async fn talk(
     }
 }
 
-/// Each descriptor is sent with one byte.
+/// Sends a file descriptor, together with one byte.
 fn hand_over(master: &UnixStream, end: &OwnedFd) -> io::Result<()> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);

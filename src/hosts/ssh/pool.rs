@@ -51,7 +51,7 @@ impl JumpHosts {
         )
     }
 
-    /// Returns all of them. A jump host that is reached through another one comes before it.
+    /// Returns all connections. A jump host that is reached through another one comes before it.
     pub fn all(&self) -> Vec<Arc<Master>> {
         lock(&self.masters)
             .iter()

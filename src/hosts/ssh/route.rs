@@ -9,7 +9,7 @@ const FOR_A_SHELL: &[char] = &[
     '$', '`', '|', '&', ';', '<', '>', '(', ')', '*', '?', '[', '\\', '#',
 ];
 
-/// Unlike `-J`, it may follow a `ProxyCommand`, which ssh uses then.
+/// The option for a jump host. Unlike `-J`, it may follow a `ProxyCommand`, which ssh uses then.
 const JUMP: &str = "-oProxyJump=";
 
 /// A destination for ssh, with the options that belong to it.

@@ -53,7 +53,7 @@ pub struct SshLine {
 }
 
 impl SshLine {
-    /// Creates it for a connection; `sudo` is the user who runs the scripts.
+    /// Creates the transport for a connection; `sudo` is the user who runs the scripts.
     pub fn new(master: Arc<Master>, sudo: Option<String>) -> Self {
         Self { master, sudo }
     }
@@ -71,7 +71,7 @@ impl SshLine {
         })
     }
 
-    /// Returns the waiting shell, if there is one in good order.
+    /// Removes and returns the idle shell, if it is usable.
     fn waiting(&self) -> Option<Session> {
         let waiting = self
             .master
@@ -230,7 +230,7 @@ async fn pump(
     (frame, from)
 }
 
-/// A running script.
+/// A script that runs in an ssh session.
 struct Script {
     line: SshLine,
     link: Arc<Mutex<Link>>,
@@ -292,7 +292,7 @@ impl Script {
         }
     }
 
-    /// Keeps the shell for the next script, if this one left it in good order.
+    /// Keeps the shell for the next script, if this one left it usable.
     async fn wait_for_another(mut self, stdin_writer: JoinHandle<Option<pipe::Sender>>) {
         let settled = timeout(SETTLED_MAX, async {
             tokio::join!(stdin_writer, &mut self.out, &mut self.err)
@@ -329,7 +329,6 @@ impl Script {
         let (out, err) = self.give_up().await;
         let started = out.begun() || err.begun();
         let noise = diagnostics::in_brackets(&said_instead(&out, &err));
-
         let to = self.line.master.to();
         if !started
             && let Some(user) = &self.line.sudo

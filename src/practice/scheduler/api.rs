@@ -31,7 +31,7 @@ mod code {
     pub const TRANSIENT: i32 = 6;
 }
 
-/// The form of a message.
+/// The encoding of a message.
 #[derive(Clone, Copy)]
 pub enum Form {
     Json,
@@ -170,7 +170,7 @@ const METHODS: [&str; 24] = [
     "setQuota",
     "createJob",
 ];
-/// Calls that it knows, but refuses. It also refuses those of [`MANAGED`] that it does not answer.
+/// Calls that it knows, but refuses. It also refuses those of [`JOB_METHODS`] that it does not answer.
 const REFUSED: [&str; 8] = [
     "pruneTasks",
     "forceTaskState",
@@ -295,7 +295,7 @@ fn tiers() -> Struct {
     field(1, "preemptible").with(2, set(all.to_vec()))
 }
 
-/// Arguments as the scheduler's log shows them.
+/// Formats arguments as the scheduler's log shows them.
 fn shown_arguments(name: &str, args: &Struct) -> String {
     match name {
         "stageRecovery" | "getJobSummary" | "getJobs" | "getQuota" => {

@@ -30,7 +30,7 @@ pub const MANAGED: [&str; 14] = [
 /// The header that makes a browser or `curl` ask for a password.
 pub const CHALLENGE: &str = "BASIC realm=\"Apache Aurora Scheduler\"";
 
-/// The client.
+/// The identity of a client.
 pub enum Who {
     /// Authentication is off.
     Unchecked,
@@ -42,7 +42,7 @@ pub enum Who {
     User(String, Vec<String>),
 }
 
-/// The answer to the question whether a client may make a call.
+/// Whether a client may make a call.
 pub enum Allowed {
     /// The call is allowed.
     Yes,

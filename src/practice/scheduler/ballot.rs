@@ -18,9 +18,9 @@ const OUTBID_PAUSE: Duration = Duration::from_millis(20);
 
 /// The outcome of a round.
 pub(super) enum Ballot {
-    /// A quorum said yes.
+    /// A quorum accepted.
     Accepted(Vec<Answered>),
-    /// Somebody was promised more: the highest proposal that was named.
+    /// A replica has promised a higher proposal. This is the highest one that was reported.
     Outbid(u64),
     /// A quorum does not vote.
     Ignored(usize),
@@ -29,7 +29,7 @@ pub(super) enum Ballot {
 }
 
 impl NativeLog {
-    /// Asks everybody, and counts until the result is decided.
+    /// Sends a request to all replicas, and counts votes until the result is decided.
     async fn ballot(self: &Rc<Self>, endpoint: &'static str, request: &impl Serialize) -> Ballot {
         let mut responses = self.broadcast::<Answered>(endpoint, request).await;
         let (mut votes, mut ignored, mut higher) = (Vec::new(), 0, None);
@@ -92,7 +92,7 @@ impl NativeLog {
                     Ballot::Accepted(_)
                 )
             {
-                // Somebody bids more, or has decided it meanwhile and says so when it is asked again.
+                // Another proposal is higher, or has decided the position. The next promise request shows which.
                 proposal += 1;
                 continue;
             }

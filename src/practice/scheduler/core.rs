@@ -25,7 +25,7 @@ use crate::{
     plan::{Plan, PlannedScheduler},
 };
 
-/// The states of a scheduler's life. Clients distinguish the same ones.
+/// The states of a scheduler. Clients distinguish the same ones.
 pub use aurora::vars::Lifecycle;
 
 /// The states of its storage.
@@ -71,11 +71,8 @@ pub enum End {
 
 /// A request to the leader's driver.
 pub enum Wish {
-    /// An explicit reconciliation.
     Explicit,
-    /// An implicit reconciliation.
     Implicit,
-    /// Start pending tasks.
     Launch,
 }
 
@@ -87,7 +84,7 @@ pub struct Core {
     pub home: Home,
     /// The cluster's settings.
     pub plan: Plan,
-    /// This scheduler's place.
+    /// This scheduler's name, address and ports.
     pub own: PlannedScheduler,
     pub flags: Flags,
     /// The class and the flags, as one line.
@@ -95,7 +92,6 @@ pub struct Core {
     /// When it began.
     pub started: Instant,
     pub life: Cell<Lifecycle>,
-    /// Its storage's life.
     pub storage: Cell<Storage>,
     /// Whether the master knows it now.
     pub registered: Cell<bool>,
@@ -208,7 +204,7 @@ impl Core {
         self.log.get().ok_or(StorageError::NotReady)
     }
 
-    /// Whether calls on the storage are answered.
+    /// Returns an error unless the storage answers calls.
     pub fn ready(&self) -> Result<(), StorageError> {
         if self.storage.get() == Storage::Ready {
             Ok(())

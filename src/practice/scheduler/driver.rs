@@ -45,7 +45,7 @@ pub struct Driver {
 }
 
 impl Driver {
-    /// A driver that has not begun.
+    /// Creates a driver without starting it.
     pub fn new(core: Rc<Core>) -> Result<Self> {
         let client = web::client(|builder| builder.connect_timeout(CONNECT_WAIT))?;
         Ok(Self { core, client })
@@ -240,7 +240,7 @@ impl Driver {
     }
 }
 
-/// The task as the master knows it.
+/// Converts a scheduler's task to the master's format.
 pub fn master_task(task: &Struct, framework_id: &str, since_ms: i64) -> MasterTask {
     let assigned = struct_of(task, 1);
     let mut result = MasterTask {

@@ -57,7 +57,7 @@ pub enum Advertised {
 }
 
 impl Election {
-    /// An election by a lock on this file.
+    /// Creates an election that uses a lock on this file.
     pub fn by_lock(path: PathBuf, own: PlannedScheduler) -> Self {
         Self {
             source: Source::Lock {
@@ -68,7 +68,7 @@ impl Election {
         }
     }
 
-    /// An election below this path.
+    /// Creates an election that uses nodes below this path.
     pub async fn by_nodes(client: zk::Client, dir: &str, own: PlannedScheduler) -> Result<Self> {
         zookeeper::make_path(&client, dir).await?;
         let source = Source::Nodes {

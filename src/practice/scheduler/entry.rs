@@ -11,7 +11,7 @@ use aurora::{
 
 /// A decoded entry.
 pub enum Entry {
-    /// The whole state.
+    /// The complete state.
     Snapshot(Struct),
     /// Operations, in order.
     Transaction(Vec<Struct>),
@@ -48,7 +48,7 @@ pub fn noop() -> Vec<u8> {
     LogEntry::Noop.encode()
 }
 
-/// Decodes payloads in order, up to one that is fatal for the real reader. The error has that reader's words.
+/// Decodes payloads in order, up to one that is fatal for the real reader. The error is that reader's message.
 pub fn read(payloads: &[Vec<u8>], mut notify: impl FnMut(Oddity)) -> Result<Vec<Entry>, String> {
     let mut frames = Reassembler::new();
     let mut entries = Vec::new();

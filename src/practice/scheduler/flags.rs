@@ -182,7 +182,7 @@ pub struct Flags {
 }
 
 impl Flags {
-    /// Reads the arguments after the class name. The error has the words of the real parser.
+    /// Reads the arguments after the class name. The error is the real parser's message.
     pub fn parse(args: &[String]) -> Result<Self, String> {
         let mut values = BTreeMap::new();
         let mut args = args.iter();
@@ -327,7 +327,7 @@ fn shown_amount(value: &str) -> String {
     )
 }
 
-/// Checks whether libmesos accepts this address of a master. The error has its words.
+/// Checks whether libmesos accepts this address of a master. The error is its message.
 pub fn check_master_address(address: &str) -> Result<(), String> {
     let Some(rest) = address.strip_prefix("zk://") else {
         return Ok(());

@@ -34,7 +34,7 @@ const LED: [&str; 14] = [
     "tiers",
     "utilization",
 ];
-/// The header with which a client says that it means this very scheduler.
+/// The header with which a client prevents the redirect to the leader.
 const BYPASS: &str = "bypass-leader-redirect";
 /// The content types that are TJSON.
 const JSON_TYPES: [&str; 3] = [

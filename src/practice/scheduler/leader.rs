@@ -159,7 +159,7 @@ impl Leader<'_> {
             .collect()
     }
 
-    /// Ends updates that are still active. Their tasks are the wanted ones already.
+    /// Ends updates that are still active. Their tasks already have the new configuration.
     async fn finish_updates(&self, updates: &[(Struct, i32)]) -> Option<()> {
         let now = now_ms();
         let active = self.core.state.borrow().active_updates();
@@ -187,7 +187,7 @@ impl Leader<'_> {
 
     async fn drain(&self, host: &Struct) -> Option<()> {
         let name = text(host, 1);
-        // Reconciliation or the clock ends the transient ones.
+        // Reconciliation or a timeout ends the transient tasks.
         let (transient, running): (Vec<_>, _) = self
             .core
             .state
@@ -409,7 +409,7 @@ fn every(now: Instant, delay: Duration, period: Duration) -> Interval {
     ticks
 }
 
-/// Logs a task's step, in the words of its state machine.
+/// Logs a task's transition, like the real state machine.
 fn step(id: &str, from: &str, to: &str) {
     transition(STATUS_THREAD, id, from, to);
 }

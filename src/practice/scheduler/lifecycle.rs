@@ -1,6 +1,6 @@
-//! A scheduler's life from its first line to its last.
+//! Runs a scheduler from its start to its exit.
 //!
-//! It logs each step with the words of the real scheduler. The first reason to end counts. If it was never ACTIVE,
+//! It logs each step with the messages of the real scheduler. The first reason to end counts. If it was never ACTIVE,
 //! because it committed a backup without being registered, or could not register in time, it closes its port, but its
 //! process stays. The real scheduler does the same since 0.21.
 
@@ -292,7 +292,7 @@ async fn snapshots(core: &Core) {
     }
 }
 
-/// Wins the log and replays it. Returns false after it has logged the reason for a failure.
+/// Becomes the log's writer and replays the log. Returns false after it has logged the reason for a failure.
 async fn start_storage(core: &Rc<Core>) -> bool {
     let Ok(log) = core.log() else { return false };
     if !start_writer(core, log).await {

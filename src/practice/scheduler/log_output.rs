@@ -52,6 +52,7 @@ fn glog(level: char, location: &str, text: &str) {
 
 /// Writes a line that has no prefix.
 pub fn bare(text: &str) {
-    // One write per line keeps lines of several processes apart. If the log's disk is full, there is nobody to tell.
+    // One write per line keeps lines of several processes apart. If the log's disk is full, there is nowhere to report
+    // that.
     let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
 }

@@ -1,8 +1,8 @@
 //! One scheduler of a practice cluster, as a separate process.
 //!
 //! It answers Aurora's `/api`, stores its state in a real replicated log on disk, takes part in the election,
-//! registers with the practice master, and logs everything in the words of the real scheduler. It schedules nothing,
-//! because there are no agents and no offers.
+//! registers with the practice master, and logs everything with the messages of the real scheduler. It schedules
+//! nothing, because there are no agents and no offers.
 
 mod api;
 mod auth;

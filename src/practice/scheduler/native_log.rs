@@ -45,7 +45,7 @@ pub enum LogError {
     /// Another replica has a higher promise.
     #[error("Exclusive write promise lost")]
     Lost,
-    /// The local replica.
+    /// The local replica failed.
     #[error("{0}")]
     Local(String),
 }
@@ -108,7 +108,6 @@ impl NativeLog {
         }
     }
 
-    /// The replica's status.
     pub fn status(&self) -> Status {
         self.replica.borrow().status
     }

@@ -75,7 +75,7 @@ impl Group {
         }
     }
 
-    /// Starts one of them, counted from one as hosts are.
+    /// Starts a replica. Hosts are numbered from 1.
     async fn start(&self, host: usize) -> Up {
         let at = |port: &u16| PlannedScheduler {
             name: String::new(),
@@ -139,7 +139,7 @@ fn over_a_blank_log_the_old_state_comes_back_whoever_leads() {
         for leader in [1, 2, 3] {
             let group = Group::of(BLANK);
             assert_eq!((group.tasks(1), group.tasks(3)), (RESTORED, OLD));
-            // The other restored one is away.
+            // The other restored replica is down.
             let other = if leader == 3 { 1 } else { 3 };
             let up = [group.start(leader).await, group.start(other).await];
             assert!(lead(&up[0]).await > 97);
@@ -160,7 +160,7 @@ fn over_a_log_that_begins_later_the_restored_state_stays_whoever_leads() {
                 RESTORED,
                 "s{leader} leads with s{other}"
             );
-            // With all three, and another at the head.
+            // With all three replicas, and another leader.
             up.push(group.start(6 - leader - other).await);
             lead(&up[1]).await;
             assert_eq!(

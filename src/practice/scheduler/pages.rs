@@ -39,7 +39,7 @@ const SERVICES: [&str; 4] = [
     "HttpServerLauncher",
 ];
 
-/// A failure that no handler caught, as Jetty's page.
+/// Returns Jetty's page for an uncaught exception.
 pub fn failed(message: &str) -> HttpResponse {
     let escaped = message
         .replace('&', "&amp;")
@@ -146,7 +146,7 @@ fn amounts(quota: &Struct) -> Json {
         .collect()
 }
 
-/// Hosts by their maintenance; those that are drained with the tasks that are still on them.
+/// Lists hosts by maintenance mode, and the remaining tasks of those that are draining.
 fn maintenance(state: &State) -> Json {
     let [scheduled, draining, drained] =
         [mode::SCHEDULED, mode::DRAINING, mode::DRAINED].map(|mode| {

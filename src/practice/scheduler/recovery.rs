@@ -1,6 +1,6 @@
 //! Creates, lists and deletes backups, and stages and commits them.
 //!
-//! Errors have the words of the real scheduler. A commit gives up the leadership before it answers, so for a moment
+//! Errors have the messages of the real scheduler. A commit gives up the leadership before it answers, so for a moment
 //! two schedulers report that they lead.
 
 use std::{
@@ -307,7 +307,7 @@ fn save(core: &Core, snapshot: &Struct) {
     prune(core);
 }
 
-/// A backup's name at a time.
+/// Returns the name of a backup that is made at this time.
 pub fn file_name(at: &jiff::Zoned) -> String {
     at.strftime("scheduler-backup-%Y-%m-%d-%H-%M").to_string()
 }

@@ -98,7 +98,7 @@ pub struct Replica {
     pub status: Status,
     /// The proposal that it promised for the whole log.
     pub promised: u64,
-    /// Learned or not, by position, of everything from `begin` on.
+    /// Whether each stored position from `begin` on is learned.
     known: BTreeMap<u64, bool>,
     pub begin: u64,
     end: u64,
@@ -398,7 +398,7 @@ fn writing(error: StoreError) -> String {
     error.to_string()
 }
 
-/// Hexadecimal digits as bytes.
+/// Decodes hexadecimal digits.
 fn unhex(digits: &str) -> Option<Vec<u8>> {
     digits
         .as_bytes()

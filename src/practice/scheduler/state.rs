@@ -348,24 +348,20 @@ pub fn update_key(stored: &Struct) -> Option<&Struct> {
     stored.rec(1)?.rec(1)?.rec(1)?.rec(5)
 }
 
-/// A task's id.
 pub fn task_id(task: &Struct) -> String {
     task.rec(1)
         .map(|assigned| text(assigned, 1))
         .unwrap_or_default()
 }
 
-/// A task's status.
 pub fn task_status(task: &Struct) -> i32 {
     i32_of(task, 2).unwrap_or(0)
 }
 
-/// A task's configuration.
 pub fn task_config(task: &Struct) -> Option<&Struct> {
     task.rec(1)?.rec(4)
 }
 
-/// A task's job.
 pub fn task_job(task: &Struct) -> JobKey {
     job_key(task_config(task).and_then(|config| config.rec(28)))
 }
@@ -420,7 +416,7 @@ pub fn new_task((role, environment, name): &JobKey, instance: i32, config: Struc
     pending_task(field(1, id).with(4, config).with(6, instance))
 }
 
-/// Returns a task with a place on an agent.
+/// Returns a task that is assigned to an agent.
 pub fn place(task: &Struct, host: &str, agent: &str) -> Struct {
     let assigned = replaced(&struct_of(task, 1), 2, agent);
     replaced(task, 1, replaced(&assigned, 3, host))
