@@ -8,36 +8,34 @@
 mod bytes;
 mod capture;
 mod child;
-
 mod disk;
 mod exec_stub;
 pub mod file_locks;
 mod frame;
 pub mod helper;
 mod host;
+mod host_set;
 mod identity;
-pub mod line;
 mod local;
 mod local_dir;
 mod precondition;
 mod processes;
-mod set;
 pub mod shell;
 pub mod ssh;
 mod stop;
 pub mod tls;
+pub mod transport;
 
 pub use child::{DetachedId, End, Output, Quiet, Ran, Run, STDERR_KEPT_BYTES, mark_programs};
-
 pub use disk::{Attributes, Entry, FileContent, FileKind, Stat, Written, bytes_of, user_name};
 pub use exec_stub::{EXEC_STUB, exec_stub};
 pub use host::{Answer, Aside, Host, HostError, Replacement, Site, above};
+pub use host_set::{Hosts, Login, ReachEvent, Reached};
 pub use identity::Identity;
 pub use local::LocalHost;
 pub use local_dir::Disk;
 pub use precondition::{PID_FILE_BYTES_MAX, Precondition};
 pub use processes::Proc;
-pub use set::{Hosts, Login, ReachEvent, Reached};
 pub use shell::{Claim, OPEN_TO_ALL, is_beside};
 pub use ssh::{Person, Trouble};
 pub use stop::{Stop, Stopper};

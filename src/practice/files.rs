@@ -17,7 +17,7 @@ pub const SERVERSET: &str = "/aurora/scheduler";
 /// The path of the log's group in ZooKeeper.
 pub const LOG_GROUP: &str = "/aurora/replicated-log";
 
-/// Writes all of them.
+/// Writes all text files of a new cluster.
 pub fn write(layout: &Layout, plan: &Plan) -> Result<()> {
     for scheduler in &plan.schedulers {
         let home = layout.home(&scheduler.name);
@@ -115,13 +115,13 @@ fn mesos_log(plan: &Plan) -> String {
 }
 
 /// Returns the command line of `firstlight practice` for a host.
-fn command_line(layout: &Layout, plan: &Plan, what: &str, verb: &str) -> Value {
+fn command_line(layout: &Layout, plan: &Plan, subcommand: &str, verb: &str) -> Value {
     let program = plan.program.to_string_lossy();
     let dir = layout.dir().to_string_lossy();
     json!([
         program,
         "practice",
-        what,
+        subcommand,
         verb,
         "{{ host.name }}",
         "--dir",
@@ -203,9 +203,9 @@ fn describe_scheduler(name: String, scheduler: &PlannedScheduler) -> Value {
     json!({ "name": name, "auth_mechanism": "UNAUTHENTICATED", "scheduler_uri": uri })
 }
 
-/// Lists the clusters for `aurora_admin`: the whole one if ZooKeeper runs, and one for each scheduler.
+/// Lists the clusters for `aurora_admin`: one entry for the cluster, and one for each scheduler.
 fn clusters(plan: &Plan) -> Value {
-    let whole = match (plan.zookeeper_port, plan.schedulers.first()) {
+    let cluster = match (plan.zookeeper_port, plan.schedulers.first()) {
         (Some(port), _) => Some(json!({
             "name": plan.cluster,
             "auth_mechanism": "UNAUTHENTICATED",
@@ -215,10 +215,10 @@ fn clusters(plan: &Plan) -> Value {
         })),
         (None, first) => first.map(|first| describe_scheduler(plan.cluster.clone(), first)),
     };
-    let each = plan.schedulers.iter().map(|scheduler| {
+    let schedulers = plan.schedulers.iter().map(|scheduler| {
         describe_scheduler(format!("{}-{}", plan.cluster, scheduler.name), scheduler)
     });
-    whole.into_iter().chain(each).collect()
+    cluster.into_iter().chain(schedulers).collect()
 }
 
 /// Returns the inventory's variables of one host, for callers that do not read the YAML.

@@ -7,7 +7,8 @@
 //! It does not make offers and has no agents that could refuse anything.
 
 use std::{
-    cell::RefCell, collections::BTreeMap, io::Write as _, path::Path, rc::Rc, time::Duration,
+    cell::RefCell, collections::BTreeMap, fmt::Display, io::Write as _, path::Path, rc::Rc,
+    time::Duration,
 };
 
 use hyper::{Method, StatusCode};
@@ -37,7 +38,7 @@ pub struct MasterState {
     pub id: String,
     /// Frameworks by id.
     pub frameworks: BTreeMap<String, Framework>,
-    /// Frameworks that were removed for good.
+    /// Frameworks that were removed permanently.
     pub removed: BTreeMap<String, Framework>,
     /// Agents: host names by id.
     #[serde(default)]
@@ -68,11 +69,11 @@ pub struct Framework {
     pub webui_url: String,
     /// When it first registered, seconds since the epoch.
     pub registered_time: f64,
-    /// When it last came back.
+    /// When it last registered again.
     pub reregistered_time: f64,
-    /// When it was removed; 0 as long as it is not, whether or not its scheduler is there.
+    /// When it was removed; 0 until then, even if its scheduler is disconnected.
     pub unregistered_time: f64,
-    /// How many seconds it may stay away.
+    /// How many seconds it may stay disconnected.
     pub failover_timeout: f64,
 }
 
@@ -82,7 +83,6 @@ pub struct MasterTask {
     pub id: String,
     /// Its name: `role/environment/job`.
     pub name: String,
-    /// Whose it is.
     pub framework_id: String,
     /// The agent on which it runs.
     pub slave_id: String,
@@ -103,7 +103,7 @@ pub struct MasterTask {
     pub disk: f64,
 }
 
-/// A scheduler registers, or comes back with the framework id it had.
+/// Registers a scheduler, with its earlier framework id if it has one.
 #[derive(Serialize, Deserialize)]
 pub struct Register {
     /// The id from its storage, if there was one.
@@ -114,7 +114,7 @@ pub struct Register {
     pub hostname: String,
     /// Its web page.
     pub webui_url: String,
-    /// How many seconds it may stay away.
+    /// How many seconds it may stay disconnected.
     pub failover_timeout: f64,
 }
 
@@ -204,9 +204,9 @@ async fn serve(layout: Layout, plan: Plan) -> Result<()> {
     });
     let _server = web::serve(
         listener,
-        Rc::new(move |asked| {
+        Rc::new(move |request| {
             let master = Rc::clone(&master);
-            Box::pin(async move { Some(master.answer(asked).await) })
+            Box::pin(async move { Some(master.answer(request).await) })
         }),
     );
     std::future::pending().await
@@ -241,7 +241,7 @@ async fn stays_announced(plan: Plan, mut session: zookeeper_client::Client) {
         }
         session = loop {
             match announce(&plan).await {
-                Ok(Some(again)) => break again,
+                Ok(Some(client)) => break client,
                 Ok(None) | Err(_) => tokio::time::sleep(ANNOUNCE_EVERY).await,
             }
         };
@@ -258,18 +258,18 @@ struct Master {
     state: RefCell<MasterState>,
     /// How many connections each framework's scheduler has open.
     linked: RefCell<BTreeMap<String, u32>>,
-    /// A framework was removed.
+    /// Signals that a framework was removed.
     torn_down: Notify,
 }
 
 impl Master {
-    async fn answer(self: Rc<Self>, asked: HttpRequest) -> HttpResponse {
-        let path = asked
+    async fn answer(self: Rc<Self>, request: HttpRequest) -> HttpResponse {
+        let path = request
             .path
             .strip_prefix("/master")
-            .unwrap_or(&asked.path)
+            .unwrap_or(&request.path)
             .trim_end_matches('/');
-        if asked.method == Method::GET {
+        if request.method == Method::GET {
             return match path {
                 "/state" | "/state.json" => web::json(&self.state_json()),
                 "/health" => web::empty(StatusCode::OK),
@@ -284,22 +284,28 @@ impl Master {
                 _ => web::empty(StatusCode::NOT_FOUND),
             };
         }
-        let answered = match path {
-            "/practice/register" => parse(&asked).and_then(|ask| self.register(ask)),
-            "/practice/reconcile" => parse(&asked).map(|ask| web::json(&self.reconcile(&ask))),
-            "/practice/kill" => parse(&asked).and_then(|ask| self.kill(&ask)),
-            "/practice/launch" => parse(&asked).and_then(|ask| self.launch(ask)),
-            "/teardown" => self.tear_down(&asked.body),
-            "/practice/link" => match parse::<String>(&asked) {
-                Ok(id) => self.hold(id).await,
-                Err(refused) => Err(refused),
-            },
-            _ => Err((StatusCode::NOT_FOUND, String::new())),
-        };
-        answered.unwrap_or_else(|(status, why)| web::plain(status, "text/plain", why))
+        self.post(path, &request)
+            .await
+            .unwrap_or_else(|(status, why)| web::plain(status, "text/plain", why))
     }
 
-    /// Frameworks whose scheduler is there.
+    async fn post(
+        self: &Rc<Self>,
+        path: &str,
+        request: &HttpRequest,
+    ) -> Result<HttpResponse, Refused> {
+        match path {
+            "/practice/register" => self.register(parse(request)?),
+            "/practice/reconcile" => Ok(web::json(&self.reconcile(&parse(request)?))),
+            "/practice/kill" => self.kill(&parse(request)?),
+            "/practice/launch" => self.launch(parse(request)?),
+            "/practice/link" => self.hold(parse(request)?).await,
+            "/teardown" => self.tear_down(&request.body),
+            _ => Err((StatusCode::NOT_FOUND, String::new())),
+        }
+    }
+
+    /// Counts the frameworks whose scheduler is connected.
     fn active(&self) -> usize {
         self.state
             .borrow()
@@ -314,29 +320,28 @@ impl Master {
     }
 
     fn save(&self) -> Result<(), Refused> {
-        write_json(&self.layout.master_state(), &*self.state.borrow())
-            .map_err(|error| refuse(&error.to_string()))
+        write_json(&self.layout.master_state(), &*self.state.borrow()).map_err(refuse)
     }
 
-    fn register(&self, ask: Register) -> Result<HttpResponse, Refused> {
+    fn register(&self, request: Register) -> Result<HttpResponse, Refused> {
         let mut state = self.state.borrow_mut();
-        let id = ask.framework_id.unwrap_or_else(|| {
+        let id = request.framework_id.unwrap_or_else(|| {
             let next = state.frameworks.len() + state.removed.len();
             format!("{}-{next:04}", state.id)
         });
         if state.removed.contains_key(&id) {
             return Err(refuse("Framework has been removed"));
         }
-        let again = state.frameworks.contains_key(&id);
+        let is_known = state.frameworks.contains_key(&id);
         let framework = state.frameworks.entry(id.clone()).or_default();
         if framework.registered_time == 0.0 {
             framework.registered_time = seconds();
         }
         framework.reregistered_time = seconds();
-        framework.name = ask.name;
-        framework.hostname = ask.hostname;
-        framework.webui_url = ask.webui_url;
-        framework.failover_timeout = ask.failover_timeout;
+        framework.name = request.name;
+        framework.hostname = request.hostname;
+        framework.webui_url = request.webui_url;
+        framework.failover_timeout = request.failover_timeout;
         drop(state);
         self.save()?;
         let master = format!(
@@ -346,12 +351,12 @@ impl Master {
         );
         Ok(web::json(&Registered {
             framework_id: id,
-            again,
+            again: is_known,
             master,
         }))
     }
 
-    /// Answers nothing while a registered scheduler keeps this connection open.
+    /// Counts a scheduler as connected while this request is open. Responds only if its framework is removed.
     async fn hold(self: &Rc<Self>, id: String) -> Result<HttpResponse, Refused> {
         *self.linked.borrow_mut().entry(id.clone()).or_default() += 1;
         let link = Link {
@@ -388,11 +393,11 @@ impl Master {
         Ok(web::empty(StatusCode::OK))
     }
 
-    fn reconcile(&self, ask: &Reconcile) -> Vec<TaskStatus> {
+    fn reconcile(&self, request: &Reconcile) -> Vec<TaskStatus> {
         let state = self.state.borrow();
-        match &ask.task_ids {
+        match &request.task_ids {
             None => state
-                .tasks_of(&ask.framework_id)
+                .tasks_of(&request.framework_id)
                 .map(|task| TaskStatus::new(&task.id, &task.state))
                 .collect(),
             Some(ids) => ids
@@ -407,25 +412,25 @@ impl Master {
         }
     }
 
-    fn kill(&self, ask: &Kill) -> Result<HttpResponse, Refused> {
-        let Some(mut task) = self.state.borrow_mut().tasks.remove(&ask.task_id) else {
+    fn kill(&self, request: &Kill) -> Result<HttpResponse, Refused> {
+        let Some(mut task) = self.state.borrow_mut().tasks.remove(&request.task_id) else {
             return Ok(web::empty(StatusCode::OK));
         };
-        "TASK_KILLED".clone_into(&mut task.state);
+        task.state = "TASK_KILLED".to_owned();
         task.until = Some(seconds());
-        task.reason = Some(ask.reason.clone());
+        task.reason = Some(request.reason.clone());
         let line = json!({
             "time": jiff::Timestamp::now().to_string(),
             "task_id": task.id,
             "name": task.name,
-            "framework_id": ask.framework_id,
-            "reason": ask.reason,
+            "framework_id": request.framework_id,
+            "reason": request.reason,
         });
         {
             let mut state = self.state.borrow_mut();
             state.ended.push(task);
-            let over = state.ended.len().saturating_sub(COMPLETED_MAX);
-            state.ended.drain(..over);
+            let excess = state.ended.len().saturating_sub(COMPLETED_MAX);
+            state.ended.drain(..excess);
         }
         self.save()?;
         std::fs::OpenOptions::new()
@@ -433,20 +438,20 @@ impl Master {
             .append(true)
             .open(self.layout.master_kills())
             .and_then(|mut file| file.write_all(format!("{line}\n").as_bytes()))
-            .map_err(|error| refuse(&error.to_string()))?;
+            .map_err(refuse)?;
         Ok(web::empty(StatusCode::OK))
     }
 
     /// Starts tasks; the answer names those that are refused.
-    fn launch(&self, ask: Launch) -> Result<HttpResponse, Refused> {
+    fn launch(&self, request: Launch) -> Result<HttpResponse, Refused> {
         let mut refused = Vec::new();
         let mut state = self.state.borrow_mut();
-        for mut task in ask.tasks {
+        for mut task in request.tasks {
             if state.tasks.contains_key(&task.id) {
                 refused.push(TaskStatus::new(&task.id, "TASK_ERROR"));
                 continue;
             }
-            "TASK_RUNNING".clone_into(&mut task.state);
+            task.state = "TASK_RUNNING".to_owned();
             task.since = seconds();
             state.tasks.insert(task.id.clone(), task);
         }
@@ -457,11 +462,13 @@ impl Master {
 
     fn state_json(&self) -> Value {
         let state = self.state.borrow();
-        let [frameworks, completed] = [&state.frameworks, &state.removed].map(|of| -> Vec<Value> {
-            of.iter()
-                .map(|(id, framework)| self.framework_json(&state, id, framework))
-                .collect()
-        });
+        let [frameworks, completed] =
+            [&state.frameworks, &state.removed].map(|frameworks_by_id| -> Vec<Value> {
+                frameworks_by_id
+                    .iter()
+                    .map(|(id, framework)| self.framework_json(&state, id, framework))
+                    .collect()
+            });
         let slaves: Vec<Value> = state
             .agents
             .iter()
@@ -580,16 +587,16 @@ fn task_json(task: &MasterTask) -> Value {
     })
 }
 
-fn parse<T: serde::de::DeserializeOwned>(asked: &HttpRequest) -> Result<T, Refused> {
-    asked.json().map_err(|why| bad_request(&why))
+fn parse<T: serde::de::DeserializeOwned>(request: &HttpRequest) -> Result<T, Refused> {
+    request.json().map_err(bad_request)
 }
 
-fn bad_request(why: &str) -> Refused {
-    (StatusCode::BAD_REQUEST, why.to_owned())
+fn bad_request(why: impl Display) -> Refused {
+    (StatusCode::BAD_REQUEST, why.to_string())
 }
 
-fn refuse(why: &str) -> Refused {
-    (StatusCode::CONFLICT, why.to_owned())
+fn refuse(why: impl Display) -> Refused {
+    (StatusCode::CONFLICT, why.to_string())
 }
 
 fn seconds() -> f64 {

@@ -24,7 +24,7 @@ pub use hosts::Disk as Directory;
 /// Why a practice log cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// As the real program says it.
+    /// The log cannot be opened. The message is that of the real program.
     #[error("Failed to recover the log: {0}")]
     Recover(String),
     /// Initialization is for an EMPTY log only.
@@ -94,13 +94,13 @@ impl ReplicaStore {
     }
 
     fn apply(&self, changes: &Changes) -> Result<(), StoreError> {
-        let staged = self.dir.join("000000.dbtmp");
+        let temporary = self.dir.join("000000.dbtmp");
         for (name, bytes) in changes.write.iter().filter(|(name, _)| name != "LOCK") {
             has_space(&self.dir)
-                .and_then(|()| fs::write(&staged, bytes))
-                .map_err(io_error(&staged))?;
+                .and_then(|()| fs::write(&temporary, bytes))
+                .map_err(io_error(&temporary))?;
             let path = self.dir.join(name);
-            fs::rename(&staged, &path).map_err(io_error(&path))?;
+            fs::rename(&temporary, &path).map_err(io_error(&path))?;
         }
         for name in &changes.delete {
             let path = self.dir.join(name);
@@ -151,7 +151,7 @@ impl ReplicaStore {
         }
     }
 
-    /// Actions of these positions that are there, with the bytes of APPENDs.
+    /// Returns the stored actions at these positions, with the bytes of APPENDs.
     pub fn read(&self, positions: RangeInclusive<u64>) -> Vec<(Action, Vec<u8>)> {
         let range = key_of(*positions.start())..=key_of(*positions.end());
         if range.start() > range.end() {
@@ -252,13 +252,13 @@ pub fn write_initialized(dir: &Path) -> Result<(), StoreError> {
     write_new(dir, initialized_files())
 }
 
-/// The same for a log that begins beyond the end of older ones.
+/// Like [`write_initialized`], for a log that begins beyond the end of older ones.
 pub fn write_begun(dir: &Path, begin: Begin) -> Result<(), StoreError> {
     write_new(dir, begun_files(begin))
 }
 
-fn write_synced(how: &OpenOptions, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = how.open(path)?;
+fn write_synced(options: &OpenOptions, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut file = options.open(path)?;
     file.write_all(bytes)?;
     file.sync_data()
 }

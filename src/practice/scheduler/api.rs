@@ -9,7 +9,7 @@ use aurora::{
 };
 
 use super::{
-    auth::{Allowed, Who},
+    auth::{Allowed, MANAGED, Who},
     changes,
     core::{Core, Wish},
     log_output::{log_info, log_warn},
@@ -18,6 +18,9 @@ use super::{
     summaries,
     thrift::{field, i32_of, list, replaced, set, set_of, string_map, struct_of, structs},
 };
+
+/// The error of a message that ends too early.
+pub const TRANSPORT_EXCEPTION: &str = "org.apache.thrift.transport.TTransportException";
 
 /// `ResponseCode`
 mod code {
@@ -28,7 +31,7 @@ mod code {
     pub const TRANSIENT: i32 = 6;
 }
 
-/// The form of a message.
+/// The encoding of a message.
 #[derive(Clone, Copy)]
 pub enum Form {
     Json,
@@ -48,18 +51,17 @@ pub enum NoAnswer {
 /// Answers one request.
 pub async fn call(
     core: &Core,
-    who: &Who,
+    caller: &Who,
     body: &[u8],
-    asked: Form,
-    wanted: Form,
+    request_protocol: Form,
+    response_protocol: Form,
 ) -> Result<Vec<u8>, NoAnswer> {
-    let message = match asked {
+    let message = match request_protocol {
         Form::Json => tjson::decode_message(body).map_err(|_| NoAnswer::Garbage(no_json(body)))?,
-        Form::Binary => tbinary::decode_message(body).map_err(|_| {
-            NoAnswer::Garbage("org.apache.thrift.transport.TTransportException".to_owned())
-        })?,
+        Form::Binary => tbinary::decode_message(body)
+            .map_err(|_| NoAnswer::Garbage(TRANSPORT_EXCEPTION.to_owned()))?,
     };
-    let reply = match who.may(&message) {
+    let reply = match caller.may(&message) {
         Allowed::Yes => answer(core, &message).await?,
         Allowed::Challenge => return Err(NoAnswer::Challenge),
         Allowed::No(why) => {
@@ -67,7 +69,7 @@ pub async fn call(
             Message::reply(&message.name, message.seqid, response)
         }
     };
-    match wanted {
+    match response_protocol {
         Form::Binary => Ok(tbinary::encode_message(&reply)),
         Form::Json => tjson::encode_message(&reply)
             .map_err(|_| NoAnswer::Status(hyper::StatusCode::INTERNAL_SERVER_ERROR)),
@@ -77,7 +79,7 @@ pub async fn call(
 /// Returns the real scheduler's error for a text that is not a message.
 fn no_json(body: &[u8]) -> String {
     match body.first() {
-        None => "org.apache.thrift.transport.TTransportException".to_owned(),
+        None => TRANSPORT_EXCEPTION.to_owned(),
         Some(b'[') => "org.apache.thrift.protocol.TProtocolException".to_owned(),
         Some(first) => {
             format!(
@@ -90,15 +92,16 @@ fn no_json(body: &[u8]) -> String {
 
 async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
     let name = message.name.as_str();
-    if message.kind != MessageKind::Call || !(METHODS.contains(&name) || REFUSED.contains(&name)) {
+    let is_known = METHODS.contains(&name) || REFUSED.contains(&name) || MANAGED.contains(&name);
+    if message.kind != MessageKind::Call || !is_known {
         let exception = ApplicationException {
             message: format!("Invalid method name: '{name}'"),
             code: ApplicationException::UNKNOWN_METHOD,
         };
         return Ok(Message::exception(name, message.seqid, &exception));
     }
-    let shown = format!("{name}({})", shown_arguments(name, &message.body));
-    log_info("qtp-api", "LoggingInterceptor", &shown);
+    let call_text = format!("{name}({})", shown_arguments(name, &message.body));
+    log_info("qtp-api", "LoggingInterceptor", &call_text);
     let outcome = perform(core, name, &message.body).await;
     let (code, result, details) = match outcome {
         Ok(result) => (code::OK, result, Vec::new()),
@@ -107,16 +110,16 @@ async fn answer(core: &Core, message: &Message) -> Result<Message, NoAnswer> {
         Err(CallError::Transient(text)) => {
             let class = "org.apache.aurora.scheduler.storage.Storage$TransientStorageException";
             let line =
-                format!("Uncaught transient exception while handling {shown} {class}: {text}");
+                format!("Uncaught transient exception while handling {call_text} {class}: {text}");
             log_warn("qtp-api", "LoggingInterceptor", &line);
             (code::TRANSIENT, None, vec![field(1, text)])
         }
         Err(CallError::Thrown(class, text)) => {
-            let words = text
+            let suffix = text
                 .as_deref()
                 .map(|text| format!(": {text}"))
                 .unwrap_or_default();
-            let line = format!("Uncaught exception while handling {shown} {class}{words}");
+            let line = format!("Uncaught exception while handling {call_text} {class}{suffix}");
             log_warn("qtp-api", "LoggingInterceptor", &line);
             let detail = text.map_or_else(Struct::new, |text| field(1, text));
             (code::ERROR, None, vec![detail])
@@ -167,8 +170,8 @@ const METHODS: [&str; 24] = [
     "setQuota",
     "createJob",
 ];
-/// Calls that it knows, but refuses.
-const REFUSED: [&str; 21] = [
+/// Calls that it knows, but refuses. It also refuses those of [`JOB_METHODS`] that it does not answer.
+const REFUSED: [&str; 8] = [
     "pruneTasks",
     "forceTaskState",
     "startMaintenance",
@@ -177,19 +180,6 @@ const REFUSED: [&str; 21] = [
     "endMaintenance",
     "populateJobConfig",
     "getJobUpdateDiff",
-    "scheduleCronJob",
-    "descheduleCronJob",
-    "startCronJob",
-    "restartShards",
-    "killTasks",
-    "addInstances",
-    "replaceCronTemplate",
-    "startJobUpdate",
-    "pauseJobUpdate",
-    "resumeJobUpdate",
-    "abortJobUpdate",
-    "rollbackJobUpdate",
-    "pulseJobUpdate",
 ];
 
 /// Performs a call. Returns the `Result` union, if the call has a result.
@@ -222,7 +212,7 @@ async fn perform(core: &Core, name: &str, args: &Struct) -> Result<Option<Struct
         "getTierConfigs" => return Ok(Some(field(27, tiers()))),
         _ => {
             core.ready()?;
-            if REFUSED.contains(&name) {
+            if !METHODS.contains(&name) {
                 return Err(CallError::Invalid(format!(
                     "A practice cluster has no {name}."
                 )));
@@ -267,18 +257,13 @@ fn read(state: &State, name: &str, args: &Struct) -> Struct {
         ),
         "maintenanceStatus" => field(10, wrap_set(summaries::maintenance(state, &query))),
         "getJobUpdateSummaries" => {
-            let found = summaries::updates(
+            let updates = summaries::updates(
                 state,
                 query.str(2),
                 query.rec(3).map(|key| job_key(Some(key))),
             );
-            field(
-                23,
-                field(
-                    1,
-                    list(found.iter().filter_map(summaries::update_summary).collect()),
-                ),
-            )
+            let updates = updates.iter().filter_map(summaries::update_summary);
+            field(23, field(1, list(updates.collect())))
         }
         _ => {
             let job = args.rec(1).map(|key| job_key(key.rec(1)));
@@ -310,7 +295,7 @@ fn tiers() -> Struct {
     field(1, "preemptible").with(2, set(all.to_vec()))
 }
 
-/// Arguments as the scheduler's log shows them.
+/// Formats arguments as the scheduler's log shows them.
 fn shown_arguments(name: &str, args: &Struct) -> String {
     match name {
         "stageRecovery" | "getJobSummary" | "getJobs" | "getQuota" => {

@@ -25,8 +25,8 @@ use crate::{
     plan::{Plan, PlannedScheduler},
 };
 
-/// The states of a scheduler's life. Clients distinguish the same ones.
-pub use aurora::vars::Lifecycle as Life;
+/// The states of a scheduler. Clients distinguish the same ones.
+pub use aurora::vars::Lifecycle;
 
 /// The states of its storage.
 #[derive(Clone, Copy, PartialEq)]
@@ -71,11 +71,8 @@ pub enum End {
 
 /// A request to the leader's driver.
 pub enum Wish {
-    /// An explicit reconciliation.
     Explicit,
-    /// An implicit reconciliation.
     Implicit,
-    /// Start pending tasks.
     Launch,
 }
 
@@ -87,15 +84,14 @@ pub struct Core {
     pub home: Home,
     /// The cluster's settings.
     pub plan: Plan,
-    /// This scheduler's place.
+    /// This scheduler's name, address and ports.
     pub own: PlannedScheduler,
     pub flags: Flags,
     /// The class and the flags, as one line.
     pub command: String,
     /// When it began.
     pub started: Instant,
-    pub life: Cell<Life>,
-    /// Its storage's life.
+    pub life: Cell<Lifecycle>,
     pub storage: Cell<Storage>,
     /// Whether the master knows it now.
     pub registered: Cell<bool>,
@@ -145,7 +141,7 @@ impl Core {
             flags,
             command,
             started: Instant::now(),
-            life: Cell::new(Life::Idle),
+            life: Cell::new(Lifecycle::Idle),
             storage: Cell::new(Storage::Constructed),
             registered: Cell::new(false),
             state: RefCell::default(),
@@ -162,7 +158,7 @@ impl Core {
     }
 
     /// Goes to the next state of the scheduler.
-    pub fn live(&self, thread: &str, to: Life) {
+    pub fn live(&self, thread: &str, to: Lifecycle) {
         let from = self.life.replace(to);
         transition(thread, "SchedulerLifecycle", from.name(), to.name());
     }
@@ -179,17 +175,23 @@ impl Core {
         let _ = self.end.try_send(why);
     }
 
+    /// Tells the process to end after a failure that was logged already, and never returns.
+    pub async fn fail<T>(&self) -> T {
+        self.end(End::Failed);
+        std::future::pending().await
+    }
+
     /// Sends a request to the driver, if there is one.
-    pub fn wish(&self, wish: Wish) {
+    pub fn wish(&self, request: Wish) {
         if let Some(sender) = self.driver.get() {
             // If a request is already waiting, that is enough.
-            let _ = sender.try_send(wish);
+            let _ = sender.try_send(request);
         }
     }
 
     /// Increases a counter.
-    pub fn count(&self, name: &'static str, by: i64) {
-        *self.counters.borrow_mut().entry(name).or_default() += by;
+    pub fn count(&self, name: &'static str, amount: i64) {
+        *self.counters.borrow_mut().entry(name).or_default() += amount;
     }
 
     /// The frame size of the log.
@@ -202,7 +204,7 @@ impl Core {
         self.log.get().ok_or(StorageError::NotReady)
     }
 
-    /// Whether calls on the storage are answered.
+    /// Returns an error unless the storage answers calls.
     pub fn ready(&self) -> Result<(), StorageError> {
         if self.storage.get() == Storage::Ready {
             Ok(())

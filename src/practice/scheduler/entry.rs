@@ -11,7 +11,7 @@ use aurora::{
 
 /// A decoded entry.
 pub enum Entry {
-    /// The whole state.
+    /// The complete state.
     Snapshot(Struct),
     /// Operations, in order.
     Transaction(Vec<Struct>),
@@ -48,18 +48,18 @@ pub fn noop() -> Vec<u8> {
     LogEntry::Noop.encode()
 }
 
-/// Decodes payloads in order, up to one that is fatal for the real reader. The error has that reader's words.
-pub fn read(payloads: &[Vec<u8>], mut odd: impl FnMut(Oddity)) -> Result<Vec<Entry>, String> {
+/// Decodes payloads in order, up to one that is fatal for the real reader. The error is that reader's message.
+pub fn read(payloads: &[Vec<u8>], mut notify: impl FnMut(Oddity)) -> Result<Vec<Entry>, String> {
     let mut frames = Reassembler::new();
     let mut entries = Vec::new();
     for payload in payloads {
         let step = frames.push(payload).map_err(words)?;
-        step.skipped
-            .into_iter()
-            .for_each(|skipped| odd(Oddity::Skipped(skipped)));
+        if let Some(skipped) = step.skipped {
+            notify(Oddity::Skipped(skipped));
+        }
         let Some(entry) = step.entry else { continue };
         if let LogEntry::Deflated(data) = &entry {
-            odd(Oddity::Inflating(data.len()));
+            notify(Oddity::Inflating(data.len()));
         }
         entries.push(match entry.inflate().map_err(words)? {
             LogEntry::Noop => Entry::Noop,
@@ -70,10 +70,9 @@ pub fn read(payloads: &[Vec<u8>], mut odd: impl FnMut(Oddity)) -> Result<Vec<Ent
             },
         });
     }
-    frames
-        .finish()
-        .into_iter()
-        .for_each(|skipped| odd(Oddity::Skipped(skipped)));
+    if let Some(skipped) = frames.finish() {
+        notify(Oddity::Skipped(skipped));
+    }
     Ok(entries)
 }
 

@@ -1,6 +1,6 @@
-//! A scheduler's life from its first line to its last.
+//! Runs a scheduler from its start to its exit.
 //!
-//! It logs each step with the words of the real scheduler. The first reason to end counts. If it was never ACTIVE,
+//! It logs each step with the messages of the real scheduler. The first reason to end counts. If it was never ACTIVE,
 //! because it committed a backup without being registered, or could not register in time, it closes its port, but its
 //! process stays. The real scheduler does the same since 0.21.
 
@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use super::{
-    core::{Core, End, Life, Storage},
+    core::{Core, End, Lifecycle, Storage},
     driver::{Driver, log_exit},
     election::Election,
     entry::{self, Entry, Oddity},
@@ -38,6 +38,7 @@ use crate::{
 
 /// The class whose arguments the flags are.
 pub const CLASS: &str = "org.apache.aurora.scheduler.app.SchedulerMain";
+const LEADER_THREAD: &str = "LeaderSelector-0";
 /// The time limit for leaving the election.
 const LEAVE_WAIT: Duration = Duration::from_millis(900);
 /// An engineer sets a limit of an hour or more to have time for the recovery, so it is not shortened.
@@ -73,24 +74,19 @@ async fn live(core: Rc<Core>, mut ends: mpsc::Receiver<End>) -> Result<i32> {
         signal(SignalKind::terminate()).context("watching signals in", core.home.dir())?;
     let ports = open_ports(&core).await?;
     let mut log_server = None;
-    let end = {
-        let living = begin(&core, &mut log_server);
-        tokio::pin!(living);
-        tokio::select! {
-            Some(end) = ends.recv() => end,
-            _ = term.recv() => End::Signal,
-            failed = &mut living => {
-                if let Err(error) = failed {
-                    fail(&error);
-                }
-                End::Failed
+    let end = tokio::select! {
+        Some(end) = ends.recv() => end,
+        _ = term.recv() => End::Signal,
+        failed = begin(&core, &mut log_server) => {
+            if let Err(error) = failed {
+                fail(&error);
             }
+            End::Failed
         }
     };
-    if end == End::Abort {
-        return Ok(0);
+    if end != End::Abort {
+        finish(&core, end, ports, term).await;
     }
-    finish(&core, end, ports, term).await;
     Ok(0)
 }
 
@@ -132,7 +128,7 @@ async fn open_ports(core: &Rc<Core>) -> Result<[Task; 2]> {
             "Running without ZooKeeper digest credentials. ZooKeeper ACLs are disabled.",
         );
     }
-    let port = u16::try_from(core.flags.int("http_port")).unwrap_or(0);
+    let port = core.flags.int("http_port");
     // On a separate machine no other scheduler needs the port, and a firewall controls it.
     let shared = core.plan.machines.is_none();
     let address = if shared { &core.own.address } else { "0.0.0.0" };
@@ -170,13 +166,13 @@ async fn listen(core: &Rc<Core>, address: &str, port: u16) -> Result<Task> {
     let core = Rc::clone(core);
     Ok(web::serve(
         listener,
-        Rc::new(move |asked| Box::pin(http::answer(Rc::clone(&core), asked))),
+        Rc::new(move |request| Box::pin(http::answer(Rc::clone(&core), request))),
     ))
 }
 
 /// Runs from the first state to the end of leadership. Returns only after a failure.
 async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
-    core.live("main", Life::PreparingStorage);
+    core.live("main", Lifecycle::PreparingStorage);
     let backups = PathBuf::from(core.flags.text("backup_dir"));
     if !backups.exists() {
         std::fs::create_dir_all(&backups).context("Unable to create backup dir", &backups)?;
@@ -201,14 +197,14 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     };
     let members = Rc::new(members);
     let path = PathBuf::from(core.flags.text("native_log_file_path"));
-    let quorum = usize::try_from(core.flags.int("native_log_quorum_size")).unwrap_or(1);
+    let quorum = core.flags.int("native_log_quorum_size");
     let (log, server) = NativeLog::open(&path, &core.own, quorum, Rc::clone(&members)).await?;
     *log_server = Some(server);
     let log = core.log.get_or_init(|| log);
     members.join(&core.own).await?;
     log.start_recovery();
     core.store("main", Storage::Prepared);
-    core.live("main", Life::StoragePrepared);
+    core.live("main", Lifecycle::StoragePrepared);
     log_info("main", "Lifecycle", "Awaiting shutdown");
     let own = core.own.clone();
     let election = match client {
@@ -217,45 +213,41 @@ async fn begin(core: &Rc<Core>, log_server: &mut Option<Task>) -> Result<()> {
     };
     let election = core.election.get_or_init(|| election);
     tokio::select! {
-        led = async { election.win().await?; lead(core).await } => led,
+        result = async { election.win().await?; lead(core).await } => result,
         () = election.lost() => {
-            log_error("LeaderSelector-0", "SchedulerLifecycle", "Lost leadership, committing suicide.");
-            core.end(End::Failed);
-            pending().await
+            log_error(LEADER_THREAD, "SchedulerLifecycle", "Lost leadership, committing suicide.");
+            core.fail().await
         }
     }
 }
 
 /// Leads until there is a reason to end.
 async fn lead(core: &Rc<Core>) -> Result<()> {
-    let thread = "LeaderSelector-0";
-    core.live(thread, Life::LeaderAwaitingRegistration);
+    core.live(LEADER_THREAD, Lifecycle::LeaderAwaitingRegistration);
     log_info(
-        thread,
+        LEADER_THREAD,
         "SchedulerLifecycle",
         "Elected as leading scheduler!",
     );
     if !start_storage(core).await {
-        core.end(End::Failed);
-        return pending().await;
+        return core.fail().await;
     }
-    core.store(thread, Storage::Ready);
+    core.store(LEADER_THREAD, Storage::Ready);
     let driver = Driver::new(Rc::clone(core))?;
     if !driver.begin() {
         log_exit();
-        core.end(End::Failed);
-        return pending().await;
+        return core.fail().await;
     }
-    let (sender, asked) = mpsc::channel(4);
+    let (sender, requests) = mpsc::channel(4);
     core.driver.get_or_init(|| sender);
     let text = format!(
         "Giving up on registration in {}",
         core.flags.time_text("max_registration_delay")
     );
-    log_info(thread, "SchedulerLifecycle", &text);
+    log_info(LEADER_THREAD, "SchedulerLifecycle", &text);
 
     tokio::select! {
-        () = driver.run(asked) => {}
+        () = driver.run(requests) => {}
         () = registration_limit(core) => {
             log_error("Lifecycle-0", "SchedulerLifecycle", "Framework has not been registered within the tolerated delay.");
             core.end(End::NotRegistered);
@@ -280,27 +272,27 @@ fn limit(core: &Core, flag: &str) -> Duration {
 
 async fn registration_limit(core: &Core) {
     sleep(limit(core, "max_registration_delay")).await;
-    if core.life.get() != Life::LeaderAwaitingRegistration {
+    if core.life.get() != Lifecycle::LeaderAwaitingRegistration {
         pending::<()>().await;
     }
 }
 
 /// Writes snapshots at their interval while the scheduler is active, as since 0.20.
 async fn snapshots(core: &Core) {
-    let every = core
+    let interval = core
         .plan
         .wait(core.flags.time("dlog_snapshot_interval"))
         .max(Duration::from_secs(1));
     loop {
-        sleep(every).await;
-        if core.life.get() == Life::Active {
+        sleep(interval).await;
+        if core.life.get() == Lifecycle::Active {
             // If the log cannot be written, the scheduler is already ending.
             let _ = recovery::snapshot(core).await;
         }
     }
 }
 
-/// Wins the log and replays it. Returns false after it has logged the reason for a failure.
+/// Becomes the log's writer and replays the log. Returns false after it has logged the reason for a failure.
 async fn start_storage(core: &Rc<Core>) -> bool {
     let Ok(log) = core.log() else { return false };
     if !start_writer(core, log).await {
@@ -308,7 +300,7 @@ async fn start_storage(core: &Rc<Core>) -> bool {
     }
     if core.append(&entry::noop()).await.is_err() {
         log_error(
-            "LeaderSelector-0",
+            LEADER_THREAD,
             "LogPersistence",
             "Error writing noop prior to a read",
         );
@@ -321,7 +313,7 @@ async fn start_storage(core: &Rc<Core>) -> bool {
                 "Caught unchecked exception: org.apache.aurora.scheduler.storage.Storage$StorageException: \
                  org.apache.aurora.scheduler.storage.DistributedSnapshotStore$RecoveryFailedException: {why}"
             );
-            log_error("LeaderSelector-0", "SchedulerLifecycle", &text);
+            log_error(LEADER_THREAD, "SchedulerLifecycle", &text);
             false
         }
     }
@@ -331,10 +323,10 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
     let timeout = core
         .plan
         .wait(core.flags.time("native_log_election_timeout"));
-    for _ in 0..core.flags.int("native_log_election_retries").max(1) {
+    for _ in 0..core.flags.int::<u32>("native_log_election_retries").max(1) {
         mesos_info("log.cpp:549", "Attempting to start the writer");
-        let until = Instant::now() + timeout;
-        match time::timeout_at(until.max(Instant::now() + FLUSH), log.elect()).await {
+        let deadline = Instant::now() + timeout;
+        match time::timeout_at(deadline.max(Instant::now() + FLUSH), log.elect()).await {
             Ok(Ok(_)) => return true,
             outcome => {
                 mesos_info(
@@ -343,35 +335,34 @@ async fn start_writer(core: &Core, log: &Rc<NativeLog>) -> bool {
                 );
                 // After a higher proposal it tries again immediately. Without a quorum it waits for the whole time.
                 if !matches!(outcome, Ok(Err(LogError::Lost))) {
-                    time::sleep_until(until).await;
+                    time::sleep_until(deadline).await;
                 }
             }
         }
     }
     let text = "Caught unchecked exception: org.apache.aurora.scheduler.log.Log$Stream$StreamAccessException: \
                 Problem writing to log: Retry limit has been reached during election";
-    log_error("LeaderSelector-0", "SchedulerLifecycle", text);
+    log_error(LEADER_THREAD, "SchedulerLifecycle", text);
     false
 }
 
 fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
-    let thread = "LeaderSelector-0";
     let appended = log.read();
     let bytes: usize = appended.iter().map(Vec::len).sum();
     core.count("scheduler_log_bytes_read", bytes as i64);
     core.count("scheduler_log_entries_read", appended.len() as i64);
-    let entries = entry::read(&appended, |odd| match odd {
+    let entries = entry::read(&appended, |notice| match notice {
         Oddity::Inflating(size) => {
             core.count("scheduler_log_deflated_entries_read", 1);
             log_info(
-                thread,
+                LEADER_THREAD,
                 "Entries",
                 &format!("Inflating deflated log entry of size {size}"),
             );
         }
         Oddity::Skipped(Skipped::ChunkWithoutHeader) => {
             log_warn(
-                thread,
+                LEADER_THREAD,
                 "StreamManagerImpl",
                 "Found a frame with no preceding header, skipping.",
             );
@@ -381,7 +372,7 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             let text = format!(
                 "Found an aborted transaction, required {required} frames and found {found}"
             );
-            log_info(thread, "StreamManagerImpl", &text);
+            log_info(LEADER_THREAD, "StreamManagerImpl", &text);
         }
     })?;
     let mut state = State::default();
@@ -391,12 +382,12 @@ fn replay(core: &Core, log: &NativeLog) -> Result<(), String> {
             Entry::Snapshot(snapshot) => {
                 state = State::from_snapshot(&snapshot);
                 log_info(
-                    thread,
+                    LEADER_THREAD,
                     "LogPersistence",
                     &format!("Applying snapshot taken on {}", java_date(state.timestamp)),
                 );
-                log_info(thread, "SnapshotterImpl", "Restoring snapshot.");
-                log_info(thread, "Loader", "Resetting storage");
+                log_info(LEADER_THREAD, "SnapshotterImpl", "Restoring snapshot.");
+                log_info(LEADER_THREAD, "Loader", "Resetting storage");
             }
             Entry::Transaction(ops) => ops.iter().try_for_each(|op| state.apply(op))?,
         }
@@ -421,7 +412,7 @@ async fn finish(
     mut term: tokio::signal::unix::Signal,
 ) {
     let was_active =
-        core.life.get() == Life::Active || (end == End::Committed && core.registered.get());
+        core.life.get() == Lifecycle::Active || (end == End::Committed && core.registered.get());
     if end != End::Committed {
         step_down(core).await;
         log_info("main", "SchedulerMain", "Stopping scheduler services.");
@@ -454,8 +445,8 @@ async fn finish(
 
 async fn step_down(core: &Core) {
     let thread = "TearDownShutdownRegistry STOPPING";
-    if core.life.get() != Life::Dead {
-        core.live(thread, Life::Dead);
+    if core.life.get() != Lifecycle::Dead {
+        core.live(thread, Lifecycle::Dead);
     }
     if let Some(election) = core.election.get() {
         // If ZooKeeper does not answer, the end of the session has the same effect.

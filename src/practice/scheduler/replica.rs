@@ -98,7 +98,7 @@ pub struct Replica {
     pub status: Status,
     /// The proposal that it promised for the whole log.
     pub promised: u64,
-    /// Learned or not, by position, of everything from `begin` on.
+    /// Whether each stored position from `begin` on is learned.
     known: BTreeMap<u64, bool>,
     pub begin: u64,
     end: u64,
@@ -171,13 +171,13 @@ impl Replica {
     }
 
     /// Answers a promise request.
-    pub fn promise(&mut self, from: &str, ask: &PromiseRequest) -> Result<Answered, String> {
+    pub fn promise(&mut self, from: &str, request: &PromiseRequest) -> Result<Answered, String> {
         if self.status != Status::Voting {
             return Ok(self.ignore("promise", from));
         }
-        match ask.position {
-            None => self.promise_all(from, ask.proposal),
-            Some(position) => self.promise_one(from, ask.proposal, position),
+        match request.position {
+            None => self.promise_all(from, request.proposal),
+            Some(position) => self.promise_one(from, request.proposal, position),
         }
     }
 
@@ -194,11 +194,11 @@ impl Replica {
         self.answer(Vote::Reject, promised, None)
     }
 
-    fn ignore(&self, what: &str, from: &str) -> Answered {
+    fn ignore(&self, kind: &str, from: &str) -> Answered {
         let status = self.status;
         mesos_info(
             "replica.cpp:355",
-            &format!("Replica ignoring {what} request from {from} as it is in {status} status"),
+            &format!("Replica ignoring {kind} request from {from} as it is in {status} status"),
         );
         self.answer(Vote::Ignored, 0, None)
     }
@@ -208,13 +208,12 @@ impl Replica {
             "Replica received implicit promise request from {from} with proposal {proposal}"
         );
         mesos_info("replica.cpp:493", &text);
-        let promised = self.promised;
-        if proposal <= promised {
+        if proposal <= self.promised {
             mesos_info(
                 "replica.cpp:511",
                 &format!("Replica denying promise request with proposal {proposal}"),
             );
-            return Ok(self.deny(promised));
+            return Ok(self.deny(self.promised));
         }
         self.metadata(Status::Voting, proposal)?;
         mesos_info(
@@ -235,16 +234,14 @@ impl Replica {
         );
         mesos_info("replica.cpp:391", &text);
         if position < self.begin {
-            let promised = self.promised;
-            let carried = Carried::Tombstone;
-            let gone = Performed {
+            let tombstone = Performed {
                 position,
-                promised,
-                performed: promised,
+                promised: self.promised,
+                performed: self.promised,
                 learned: true,
-                carried,
+                carried: Carried::Tombstone,
             };
-            return Ok(self.answer(Vote::Accept, proposal, Some(gone)));
+            return Ok(self.answer(Vote::Accept, proposal, Some(tombstone)));
         }
         let Some((action, bytes)) = self.at(position) else {
             if proposal <= self.promised {
@@ -275,7 +272,7 @@ impl Replica {
     }
 
     /// Answers a write request. There is no answer if the position is decided or truncated.
-    pub fn write(&mut self, from: &str, ask: WriteRequest) -> Result<Option<Answered>, String> {
+    pub fn write(&mut self, from: &str, request: WriteRequest) -> Result<Option<Answered>, String> {
         if self.status != Status::Voting {
             return Ok(Some(self.ignore("write", from)));
         }
@@ -283,26 +280,26 @@ impl Replica {
             "replica.cpp:537",
             &format!(
                 "Replica received write request for position {} from {from}",
-                ask.position
+                request.position
             ),
         );
-        if !self.misses(ask.position) {
+        if !self.misses(request.position) {
             return Ok(None);
         }
         let promised = self
-            .at(ask.position)
+            .at(request.position)
             .map_or(self.promised, |(action, _)| action.promised);
-        if ask.proposal < promised {
+        if request.proposal < promised {
             return Ok(Some(self.deny(promised)));
         }
         self.put(&Performed {
-            position: ask.position,
+            position: request.position,
             promised,
-            performed: ask.proposal,
+            performed: request.proposal,
             learned: false,
-            carried: ask.carried,
+            carried: request.carried,
         })?;
-        Ok(Some(self.answer(Vote::Accept, ask.proposal, None)))
+        Ok(Some(self.answer(Vote::Accept, request.proposal, None)))
     }
 
     /// Stores a decided action in every status of this replica, and replaces an earlier value.
@@ -363,10 +360,10 @@ impl Replica {
             Some(ActionKind::Nop { .. }) => "NOP",
             None => return Ok(()),
         };
-        let place = action.position;
+        let position = action.position;
         mesos_info(
             "replica.cpp:712",
-            &format!("Persisted action {kind} at position {place}"),
+            &format!("Persisted action {kind} at position {position}"),
         );
         Ok(())
     }
@@ -401,7 +398,7 @@ fn writing(error: StoreError) -> String {
     error.to_string()
 }
 
-/// Hexadecimal digits as bytes.
+/// Decodes hexadecimal digits.
 fn unhex(digits: &str) -> Option<Vec<u8>> {
     digits
         .as_bytes()

@@ -207,9 +207,9 @@ impl State {
             15 => self.add_to_update(body, 2),
             16 => self.add_to_update(body, 3),
             18 => {
-                let gone: Vec<&Struct> = structs(body, 1).collect();
+                let removed: Vec<&Struct> = structs(body, 1).collect();
                 self.updates
-                    .retain(|stored| update_key(stored).is_none_or(|key| !gone.contains(&key)));
+                    .retain(|stored| update_key(stored).is_none_or(|key| !removed.contains(&key)));
             }
             // Since 0.20, locks and the pruning of updates are read, but have no effect.
             12 | 13 | 17 => {}
@@ -258,13 +258,13 @@ impl State {
     pub fn active_updates(&self) -> Vec<(Struct, i32)> {
         /// From `ROLLING_FORWARD` to `ROLL_BACK_PAUSED`, and those that wait for a pulse.
         const ACTIVE: [i32; 6] = [0, 1, 2, 3, 9, 10];
-        let found = self.updates.iter().filter_map(|stored| {
+        let updates = self.updates.iter().filter_map(|stored| {
             let last = i32_of(structs(stored.rec(1)?, 2).last()?, 1)?;
             ACTIVE
                 .contains(&last)
                 .then_some((update_key(stored)?.clone(), last))
         });
-        found.collect()
+        updates.collect()
     }
 
     /// Returns the tasks that have a process on this host.
@@ -329,17 +329,17 @@ fn is_wanted(query: &Struct, id: i16, value: &str) -> bool {
         .is_none_or(|wanted| wanted.is_empty() || wanted == value)
 }
 
-fn is_among(query: &Struct, id: i16, fits: impl Fn(&Value) -> bool) -> bool {
+fn is_among(query: &Struct, id: i16, matches: impl Fn(&Value) -> bool) -> bool {
     let wanted = items_of(query, id);
-    wanted.is_empty() || wanted.iter().any(fits)
+    wanted.is_empty() || wanted.iter().any(matches)
 }
 
 /// Returns a struct with one more item in a list of structs.
-fn appended(from: &Struct, id: i16, item: Struct) -> Struct {
+fn appended(record: &Struct, id: i16, item: Struct) -> Struct {
     replaced(
-        from,
+        record,
         id,
-        list(structs(from, id).cloned().chain([item]).collect()),
+        list(structs(record, id).cloned().chain([item]).collect()),
     )
 }
 
@@ -348,24 +348,20 @@ pub fn update_key(stored: &Struct) -> Option<&Struct> {
     stored.rec(1)?.rec(1)?.rec(1)?.rec(5)
 }
 
-/// A task's id.
 pub fn task_id(task: &Struct) -> String {
     task.rec(1)
         .map(|assigned| text(assigned, 1))
         .unwrap_or_default()
 }
 
-/// A task's status.
 pub fn task_status(task: &Struct) -> i32 {
     i32_of(task, 2).unwrap_or(0)
 }
 
-/// A task's configuration.
 pub fn task_config(task: &Struct) -> Option<&Struct> {
     task.rec(1)?.rec(4)
 }
 
-/// A task's job.
 pub fn task_job(task: &Struct) -> JobKey {
     job_key(task_config(task).and_then(|config| config.rec(28)))
 }
@@ -420,7 +416,7 @@ pub fn new_task((role, environment, name): &JobKey, instance: i32, config: Struc
     pending_task(field(1, id).with(4, config).with(6, instance))
 }
 
-/// Returns a task with a place on an agent.
+/// Returns a task that is assigned to an agent.
 pub fn place(task: &Struct, host: &str, agent: &str) -> Struct {
     let assigned = replaced(&struct_of(task, 1), 2, agent);
     replaced(task, 1, replaced(&assigned, 3, host))

@@ -110,8 +110,12 @@ fn count(tasks: &[&Struct], statuses: &[i32]) -> i32 {
 
 /// `GetQuotaResult` of a role.
 pub fn quota(state: &State, role: &str) -> Struct {
-    let mut shared = [Sum::default(); 2];
-    let mut dedicated = [Sum::default(); 2];
+    let [
+        mut prod,
+        mut non_prod,
+        mut prod_dedicated,
+        mut non_prod_dedicated,
+    ] = [Sum::default(); 4];
     let counted = state.tasks.values().filter(|task| {
         let key = task_job(task);
         key.0 == role && is_active(task) && !state.crons.contains_key(&key)
@@ -125,15 +129,14 @@ pub fn quota(state: &State, role: &str) -> Struct {
     for (config, times) in configs.chain(crons) {
         let production = matches!(config.get(18), Some(Value::Bool(true)));
         let is_dedicated = structs(config, 20).any(|constraint| text(constraint, 1) == "dedicated");
-        let [prod, other] = if is_dedicated {
-            &mut dedicated
-        } else {
-            &mut shared
+        let sum = match (production, is_dedicated) {
+            (true, false) => &mut prod,
+            (false, false) => &mut non_prod,
+            (true, true) => &mut prod_dedicated,
+            (false, true) => &mut non_prod_dedicated,
         };
-        if production { prod } else { other }.add(config, times);
+        sum.add(config, times);
     }
-    let [prod, non_prod] = shared;
-    let [prod_dedicated, non_prod_dedicated] = dedicated;
     field(
         1,
         state
@@ -204,14 +207,16 @@ pub fn maintenance(state: &State, hosts: &Struct) -> Vec<Struct> {
 }
 
 /// Returns the `JobUpdateDetails` of this role and job, as far as they are given.
-pub fn updates(state: &State, role: Option<&str>, wanted: Option<JobKey>) -> Vec<Struct> {
+pub fn updates(state: &State, role: Option<&str>, job_filter: Option<JobKey>) -> Vec<Struct> {
     let role = role.filter(|role| !role.is_empty());
-    let found = state.updates.iter().filter(|stored| {
+    let matching = state.updates.iter().filter(|stored| {
         let job = update_key(stored).map(|key| job_key(key.rec(1)));
         role.is_none_or(|role| job.as_ref().is_some_and(|job| job.0 == role))
-            && (wanted.is_none() || job == wanted)
+            && (job_filter.is_none() || job == job_filter)
     });
-    found.filter_map(|stored| stored.rec(1).cloned()).collect()
+    matching
+        .filter_map(|stored| stored.rec(1).cloned())
+        .collect()
 }
 
 /// Returns the `JobUpdateSummary` of a `JobUpdateDetails`, with the state from its events.

@@ -2,8 +2,7 @@
 
 use crate::{HostError, Identity, Result};
 
-/// Exit codes for results that no program's message tells. This one: a condition of the change is no longer
-/// met.
+/// A condition of the change is no longer met. This and the next constants are the scripts' own exit codes.
 pub(super) const NO_LONGER: i32 = 86;
 /// The written content is not there.
 pub(super) const OVERWRITTEN: i32 = 87;
@@ -69,11 +68,11 @@ pub(super) fn reading_script(body: &str) -> String {
 }
 
 /// Returns a script that first checks that it runs on this machine, if one is given.
-pub(super) fn script_on(own: Option<&Identity>, body: &str) -> String {
-    let Some(own) = own else {
+pub(super) fn script_on(machine: Option<&Identity>, body: &str) -> String {
+    let Some(machine) = machine else {
         return reading_script(body);
     };
-    let [name, id] = [&own.host_name, &own.machine_id]
+    let [name, id] = [&machine.host_name, &machine.machine_id]
         .map(|text| argument(text).unwrap_or_else(|_| "''".to_owned()));
     format!(
         "{BEGIN}m=; n=; [ -r /etc/machine-id ] && IFS= read -r m < /etc/machine-id; IFS= read -r n < /proc/sys/kernel/hostname\n\

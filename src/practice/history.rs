@@ -2,7 +2,7 @@
 //! seed and time give the same history. Pure.
 //!
 //! The newest backup was written while much was going on, as real ones are: tasks wait, start, drain and end, job
-//! updates are in progress, and a host is under maintenance. `since` has the outcome of each.
+//! updates are in progress, and a host is under maintenance. The later transactions have the outcome of each.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use super::{
 
 /// How many backups there are on disk.
 const BACKUPS: usize = 6;
-/// An hour.
+/// The time between the backups of a real scheduler.
 const HOUR: Duration = Duration::from_hours(1);
 /// Backup names end with the minute. Two in the same minute would be one file.
 const SPACING_MIN: Duration = Duration::from_mins(1);
@@ -30,7 +30,7 @@ const SPACING_MIN: Duration = Duration::from_mins(1);
 const STALE: Duration = Duration::from_hours(9);
 /// How long ago most tasks were started.
 const DAY_MS: i64 = 86_400_000;
-/// Agents.
+/// The number of agents.
 const HOSTS: usize = 8;
 /// The last of them is under maintenance while the newest backup is made.
 const DRAINED_HOST: usize = HOSTS - 1;
@@ -96,18 +96,18 @@ const MOVED: Job = job("search", "staging1", "exporter", 1, 0.5, 1024);
 const UPDATED: (&Job, i32) = (&OLD[4], 3);
 /// The job whose update was in progress in the newest backup, and still is.
 const UPDATING: &Job = &OLD[7];
-/// Quotas of roles, as processors.
+/// Quotas of roles, in CPUs.
 const QUOTAS: [(&str, f64); 4] = [
     ("payments", 40.0),
     ("search", 60.0),
     ("media", 40.0),
     ("ops", 10.0),
 ];
-/// One of them since the newest backup.
+/// The quota that was changed after the newest backup.
 const NEW_QUOTA: (&str, f64) = ("payments", 56.0);
 /// The first cron job's schedule since the newest backup.
 const NEW_SCHEDULE: &str = "45 4 * * *";
-/// Run by the clock.
+/// Cron jobs with their schedules.
 const CRONS: [(Job, &str); 2] = [
     (
         job("ops", "prod", "nightly-report", 1, 0.5, 512),
@@ -203,7 +203,7 @@ struct Generator {
     now_ms: i64,
     framework_id: String,
     hosts: Vec<(String, String)>,
-    /// How many of the hosts take tasks.
+    /// How many of the hosts accept tasks.
     open_hosts: usize,
 }
 
@@ -267,19 +267,19 @@ impl Generator {
 
     /// Adds tasks and updates that are in progress while the newest backup is written.
     fn busy(&mut self, state: &mut State, at_ms: i64) {
-        let begun = at_ms - 20_000;
+        let started_ms = at_ms - 20_000;
         for job in [UPDATED.0, UPDATING] {
-            apply(state, self.update(job, begun));
+            apply(state, self.update(job, started_ms));
         }
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
         let draining = save_host(host_attributes(&host, &agent, mode::DRAINING));
         let request = field(1, host)
             .with(2, no_sla())
             .with(3, 1800_i64)
-            .with(4, begun);
+            .with(4, started_ms);
         apply(state, [draining, field(19, field(1, request))]);
         let [pending, assigned, ..] = TO_RUNNING;
-        let waiting = self.task_at(&WAITING, 0, begun, None, &[pending]);
+        let waiting = self.task_at(&WAITING, 0, started_ms, None, &[pending]);
         let at = self.random.usize(..self.open_hosts);
         let starting = self.task_at(&ASSIGNED, 0, at_ms - 900, Some(at), &[pending, assigned]);
         let old = self.now_ms - DAY_MS * 3;
@@ -319,7 +319,7 @@ impl Generator {
         let instructions = field(1, set(vec![before]))
             .with(2, config)
             .with(3, settings);
-        let summary = field(3, format!("{}-team", job.role))
+        let summary = field(3, team(job))
             .with(5, update_key(job))
             .with(6, set(Vec::new()));
         let update = field(1, summary).with(2, instructions);
@@ -378,7 +378,7 @@ impl Generator {
     /// everything in progress, and a new schedule and quota.
     fn since(&mut self, state: &State, at_ms: i64) -> Vec<Vec<Struct>> {
         self.open_hosts = HOSTS;
-        let young = self.tasks(&YOUNG, at_ms);
+        let new_tasks = self.tasks(&YOUNG, at_ms);
         let mut changed = self.replaced_instances(state, at_ms);
         if let Some(task) = find(state, &ENDING, 0) {
             changed.push(with_status(
@@ -396,7 +396,7 @@ impl Generator {
             .map(|task| with_status(task, status::FINISHED, at_ms + 9000, None))
             .collect();
         let (host, agent) = self.hosts.get(DRAINED_HOST).cloned().unwrap_or_default();
-        let administered = vec![
+        let admin_ops = vec![
             save_host(host_attributes(&host, &agent, mode::NONE)),
             field(20, field(1, host)),
             save_cron(&CRONS[0].0, NEW_SCHEDULE),
@@ -404,14 +404,14 @@ impl Generator {
             update_event(UPDATED.0, update_status::ROLLED_FORWARD, at_ms + 5000),
         ];
         vec![
-            vec![save_tasks(young)],
+            vec![save_tasks(new_tasks)],
             vec![save_tasks(changed)],
             vec![save_tasks(ended)],
-            administered,
+            admin_ops,
         ]
     }
 
-    /// One failed, one was moved off its host, one was updated: each with what runs in its place.
+    /// Returns a failed, a drained and an updated task, each with its successor.
     fn replaced_instances(&mut self, state: &State, at_ms: i64) -> Vec<Struct> {
         let mut changed = Vec::new();
         let cases = [
@@ -431,19 +431,18 @@ impl Generator {
                 false,
             ),
         ];
-        for (job, instance, over, why, rescheduled) in cases {
+        for (job, instance, final_status, why, rescheduled) in cases {
             let Some(task) = find(state, job, instance) else {
                 continue;
             };
-            let ancestor = task
-                .rec(1)
-                .and_then(|assigned| assigned.str(1))
-                .unwrap_or_default();
             let mut successor = self.task(job, instance, at_ms + 4000);
             if rescheduled {
-                successor = replaced(&successor, 5, ancestor);
+                successor = replaced(&successor, 5, task_id(task));
             }
-            changed.extend([with_status(task, over, at_ms + 3000, Some(why)), successor]);
+            changed.extend([
+                with_status(task, final_status, at_ms + 3000, Some(why)),
+                successor,
+            ]);
         }
         changed
     }
@@ -507,20 +506,22 @@ fn update_key(job: &Job) -> Struct {
 }
 
 fn update_event(job: &Job, status: i32, at_ms: i64) -> Struct {
-    let event = field(1, status)
-        .with(2, at_ms)
-        .with(3, format!("{}-team", job.role));
+    let event = field(1, status).with(2, at_ms).with(3, team(job));
     save_update_event(update_key(job), event)
 }
 
-/// `SlaPolicy` of hosts that are drained: 95 of 100 over half an hour, as the administrator's tool has it.
+/// `SlaPolicy` of hosts that are drained: 95 % over half an hour, the default of `aurora_admin`.
 fn no_sla() -> Struct {
     let percentage = field(1, Value::Double(95.0)).with(2, 1800_i64);
     field(1, percentage)
 }
 
 fn owner(job: &Job) -> Struct {
-    field(2, format!("{}-team", job.role))
+    field(2, team(job))
+}
+
+fn team(job: &Job) -> String {
+    format!("{}-team", job.role)
 }
 
 fn host_attributes(host: &str, agent: &str, mode: i32) -> Struct {
@@ -551,6 +552,11 @@ fn task_config(job: &Job, service: bool) -> Struct {
         },
     });
     let container = field(1, Struct::new());
+    let tier = if production {
+        "preferred"
+    } else {
+        "preemptible"
+    };
     field(7, Value::Bool(service))
         .with(11, 0_i32)
         .with(13, 1_i32)
@@ -562,14 +568,7 @@ fn task_config(job: &Job, service: bool) -> Struct {
         .with(27, set(Vec::new()))
         .with(28, key(job))
         .with(29, container)
-        .with(
-            30,
-            if production {
-                "preferred"
-            } else {
-                "preemptible"
-            },
-        )
+        .with(30, tier)
         .with(32, resources(job.cpus, job.ram_mb, 1024))
         .with(33, set(Vec::new()))
 }
@@ -590,8 +589,8 @@ mod tests {
 
     #[test]
     fn the_history_has_what_a_recovery_is_about() {
-        let told = history(Scenario::CorruptLog, 1, 60.0, 3, NOW);
-        let newest = State::from_snapshot(&told.backups.last().unwrap().snapshot);
+        let generated = history(Scenario::CorruptLog, 1, 60.0, 3, NOW);
+        let newest = State::from_snapshot(&generated.backups.last().unwrap().snapshot);
         let running = |state: &State| {
             let tasks = state
                 .tasks
@@ -601,7 +600,7 @@ mod tests {
                 .map(|(id, _)| id.clone())
                 .collect::<std::collections::BTreeSet<_>>()
         };
-        let (before, after) = (running(&newest), running(&told.state));
+        let (before, after) = (running(&newest), running(&generated.state));
         assert!(before.len() >= 38, "{}", before.len());
         let new = after
             .difference(&before)
@@ -635,34 +634,38 @@ mod tests {
         assert_eq!(
             (
                 of(&newest, status::KILLING),
-                of(&told.state, status::KILLING)
+                of(&generated.state, status::KILLING)
             ),
             (1, 0)
         );
         assert_eq!(
             (
                 of(&newest, status::DRAINING),
-                of(&told.state, status::DRAINING)
+                of(&generated.state, status::DRAINING)
             ),
             (1, 0)
         );
         assert_eq!(
-            (newest.maintenance.len(), told.state.maintenance.len()),
+            (newest.maintenance.len(), generated.state.maintenance.len()),
             (1, 0)
         );
         assert_eq!(
             (
                 newest.active_updates().len(),
-                told.state.active_updates().len()
+                generated.state.active_updates().len()
             ),
             (2, 1)
         );
-        assert_eq!((newest.updates.len(), told.state.updates.len()), (3, 3));
-        assert_ne!(newest.quotas, told.state.quotas);
-        assert_ne!(newest.crons, told.state.crons);
+        assert_eq!(
+            (newest.updates.len(), generated.state.updates.len()),
+            (3, 3)
+        );
+        assert_ne!(newest.quotas, generated.state.quotas);
+        assert_ne!(newest.crons, generated.state.crons);
         assert_eq!(newest.crons.len(), 2);
         assert!(
-            told.backups
+            generated
+                .backups
                 .windows(2)
                 .all(|pair| pair[0].at_ms + 60_000 <= pair[1].at_ms)
         );

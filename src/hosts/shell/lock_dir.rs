@@ -1,4 +1,4 @@
-//! A directory that only one owner can hold, with a file to which the owner appends.
+//! A lock directory with a single owner, and with a file to which the owner appends.
 //!
 //! It is prepared under another name, including the owner's subdirectory, and then renamed. No kernel renames a
 //! directory over one that is not empty, even over NFS, so only one of several attempts succeeds, independent
@@ -9,16 +9,16 @@ use std::fmt::Write as _;
 
 use super::{
     ShellHost,
-    ask::{Feed, Operation},
-    text::{ALREADY_THERE, CHANGED, one_line, word},
-    write::SYNC,
+    files::SYNC,
+    runner::{Feed, Operation},
+    syntax::{ALREADY_THERE, CHANGED, one_line, word},
 };
 use crate::{HostError, Result, above};
 
 /// Reason why a directory cannot be used.
 pub const OPEN_TO_ALL: &str = "everybody can write to its parent directory, and could replace it";
 
-/// The owner of a directory.
+/// A lock directory and its owner.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
     /// Path of the directory.
@@ -51,8 +51,8 @@ impl Claim {
     }
 }
 
-/// Creates the claim at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
-/// renames within one directory. If mv does not support it, nothing is claimed.
+/// Creates the lock directory at `$w` with the attributes of the parent directory, and renames it to `$t`. `mv -T` only
+/// renames within one directory. If mv does not support it, the lock is not acquired.
 const TAKE: &str = r#"tool stat; u=${t%/*}; u=${u:-/}
 held() { rm -rf -- "$w"; if [ -e "$t" ] || [ -L "$t" ]; then exit ALREADY_THERE; fi; [ -z "$1" ] || printf '%s\n' "$1" >&2; exit 1; }
 o=$(stat -L -c '%u %g %a' -- "$u" 2>&1) || held "$o"
@@ -66,19 +66,19 @@ o=$(mv -f -T -- "$w" "$t" 2>&1); [ ! -d "$w" ] || held "$o"
 sync_dir_of "$t"
 "#;
 
-/// Sets the paths of a claim: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
-fn places(claim: &Claim) -> Result<String> {
+/// Sets the paths of a lock directory: `$t` for itself, `$c` for its owner, `$w` for the temporary path.
+fn places(lock_dir: &Claim) -> Result<String> {
     Ok(format!(
         "t={}; c={}; w={}\n{SYNC}",
-        word(&claim.path)?,
-        word(&claim.by)?,
-        word(&claim.draft()?)?
+        word(&lock_dir.path)?,
+        word(&lock_dir.by)?,
+        word(&lock_dir.draft()?)?
     ))
 }
 
 pub(super) async fn take(
     host: &ShellHost,
-    claim: &Claim,
+    lock_dir: &Claim,
     files: &[(String, String)],
 ) -> Result<()> {
     let mut fill = ":".to_owned();
@@ -93,23 +93,22 @@ pub(super) async fn take(
     let take = TAKE
         .replace("ALREADY_THERE", &ALREADY_THERE.to_string())
         .replace("OPEN_TO_ALL", OPEN_TO_ALL);
-    let script = format!("{}fill() {{ {fill}; }}\n{take}", places(claim)?);
-    host.change(&script, Operation::moment("take", &claim.path))
-        .await?
-        .success()
+    let script = format!("{}fill() {{ {fill}; }}\n{take}", places(lock_dir)?);
+    host.change(&script, Operation::moment("take", &lock_dir.path))
+        .await
         .map(drop)
 }
 
-pub(super) async fn let_go(host: &ShellHost, claim: &Claim) -> Result<bool> {
+pub(super) async fn let_go(host: &ShellHost, lock_dir: &Claim) -> Result<bool> {
     let script = format!(
         "{}rm -rf -- \"$w\"; [ -d \"$t/$c\" ] || {{ echo absent; exit 0; }}\n\
          mv -f -T -- \"$t/$c\" \"$w\" || exit 1\n\
          rmdir -- \"$t\" 2> /dev/null; rm -rf -- \"$w\" || exit 1\nsync_dir_of \"$t\" && echo removed",
-        places(claim)?
+        places(lock_dir)?
     );
-    let operation = Operation::moment("release", &claim.path);
-    let said = host.change(&script, operation).await?.success()?;
-    Ok(said.starts_with(b"removed"))
+    let operation = Operation::moment("release", &lock_dir.path);
+    let stdout = host.change(&script, operation).await?;
+    Ok(stdout.starts_with(b"removed"))
 }
 
 pub(super) async fn append(host: &ShellHost, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
@@ -135,24 +134,27 @@ mod tests {
 
     #[test]
     fn a_claim_is_drafted_beside_its_place() {
-        let claim = |path: &str, by: &str| Claim {
+        let lock_dir = |path: &str, owner: &str| Claim {
             path: path.to_owned(),
-            by: by.to_owned(),
+            by: owner.to_owned(),
         };
         assert_eq!(
-            claim("/a/db.session", "x").draft().unwrap(),
+            lock_dir("/a/db.session", "x").draft().unwrap(),
             "/a/.db.session.x.firstlight-tmp"
         );
-        assert_eq!(claim("/db", "x").draft().unwrap(), "/.db.x.firstlight-tmp");
-        assert_eq!(claim("/a/b", "x").file("f"), "/a/b/x/f");
-        for (path, by) in [
+        assert_eq!(
+            lock_dir("/db", "x").draft().unwrap(),
+            "/.db.x.firstlight-tmp"
+        );
+        assert_eq!(lock_dir("/a/b", "x").file("f"), "/a/b/x/f");
+        for (path, owner) in [
             ("a/b", "x"),
             ("/a/", "x"),
             ("/a", ""),
             ("/a", ".."),
             ("/a", "b/c"),
         ] {
-            assert!(claim(path, by).draft().is_err(), "{path} {by}");
+            assert!(lock_dir(path, owner).draft().is_err(), "{path} {owner}");
         }
     }
 }
