@@ -1,7 +1,7 @@
 //! Turns keys into requests. These functions do no I/O themselves: they collect [`Request`]s in the [`UiState`], and the
 //! loop of the wizard executes them.
 
-use std::{mem::take, time::Duration};
+use std::time::Duration;
 
 use crossterm::event::{KeyEvent, KeyEventKind};
 
@@ -35,8 +35,6 @@ pub struct Situation<'a> {
     /// The current leader, if the runbook watches it.
     pub leader: Option<&'a LeaderSeen>,
     pub now: Stamp,
-    /// True if texts may be copied to the terminal's clipboard.
-    pub may_copy: bool,
     /// True if the wizard can store secrets.
     pub takes_secrets: bool,
 }
@@ -79,15 +77,10 @@ pub struct Pressed {
     pub held: bool,
 }
 
-/// Handles a key, and returns the requests that follow.
-pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> Vec<Request> {
-    if pressed.event.kind != KeyEventKind::Release {
-        press(situation, ui, pressed);
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
+    if pressed.event.kind == KeyEventKind::Release {
+        return;
     }
-    take(&mut ui.requests)
-}
-
-pub fn press(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
     ui.message = None;
     ui.decided = None;
     let context = ui.context(situation.state);
@@ -175,7 +168,7 @@ pub fn answered(ui: &mut UiState, ask: u64, answer: Result<u64, Refusal>) {
 
 /// Handles a new session state. Shows changed results after a resume once, and leaves if the engineer is waiting for
 /// that.
-pub fn changed(situation: Situation<'_>, ui: &mut UiState) -> Vec<Request> {
+pub fn changed(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
     // Show a new step from its first line.
     let turn = state.current().map(|step| step.id.clone());
@@ -213,7 +206,6 @@ pub fn changed(situation: Situation<'_>, ui: &mut UiState) -> Vec<Request> {
     } else {
         pending_decision::run_confirmed(situation, ui);
     }
-    take(&mut ui.requests)
 }
 
 /// Executes a command of the keymap while no dialog is open.
@@ -249,7 +241,7 @@ pub fn intent(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
         Intent::UndoList => Choices::Changes.open(ui, None),
         Intent::Drift if model::has_drifted(state) => ui.open(dialog::Drift),
         Intent::Drift => ui.say("no result of an earlier step has changed"),
-        Intent::Copy => copy_commands(situation, ui),
+        Intent::Copy => copy_commands(state, ui),
         Intent::Leave if state.is_over() => ui.requests.push(Request::End),
         Intent::Leave => ui.open(dialog::Leave),
         Intent::Run => on_step::run(situation, ui),
@@ -381,26 +373,12 @@ pub fn evidence(situation: Situation<'_>, ui: &mut UiState) {
     });
 }
 
-fn copy_commands(situation: Situation<'_>, ui: &mut UiState) {
-    let state = situation.state;
-    if !situation.may_copy {
-        return ui.say(text::NO_COPY);
-    }
+fn copy_commands(state: &State, ui: &mut UiState) {
     if let Some((step, model)) = ui.shown_step(state)
         && let Some(host) = ui
             .chosen_host()
             .or(model::hosts(state, step, model).first())
     {
-        let commands = model::host_commands(state, model, host).join("\n");
-        copy(situation, ui, commands);
+        ui.copy(model::host_commands(state, model, host).join("\n"));
     }
-}
-
-/// Copies a text to the clipboard, if that is allowed.
-pub fn copy(situation: Situation<'_>, ui: &mut UiState, text: String) {
-    if !situation.may_copy {
-        return ui.say(text::NO_COPY);
-    }
-    ui.say("copied to the clipboard");
-    ui.requests.push(Request::Copy(text));
 }

@@ -85,7 +85,6 @@ pub type Reread = Arc<dyn Fn(&State) -> Result<Vec<String>, String> + Send + Syn
 pub type StillToDo = Arc<dyn Fn(&State, &HostName) -> Option<String> + Send + Sync>;
 
 /// Options of the wizard.
-#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct TuiOptions {
     /// Colours and symbols.
     pub theme: Theme,
@@ -106,8 +105,6 @@ pub struct TuiOptions {
     pub outage: Option<String>,
     /// Path of the report.
     pub report: Option<String>,
-    /// True if the wizard may copy texts to the terminal's clipboard.
-    pub may_copy: bool,
     /// Opens tables. Without it, tables cannot be shown.
     pub open_table: Option<OpenTable>,
     /// Makes previews. Without it, there are none.
@@ -136,7 +133,6 @@ impl TuiOptions {
             practice: None,
             outage: None,
             report: None,
-            may_copy: true,
             open_table: None,
             foresee: None,
             reread: None,
@@ -220,10 +216,6 @@ impl App {
             .warning
             .clone()
             .or_else(|| resumed.then(|| text::RESUMED.to_owned()));
-        let ui = UiState {
-            message,
-            ..UiState::default()
-        };
         Ok(Self {
             screen,
             snapshots,
@@ -235,7 +227,10 @@ impl App {
             asks,
             options,
             info,
-            ui,
+            ui: UiState {
+                message,
+                ..UiState::default()
+            },
             started,
             drawn: started,
             dirty: true,
@@ -309,8 +304,7 @@ impl App {
         if self.dirty {
             limit = limit.min(FRAME.saturating_sub(since));
         }
-        let first = self.options.wakes.receiver.recv_timeout(limit).ok();
-        if let Some(wake) = first {
+        if let Ok(wake) = self.options.wakes.receiver.recv_timeout(limit) {
             self.take(wake)?;
         }
         // If a key opened a dialog, draw it before the next key is handled.
@@ -329,18 +323,17 @@ impl App {
 
     fn take(&mut self, wake: Wake) -> io::Result<()> {
         let were_open = activity::open_pages(&self.ui);
-        let mut todo = Vec::new();
         match wake {
             Wake::Key(event, read) => {
                 let last = self.last_key.replace((event.code, read));
                 let held = last
                     .is_some_and(|(code, at)| code == event.code && read.saturating_sub(at) < HELD);
-                todo = self.with_ui(|situation, ui| {
-                    act::key(situation, ui, Pressed { event, read, held })
+                self.with_ui(|situation, ui| {
+                    act::key(situation, ui, Pressed { event, read, held });
                 });
             }
             Wake::Mouse(event, read) => {
-                todo = self.with_ui(|situation, ui| touch::mouse(situation, ui, event, read));
+                self.with_ui(|situation, ui| touch::mouse(situation, ui, event, read));
             }
             Wake::Paste(text) => self.with_ui(|situation, ui| act::paste(situation, ui, &text)),
             Wake::Loaded(number, result) => {
@@ -357,7 +350,6 @@ impl App {
                 act::answered(&mut self.ui, number, answer);
                 // The answer may let confirmed steps continue.
                 self.with_ui(pending_decision::run_confirmed);
-                todo = std::mem::take(&mut self.ui.requests);
             }
             other => {
                 self.take_from_outside(other);
@@ -370,7 +362,7 @@ impl App {
             }
         }
         (self.dirty, self.urgent) = (true, true);
-        self.perform(todo)
+        self.perform()
     }
 
     /// Handles the events that need no frame at once.
@@ -423,14 +415,15 @@ impl App {
 
     fn take_changes(&mut self) {
         self.snapshot = self.snapshots.borrow_and_update().clone();
-        let todo = self.with_ui(act::changed);
+        self.with_ui(act::changed);
         self.notice();
         self.dirty = true;
-        drop(self.perform(todo));
+        drop(self.perform());
     }
 
-    fn perform(&mut self, todo: Vec<Request>) -> io::Result<()> {
-        todo.into_iter()
+    fn perform(&mut self) -> io::Result<()> {
+        std::mem::take(&mut self.ui.requests)
+            .into_iter()
             .try_for_each(|request| self.perform_one(request))
     }
 
@@ -519,21 +512,18 @@ impl App {
             output: &self.output,
             leader: self.leader.as_ref(),
             now: (self.options.clock)(),
-            may_copy: self.options.may_copy,
             takes_secrets: self.options.keep_secret.is_some(),
         }
     }
 
     fn draw(&mut self) -> io::Result<()> {
-        let now = (self.options.clock)();
         let theme = self.options.theme;
         let situation = Situation {
             state: &self.snapshot.state,
             health: &self.snapshot.health,
             output: &self.output,
             leader: self.leader.as_ref(),
-            now,
-            may_copy: self.options.may_copy,
+            now: (self.options.clock)(),
             takes_secrets: self.options.keep_secret.is_some(),
         };
         let scene = Scene {
@@ -544,14 +534,13 @@ impl App {
         };
         let mut facts = Facts::default();
         let mut began = self.started.elapsed();
-        let started = self.started;
         self.screen.draw(|frame| {
             let area = frame.area();
             facts = view::draw(scene, area, frame.buffer_mut());
             if let Some(cursor) = facts.cursor {
                 frame.set_cursor_position(cursor);
             }
-            began = started.elapsed();
+            began = self.started.elapsed();
         })?;
         let ended = self.started.elapsed();
         let is_quick = ended.saturating_sub(began) <= QUICK;
@@ -570,7 +559,7 @@ fn carry_asks(handle: Handle, remote: &Remote) -> io::Result<Sender<(u64, Comman
     let (asks, waiting) = channel::<(u64, Command)>();
     let sender = remote.sender();
     spawn("tui-ask", move || {
-        while let Ok((number, command)) = waiting.recv() {
+        for (number, command) in waiting {
             let answer = handle.ask_blocking(command);
             if sender.send(Wake::Answered(number, answer)).is_err() {
                 return;

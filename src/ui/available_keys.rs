@@ -90,9 +90,7 @@ pub fn is_useful(
         Intent::ExcludeHost => hosts::is_useful(situation, ui),
         Intent::GoBack => back::is_useful(state, ui),
         Intent::Drift => model::has_drifted(state),
-        Intent::Copy => {
-            situation.may_copy && (walks || context == Context::Over && ui.viewing.is_some())
-        }
+        Intent::Copy => walks || context == Context::Over && ui.viewing.is_some(),
         Intent::NextRow => selected.is_some(),
         Intent::Preview => !step.is_closed() && !model::only_looks(model),
         Intent::Evidence => on_host,

@@ -47,9 +47,22 @@ impl Canvas<'_> {
         below(area, 1)
     }
 
-    /// Draws a page like [`Doc::draw`], with marks at the right edge if there is more text above or below.
+    /// Draws a page like [`Doc::draw`], with marks at the right edge if there is more text above or below. Its
+    /// visible items react to a click.
     pub fn scrolled(&mut self, doc: &Doc, area: Rect, from: usize) -> usize {
         let from = doc.draw(area, self.buf, from);
+        let until = from + usize::from(area.height);
+        for (first, last, item) in &doc.items {
+            if *last >= from && *first < until {
+                let (top, end) = (first.saturating_sub(from), until.min(last + 1) - from);
+                let lines = Rect {
+                    y: area.y + top as u16,
+                    height: (end - top) as u16,
+                    ..area
+                };
+                self.spot(lines, Touched::Item(item.clone()));
+            }
+        }
         if area.width >= MARKS_FROM && area.height >= 2 {
             let edge = last_columns(area, 1);
             if from > 0 {

@@ -22,6 +22,11 @@ pub fn only_if<T: Default>(condition: bool, text: T) -> T {
     if condition { text } else { T::default() }
 }
 
+/// The number of characters in the longest text.
+pub fn longest<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
+    texts.map(|text| text.chars().count()).max().unwrap_or(0)
+}
+
 pub fn non_empty(text: &str) -> Option<&str> {
     (!text.is_empty()).then_some(text)
 }

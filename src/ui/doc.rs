@@ -199,28 +199,6 @@ impl Doc {
         self.items.extend(item.map(|item| (first, last, item)));
     }
 
-    /// The visible items with their areas.
-    pub fn items_in(&self, area: Rect, from: usize) -> Vec<(Rect, Item)> {
-        let until = from + usize::from(area.height);
-        let mut visible = Vec::new();
-        for (first, last, item) in self
-            .items
-            .iter()
-            .filter(|(first, last, _)| *last >= from && *first < until)
-        {
-            let (top, end) = (first.saturating_sub(from), until.min(last + 1) - from);
-            visible.push((
-                Rect {
-                    y: area.y + top as u16,
-                    height: (end - top) as u16,
-                    ..area
-                },
-                item.clone(),
-            ));
-        }
-        visible
-    }
-
     /// Draws the page from this line on, or from an earlier one if the page is shorter. Returns the first line.
     pub fn draw(&self, area: Rect, buf: &mut Buffer, from: usize) -> usize {
         let from = from.min(self.len().saturating_sub(area.height.into()));

@@ -2,12 +2,12 @@
 
 use crossterm::event::KeyCode;
 
-use super::keymap::Key;
+use super::key::Key;
 
 /// Longest text in characters. A pasted list of a few thousand task ids fits.
 const CHARS_MAX: usize = 256 * 1024;
 
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Clone, Default)]
 pub struct Editor {
     before: String,
     after: String,
@@ -30,10 +30,6 @@ impl Editor {
         &self.before
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.before.is_empty() && self.after.is_empty()
-    }
-
     /// Handles a key; false if the field does not use it.
     pub fn key(&mut self, key: Key) -> bool {
         match (key.code, key.ctrl) {
@@ -49,22 +45,15 @@ impl Editor {
                 self.after.clear();
             }
             (KeyCode::Char('h'), true) | (KeyCode::Backspace, _) => drop(self.before.pop()),
-            (KeyCode::Delete, _) => {
-                let mut chars = self.after.chars();
-                chars.next();
-                self.after = chars.as_str().to_owned();
-            }
+            (KeyCode::Delete, _) => drop(self.remove_next()),
             (KeyCode::Left, _) => {
                 if let Some(char) = self.before.pop() {
                     self.after.insert(0, char);
                 }
             }
             (KeyCode::Right, _) => {
-                let mut chars = self.after.chars();
-                if let Some(char) = chars.next() {
-                    self.before.push(char);
-                }
-                self.after = chars.as_str().to_owned();
+                let next = self.remove_next();
+                self.before.extend(next);
             }
             (KeyCode::Char(char), false) => self.insert(char),
             _ => return false,
@@ -76,19 +65,15 @@ impl Editor {
     pub fn paste(&mut self, text: &str) {
         // Terminals send the line ends of a paste as carriage returns.
         let text = text.trim_end_matches(['\n', '\r']).replace("\r\n", "\n");
-        let mut room =
-            CHARS_MAX.saturating_sub(self.before.chars().count() + self.after.chars().count());
-        for char in text.chars() {
-            if room == 0 {
-                return;
-            }
-            match char {
-                '\n' | '\r' | '\t' => self.before.push(' '),
-                char if char.is_control() => continue,
-                char => self.before.push(char),
-            }
-            room -= 1;
-        }
+        let text = text.replace(['\n', '\r', '\t'], " ");
+        let room = CHARS_MAX.saturating_sub(self.text().chars().count());
+        self.before
+            .extend(text.chars().filter(|char| !char.is_control()).take(room));
+    }
+
+    /// Removes the character after the cursor.
+    fn remove_next(&mut self) -> Option<char> {
+        (!self.after.is_empty()).then(|| self.after.remove(0))
     }
 
     fn insert(&mut self, char: char) {

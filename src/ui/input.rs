@@ -41,7 +41,7 @@ impl Input {
         let tty = Tty::find()?;
         let watched_tty = Tty::find()?;
         spawn("tty-watch", move || {
-            if watch(&watched_tty, &watched) {
+            if watch(&watched_tty, &watched).is_err() {
                 drop(watch_sender.send(Wake::Lost));
             }
         })?;
@@ -63,25 +63,33 @@ impl Input {
     }
 }
 
-/// Returns true if the terminal is gone, and false if the wizard has ended.
-fn watch(tty: &Tty, stop: &UnixStream) -> bool {
-    loop {
-        let mut fds = [
-            PollFd::new(tty, PollFlags::empty()),
-            PollFd::new(stop, PollFlags::IN),
-        ];
-        match rustix::event::poll(&mut fds, None) {
-            Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            Err(_) => return true,
-        }
-        let [tty_fd, stop_fd] = &fds;
-        if !stop_fd.revents().is_empty() {
-            return false;
-        }
-        if is_gone(tty_fd.revents()) {
-            return true;
-        }
+/// Waits for an event of the terminal, and returns the events. Returns `None` if the wizard has ended, and an error if
+/// the terminal is gone.
+fn poll(
+    tty: &Tty,
+    wanted: PollFlags,
+    stop: &UnixStream,
+    timeout: Option<&Timespec>,
+) -> io::Result<Option<PollFlags>> {
+    let mut fds = [PollFd::new(tty, wanted), PollFd::new(stop, PollFlags::IN)];
+    match rustix::event::poll(&mut fds, timeout) {
+        Ok(_) | Err(rustix::io::Errno::INTR) => {}
+        Err(error) => return Err(error.into()),
     }
+    let [tty_events, stop_events] = fds.map(|fd| fd.revents());
+    if !stop_events.is_empty() {
+        return Ok(None);
+    }
+    if tty_events.intersects(PollFlags::HUP | PollFlags::ERR | PollFlags::NVAL) {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    Ok(Some(tty_events))
+}
+
+/// Waits until the wizard has ended. Fails if the terminal goes away first.
+fn watch(tty: &Tty, stop: &UnixStream) -> io::Result<()> {
+    while poll(tty, PollFlags::empty(), stop, None)?.is_some() {}
+    Ok(())
 }
 
 fn read(
@@ -91,22 +99,7 @@ fn read(
     started: Instant,
 ) -> io::Result<()> {
     let mut filter = AnswerFilter::default();
-    loop {
-        let mut fds = [
-            PollFd::new(tty, PollFlags::IN),
-            PollFd::new(stop, PollFlags::IN),
-        ];
-        match rustix::event::poll(&mut fds, Some(&WAIT)) {
-            Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
-        }
-        let [tty_fd, stop_fd] = &fds;
-        if !stop_fd.revents().is_empty() {
-            return Ok(());
-        }
-        if is_gone(tty_fd.revents()) {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
+    while let Some(events) = poll(tty, PollFlags::IN, stop, Some(&WAIT))? {
         // Keys that arrive together were all typed before the screen could react.
         let read = started.elapsed();
         let mut heard = false;
@@ -127,10 +120,11 @@ fn read(
                 return Ok(());
             }
         }
-        if !heard && tty_fd.revents().contains(PollFlags::IN) {
+        if !heard && events.contains(PollFlags::IN) {
             wake(tty)?;
         }
     }
+    Ok(())
 }
 
 /// Makes crossterm report a key that came together with a change of the size; otherwise it would wait for the next key.
@@ -138,8 +132,4 @@ fn read(
 fn wake(tty: &Tty) -> io::Result<()> {
     let same = tcgetattr(tty)?;
     Ok(tcsetattr(tty, OptionalActions::Now, &same)?)
-}
-
-fn is_gone(flags: PollFlags) -> bool {
-    flags.intersects(PollFlags::HUP | PollFlags::ERR | PollFlags::NVAL)
 }

@@ -3,17 +3,13 @@
 
 use crossterm::event::{KeyCode, KeyEvent};
 
-pub use super::key::{Key, key_name, pressed};
-use super::{
-    compose::unique,
-    key::{ctrl, key, named},
-};
+use super::{compose::unique, key::Key};
 
 /// Makes the commands and the sections of the help page that they belong to.
 macro_rules! commands {
     ($($purpose:ident $title:literal: $($intent:ident)+;)+) => {
         /// A command of the engineer. The help page explains each one.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Intent {
             $($($intent),+),+
         }
@@ -28,7 +24,7 @@ macro_rules! commands {
         }
 
         /// The sections of the help page.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Purpose {
             $($purpose),+
         }
@@ -83,7 +79,7 @@ commands! {
 }
 
 /// The part of the screen in which a key is pressed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Context {
     /// The first page, before the start.
     Plan,
@@ -116,7 +112,6 @@ impl Context {
 }
 
 /// One entry of the table.
-#[derive(Debug, Clone, Copy)]
 pub struct Binding {
     pub intent: Intent,
     /// The keys. The bottom line shows the first one.
@@ -131,7 +126,11 @@ pub struct Binding {
 impl Binding {
     /// The name of its first key.
     pub fn key_name(&self) -> String {
-        self.keys.first().copied().map(key_name).unwrap_or_default()
+        self.keys
+            .first()
+            .copied()
+            .map(Key::name)
+            .unwrap_or_default()
     }
 }
 
@@ -159,13 +158,22 @@ const DIALOGS: &[Context] = contexts!([Output Row Read Choose Type Confirm]);
 /// A character, a named key, or `(ctrl CHARACTER)`.
 macro_rules! one_key {
     ($char:literal) => {
-        key($char)
+        Key {
+            code: KeyCode::Char($char),
+            ctrl: false,
+        }
     };
     ((ctrl $char:literal)) => {
-        ctrl($char)
+        Key {
+            code: KeyCode::Char($char),
+            ctrl: true,
+        }
     };
     ($code:ident) => {
-        named(KeyCode::$code)
+        Key {
+            code: KeyCode::$code,
+            ctrl: false,
+        }
     };
 }
 
@@ -334,7 +342,7 @@ table! {
 
 /// Returns the meaning of a key in a context.
 pub fn intent(context: Context, event: KeyEvent) -> Option<Intent> {
-    let pressed = pressed(event)?;
+    let pressed = Key::from_event(event)?;
     TABLE
         .iter()
         .find(|binding| binding.contexts.contains(&context) && binding.keys.contains(&pressed))

@@ -22,7 +22,6 @@ mod editor;
 mod evidence_files;
 mod fates;
 mod pending_decision;
-
 mod hosts;
 mod input;
 mod key;
@@ -58,8 +57,6 @@ pub use svg::snapshot_svg;
 pub use terminal::put_back;
 pub use text::mode_sentence;
 pub use theme::{Colours, Signs, Theme};
-pub use ui_state::UiState;
-
 pub use view::{
     RECORD_WIDTH, cluster_text, evidence_text, lists_text, offers_text, page_text, question_text,
     waited_for,

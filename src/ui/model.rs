@@ -50,6 +50,11 @@ pub fn source_of<'a>(state: &'a State, register: &Register) -> Option<&'a Step> 
         .find(|step| step.registers().any(|own| own == register))
 }
 
+/// The rows of a step; none if the runbook does not have it.
+pub fn rows<'a>(state: &'a State, id: &StepId) -> &'a [Row] {
+    state.step(id).map_or(&[], |step| &step.rows)
+}
+
 pub fn is_done(state: &State, id: &StepId) -> bool {
     state.step(id).is_some_and(|step| step.status == DONE)
 }

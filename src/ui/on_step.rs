@@ -204,8 +204,10 @@ fn tick(state: &State, ui: &mut UiState, item: ItemId) {
         return;
     };
     let on = !step.ticked.contains(&item);
-    let mut later = state.checklist(model);
-    later.find(|one| one.id == item);
+    let mut later = state
+        .checklist(model)
+        .skip_while(|one| one.id != item)
+        .skip(1);
     if on && let Some(next) = later.find(|one| !step.ticked.contains(&one.id)) {
         ui.selected = Some(Item::Check(next.id.clone()));
     }
@@ -284,8 +286,9 @@ pub fn retry(situation: Situation<'_>, ui: &mut UiState) {
 
 /// Hosts on which the action has failed or has an unknown result.
 pub fn stopped(state: &State, id: &StepId) -> Vec<HostName> {
-    let rows = state.step(id).into_iter().flat_map(|step| &step.rows);
-    rows.filter(|row| model::is_stopped(row))
+    model::rows(state, id)
+        .iter()
+        .filter(|row| model::is_stopped(row))
         .map(|row| row.host.clone())
         .collect()
 }

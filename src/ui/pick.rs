@@ -217,8 +217,7 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
     for (name, value) in members {
         let silent = SILENT.contains(&name.as_str()) || name == PROBLEMS || value.is_object();
         let text = cell(entry, name);
-        let silent = silent || show.contains(name);
-        if silent || text.is_empty() {
+        if silent || show.contains(name) || text.is_empty() {
             continue;
         }
         let said = format!("{} {text}", label(name));
@@ -287,13 +286,11 @@ fn whole_cell(entry: &Value, name: &str) -> String {
         None => String::new(),
     };
     let kind = match name {
+        "changes" => return changes_in_words(&text),
         "bytes" | "size" => ColumnKind::Bytes,
         name if name.ends_with("_ms") => ColumnKind::Time,
         _ => ColumnKind::Text,
     };
-    if name == "changes" {
-        return changes_in_words(&text);
-    }
     shown_as(kind, &text)
 }
 

@@ -9,7 +9,8 @@ use super::{
     editor::Editor,
     evidence_files::{self, SavedFile},
     fates,
-    keymap::{self, Context, Intent},
+    key::Key,
+    keymap::{Context, Intent},
     model, text,
     ui_state::UiState,
 };
@@ -148,7 +149,7 @@ impl TableUi {
             Some(Intent::Submit) => {}
             Some(Intent::StepOut) => self.filter(&typing.before),
             _ => {
-                if keymap::pressed(pressed.event).is_some_and(|key| typing.editor.key(key)) {
+                if Key::from_event(pressed.event).is_some_and(|key| typing.editor.key(key)) {
                     self.filter(&typing.editor.text());
                 }
                 self.typing = Some(typing);
@@ -305,15 +306,15 @@ fn answer_text(state: &State, id: &InputId) -> Option<String> {
 /// Marks the rows of an answer; false if this table cannot show the whole answer.
 fn mark_answer(browse: &mut Browse, found: &Loaded, answer: &str) -> bool {
     let table = &found.table;
-    let Some(terms) = answer.contains('=').then(|| answer.split_whitespace()) else {
+    if !answer.contains('=') {
         let keys: Vec<&str> = answer
             .split(|at: char| at == ',' || at.is_whitespace())
             .filter(|key| !key.is_empty())
             .collect();
         return browse.mark_keys(table, &found.index, &keys) == keys.len();
-    };
+    }
     let mut wanted = Vec::new();
-    for word in terms {
+    for word in answer.split_whitespace() {
         let known = word.split_once('=').and_then(|(id, values)| {
             let id = if id == "environment" { "env" } else { id };
             QUERY_COLUMNS
@@ -384,7 +385,6 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
             Ok(question) => ui.open(question),
             Err(why) => ui.say(&why),
         },
-        Intent::Copy if !situation.may_copy => ui.say(text::NO_COPY),
         Intent::Copy => copy(ui),
         Intent::ColumnsRight if ui.facts.table_right > 0 => table.left += 1,
         Intent::ColumnsLeft => table.left = table.left.saturating_sub(1),

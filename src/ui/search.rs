@@ -70,16 +70,8 @@ pub fn find(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
             (0..here.min(lines.len()))
                 .rfind(|at| lines.get(*at).is_some_and(|line| matches(line, &query)))
         }?;
-        Some((
-            at,
-            lines
-                .get(at)?
-                .text
-                .to_lowercase()
-                .split_once(&query)?
-                .0
-                .width(),
-        ))
+        let text = lines.get(at)?.text.to_lowercase();
+        Some((at, text.split_once(&query)?.0.width()))
     });
     let Some((at, column)) = found else {
         return ui.say(&format!(

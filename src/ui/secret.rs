@@ -5,7 +5,7 @@ use crossterm::event::KeyCode;
 
 use super::{
     act::{Pressed, Request, Situation},
-    keymap,
+    key::Key,
     model::{self, Item},
     on_step,
     select::selected,
@@ -67,7 +67,7 @@ fn selected_secret(situation: Situation<'_>, ui: &UiState) -> Option<InputId> {
 
 /// Handles a key while a secret is selected; false if the key has its usual meaning.
 pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> bool {
-    let Some((key, id)) = keymap::pressed(pressed.event).zip(selected_secret(situation, ui)) else {
+    let Some((key, id)) = Key::from_event(pressed.event).zip(selected_secret(situation, ui)) else {
         return false;
     };
     match key.code {

@@ -6,8 +6,7 @@ use super::{
     correct,
     keymap::Intent,
     model::{self, Item},
-    pending_decision,
-    pending_decision::PendingDecision,
+    pending_decision::{self, PendingDecision},
     secret,
     ui_state::UiState,
 };
@@ -52,13 +51,13 @@ fn items(situation: Situation<'_>, ui: &UiState) -> Vec<Item> {
         let gates = step.row(&host).map_or(0, |row| row.gates.len());
         rows.extend((0..gates).map(|gate| Item::Gate(host.clone(), gate)));
     }
-    let (mut first, second) = if model::rows_first(step) {
-        (rows, asks)
+    if model::rows_first(step) {
+        rows.extend(asks);
+        rows
     } else {
-        (asks, rows)
-    };
-    first.extend(second);
-    first
+        asks.extend(rows);
+        asks
+    }
 }
 
 /// The numbered items of a decision: the offered answers, and the offer to correct a finding.
@@ -219,8 +218,10 @@ pub fn scroll(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
 fn turn_list(situation: Situation<'_>, ui: &UiState, meant: Intent) -> Option<Item> {
     let mut answers = items(situation, ui);
     answers.retain(|item| matches!(item, Item::Offer(..)));
-    let places = ui.facts.places.iter();
-    let shown = places
+    let shown = ui
+        .facts
+        .places
+        .iter()
         .filter(|(_, _, item)| matches!(item, Item::Offer(..)))
         .count();
     let now = selected(situation, ui)?;

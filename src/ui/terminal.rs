@@ -174,10 +174,7 @@ impl Screen {
         // earlier would let the shell reset its modes.
         std::thread::sleep(STOP_ARRIVES);
         let stopped = asked.elapsed() > NOT_STOPPED;
-        take_modes()?;
-        self.listen_to_mouse(self.mouse)?;
-        flush_input();
-        self.forget();
+        self.take_again()?;
         sent.map_err(io::Error::from).map(|()| stopped)
     }
 
@@ -188,8 +185,12 @@ impl Screen {
         disable_raw_mode()?;
         // The terminal still remembers the old window title: do not let it remember the wizard's, too.
         drop(execute!(io::stdout(), Print(OLD_TITLE)));
-        take_modes()?;
         self.title = self.title.take().map(|_| String::new());
+        self.take_again()
+    }
+
+    fn take_again(&mut self) -> io::Result<()> {
+        take_modes()?;
         self.listen_to_mouse(self.mouse)?;
         flush_input();
         self.forget();

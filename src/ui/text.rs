@@ -17,7 +17,6 @@ pub const CHOOSE: &str =
 // Keys that have nothing to do at this moment.
 pub const ALL_SHOWN: &str = "there is no more evidence for this question; m shows the whole step";
 pub const NOTHING_CHANGED: &str = "this session has not changed anything yet";
-pub const NO_COPY: &str = "copying to the clipboard is switched off";
 pub const NO_NOTES_YET: &str =
     "you can write notes after the start: on this page, what you type may be a password";
 pub const NOTHING_MARKED: &str = "no row is marked: space marks a row, a marks all rows shown";

@@ -6,7 +6,7 @@ use ratatui::layout::Position;
 use std::time::Duration;
 
 use super::{
-    act::{self, Pressed, Request, Situation},
+    act::{self, Pressed, Situation},
     model::Item,
     on_step,
     ui_state::UiState,
@@ -29,13 +29,8 @@ pub enum Touched {
     Place(usize),
 }
 
-/// Handles an event of the mouse, and returns the requests that follow.
-pub fn mouse(
-    situation: Situation<'_>,
-    ui: &mut UiState,
-    event: MouseEvent,
-    read: Duration,
-) -> Vec<Request> {
+/// Handles an event of the mouse.
+pub fn mouse(situation: Situation<'_>, ui: &mut UiState, event: MouseEvent, read: Duration) {
     let key = match event.kind {
         MouseEventKind::Down(MouseButton::Left) => {
             click(situation, ui, Position::new(event.column, event.row))
@@ -45,7 +40,7 @@ pub fn mouse(
         _ => None,
     };
     if let Some(event) = key {
-        act::press(
+        act::key(
             situation,
             ui,
             Pressed {
@@ -55,7 +50,6 @@ pub fn mouse(
             },
         );
     }
-    std::mem::take(&mut ui.requests)
 }
 
 /// Handles a click, or returns the key that it stands for.

@@ -203,6 +203,12 @@ impl UiState {
         }
     }
 
+    /// Copies a text to the clipboard.
+    pub fn copy(&mut self, text: String) {
+        self.say("copied to the clipboard");
+        self.requests.push(Request::Copy(text));
+    }
+
     /// A new number for a request.
     pub fn number(&mut self) -> u64 {
         self.next_number += 1;

@@ -22,7 +22,7 @@ use session::{Command, Context, State, kept_aside};
 /// The words to type for an abort. The second one is from released versions.
 const ABORT_WORDS: [&str; 2] = ["abort", "abandon"];
 
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub struct Abandon {
     /// The word that confirms it.
     word: Editor,

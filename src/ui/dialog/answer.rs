@@ -8,7 +8,7 @@ use crate::{
 use runbook::model::InputId;
 use session::{Command, Context, Given};
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Answer {
     pub input: InputId,
     pub editor: Editor,

@@ -4,7 +4,7 @@ use super::{Content, Form};
 use crate::{act::Situation, doc::Doc, text, theme::Role, ui_state::UiState, view::Scene};
 use session::Command;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Begin;
 
 impl Content for Begin {

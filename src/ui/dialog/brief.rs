@@ -3,7 +3,7 @@
 use super::{Content, Form};
 use crate::{act::Situation, doc::Doc, report, view::Scene};
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Brief(pub String);
 
 impl Content for Brief {

@@ -25,14 +25,14 @@ const DETAILS_FROM_HEIGHT: u16 = 12;
 /// Most lines of these details.
 pub const DETAILS_MAX: u16 = 8;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Choose {
     of: Choices,
     pub selected: usize,
 }
 
 /// What the entries of the list are.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Clone, PartialEq)]
 pub enum Choices {
     /// The failed checks of a step.
     FailedChecks(StepId),

@@ -12,7 +12,6 @@ use crate::{
     doc::{Doc, scroll_to},
     editor::Editor,
     theme::Role,
-    touch::Touched,
     view::Scene,
 };
 
@@ -61,9 +60,6 @@ pub fn draw(scene: Scene<'_>, open: &Dialog, mut area: Rect, canvas: &mut Canvas
         _ => open.scroll,
     };
     let from = canvas.scrolled(&doc, upper, from);
-    for (area, item) in doc.items_in(upper, from) {
-        canvas.spot(area, Touched::Item(item));
-    }
     foot.doc.draw(lower, canvas.buf, usize::MAX);
     let whole = usize::from(lower.height) >= foot.doc.len();
     let facts = &mut canvas.facts;

@@ -1,18 +1,15 @@
 //! Shows which results of earlier steps have changed.
 
-use super::{Content, Form, Height};
+use super::{Content, Form};
 use crate::{compose::grouped, doc::Doc, model, theme::Role, view::Scene};
 use session::Finding;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Drift;
 
 impl Content for Drift {
     fn form(&self) -> Form {
-        Form {
-            height: Height::Screen,
-            ..Form::READ
-        }
+        Form::FULL_SCREEN
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {

@@ -1,6 +1,6 @@
 //! Shows what was found on one host, for one check, or for a decision.
 
-use super::{Content, Form, Height};
+use super::{Content, Form};
 use crate::{
     doc::Doc,
     model::{self, Item, ago},
@@ -12,7 +12,7 @@ use runbook::{model::StepId, plan};
 use serde_json::Value;
 use session::RowStatus;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Evidence {
     pub step: StepId,
     /// Without an item, it shows the findings behind the decision of the step.
@@ -22,9 +22,8 @@ pub struct Evidence {
 impl Content for Evidence {
     fn form(&self) -> Form {
         Form {
-            height: Height::Screen,
             delays_steps: false,
-            ..Form::READ
+            ..Form::FULL_SCREEN
         }
     }
 
@@ -52,7 +51,7 @@ pub fn findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
         .and_then(|table| model::source_of(state, &table.from));
     let listed = decision.evidence.iter().map(|(_, id)| id);
     for id in judged.map(|step| &step.id).into_iter().chain(listed) {
-        for row in state.step(id).iter().flat_map(|step| &step.rows) {
+        for row in model::rows(state, id) {
             let mut found = Doc::new(scene.theme, doc.width);
             let title = found_on(scene, &mut found, id, &Item::Row(row.host.clone()));
             doc.text(Role::Strong, &title);

@@ -1,10 +1,9 @@
 //! Shows all keys of the keymap by topic. Keys of tables, output and dialogs come last.
 
-use super::{Content, Form, Height};
+use super::{Content, Form};
 use crate::{
     doc::Doc,
-    keymap::Purpose,
-    keymap::{self, Binding},
+    keymap::{self, Binding, Purpose},
     theme::Role,
     view::Scene,
 };
@@ -12,15 +11,14 @@ use crate::{
 /// Width of the column with the keys.
 const KEYS_WIDTH: usize = 12;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Help;
 
 impl Content for Help {
     fn form(&self) -> Form {
         Form {
-            height: Height::Screen,
             delays_steps: false,
-            ..Form::READ
+            ..Form::FULL_SCREEN
         }
     }
 
@@ -47,11 +45,7 @@ impl Content for Help {
 }
 
 fn show_keys(doc: &mut Doc, binding: &Binding) {
-    let mut keys: Vec<String> = binding
-        .keys
-        .iter()
-        .map(|key| keymap::key_name(*key))
-        .collect();
+    let mut keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
     // A long series of keys is shown as `1 to 9`.
     if let [first, _, _, .., last] = keys.as_slice() {
         keys = vec![format!("{first} to {last}")];

@@ -14,7 +14,7 @@ use ::text::wrap;
 use runbook::plan;
 use session::State;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Leave;
 
 impl Content for Leave {

@@ -3,6 +3,7 @@
 use super::{Content, Form, Reason, ask_reason};
 use crate::{
     act::Situation,
+    compose::Joined,
     doc::Doc,
     model,
     theme::Role,
@@ -12,7 +13,7 @@ use crate::{
 use runbook::model::{HostName, Step, StepId};
 use session::State;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Manual {
     pub step: StepId,
     /// Without a host, it is about all of them.
@@ -82,7 +83,6 @@ impl Content for Manual {
                 lines.insert_str(0, &format!("# on {names}\n"));
             }
         }
-        let lines: Vec<String> = groups.into_iter().map(|(lines, _)| lines).collect();
-        Some(lines.join("\n"))
+        Some(groups.iter().map(|(lines, _)| lines).joined("\n"))
     }
 }

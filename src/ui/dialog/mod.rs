@@ -25,10 +25,11 @@ mod take_rows;
 use std::time::Duration;
 
 use super::{
-    act::{self, Pressed, Situation},
+    act::{Pressed, Situation},
     doc::Doc,
     editor::Editor,
-    keymap::{self, Context, Intent},
+    key::Key,
+    keymap::{Context, Intent},
     model::Item,
     text,
     touch::Touched,
@@ -60,7 +61,7 @@ pub use take_rows::TakeRows;
 macro_rules! dialogs {
     ($($name:ident)*) => {
         /// An open dialog, with everything that was typed or selected in it.
-        #[derive(Debug, Clone)]
+        #[derive(Clone)]
         pub enum DialogKind {
             $($name($name)),*
         }
@@ -135,6 +136,12 @@ impl Form {
         has_fields: false,
         refuses_paste: false,
         takes_fast_typing: false,
+    };
+
+    /// The same on the whole screen.
+    const FULL_SCREEN: Self = Self {
+        height: Height::Screen,
+        ..Self::READ
     };
 
     /// A dialog that asks for Enter.
@@ -268,7 +275,7 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
         }
         Some(Intent::Copy) => {
             if let Some(text) = dialog.kind.content().text_to_copy(situation) {
-                act::copy(situation, ui, text);
+                ui.copy(text);
             }
         }
         Some(Intent::DidByHand) => {
@@ -308,7 +315,7 @@ impl Dialog {
         let is_early = self.form().refuses_paste && !self.was_drawn_before(pressed);
         let content = self.kind.content_mut();
         let (Some(key), Some(editor), None) = (
-            keymap::pressed(pressed.event),
+            Key::from_event(pressed.event),
             content.editor(),
             self.waiting,
         ) else {

@@ -13,7 +13,7 @@ use crate::{
 /// The differences from the session's inventory, or the reason why the session cannot use the new one.
 type Differences = Result<Vec<String>, String>;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct NewInventory {
     /// Number of the request for the differences.
     number: u64,

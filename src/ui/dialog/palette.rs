@@ -17,7 +17,7 @@ use crate::{
 /// Fixed height, so that the list does not move while the engineer types.
 const HEIGHT: u16 = 14;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Palette {
     /// The commands that were useful when the dialog opened. The list stays the same while it is open.
     offered: Vec<&'static Binding>,

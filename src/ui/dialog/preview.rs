@@ -1,11 +1,11 @@
 //! Shows the preview of a step: what it would change on the hosts.
 
-use super::{Content, DialogKind, Form, Height};
+use super::{Content, DialogKind, Form};
 use crate::{act::Request, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
 use runbook::model::StepId;
 use session::State;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Preview {
     step: StepId,
     /// Number of the request for the preview.
@@ -46,10 +46,7 @@ impl Preview {
 
 impl Content for Preview {
     fn form(&self) -> Form {
-        Form {
-            height: Height::Screen,
-            ..Form::READ
-        }
+        Form::FULL_SCREEN
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {

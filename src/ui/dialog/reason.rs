@@ -63,63 +63,63 @@ impl Reason {
             Self::MarkRepaired(host) => Command::MarkRepaired { host, how: reason },
         }
     }
-}
 
-/// The title of a dialog that asks for a reason or a note, and its question.
-fn title_and_question(about: &Reason) -> (&'static str, &'static str) {
-    match about {
-        Reason::Note => (
-            "Note",
-            "It is saved in the session record, with the time and the current step.",
-        ),
-        Reason::Skip(_) => (
-            "Skip this step",
-            "Why can it be skipped? The reason is saved in the record and the report.",
-        ),
-        Reason::GoBack(_) => (
-            "Go back",
-            "Why? This step and all later ones run again. Their answers and results no longer count. They stay in the session record.",
-        ),
-        Reason::ByHand(..) => (
-            "Done by hand",
-            "What did you do, and how do you know that it worked? Firstlight still runs the checks.",
-        ),
-        Reason::Override(..) => (
-            "Override a check",
-            "Why should it count as passed? The record and the report will mark it as overridden.",
-        ),
-        Reason::ResolveDoubt(_, true) => (
-            "It has happened",
-            "How do you know that the action has happened?",
-        ),
-        Reason::ResolveDoubt(_, false) => (
-            "It has not happened",
-            "How do you know that the action has not happened?",
-        ),
-        Reason::UndoByHand(_) => (
-            "Undone by hand",
-            "How did you undo it, or why should it stay? Firstlight then takes it off the list and does not undo it.",
-        ),
-        Reason::ExcludeHost(_) => (
-            "Exclude this host",
-            "Why is it dead? Make sure that it is really down. If it is only unreachable from here, its service still takes part. The last page says what to do when it returns.",
-        ),
-        Reason::Kill(..) => (
-            "End it with SIGKILL",
-            "Why? It ignores its stop command. SIGKILL ends it at once: a file that it is writing may be incomplete. Firstlight checks the process again right before.",
-        ),
-        Reason::IncludeHost(_) => (
-            "Include this host again",
-            "How do you know that it is healthy again?",
-        ),
-        Reason::MarkRepaired(_) => (
-            "This host is repaired",
-            "What was done there? This removes the host from the to-do list.",
-        ),
+    /// The title of the dialog, and its question.
+    fn title_and_question(&self) -> (&'static str, &'static str) {
+        match self {
+            Self::Note => (
+                "Note",
+                "It is saved in the session record, with the time and the current step.",
+            ),
+            Self::Skip(_) => (
+                "Skip this step",
+                "Why can it be skipped? The reason is saved in the record and the report.",
+            ),
+            Self::GoBack(_) => (
+                "Go back",
+                "Why? This step and all later ones run again. Their answers and results no longer count. They stay in the session record.",
+            ),
+            Self::ByHand(..) => (
+                "Done by hand",
+                "What did you do, and how do you know that it worked? Firstlight still runs the checks.",
+            ),
+            Self::Override(..) => (
+                "Override a check",
+                "Why should it count as passed? The record and the report will mark it as overridden.",
+            ),
+            Self::ResolveDoubt(_, true) => (
+                "It has happened",
+                "How do you know that the action has happened?",
+            ),
+            Self::ResolveDoubt(_, false) => (
+                "It has not happened",
+                "How do you know that the action has not happened?",
+            ),
+            Self::UndoByHand(_) => (
+                "Undone by hand",
+                "How did you undo it, or why should it stay? Firstlight then takes it off the list and does not undo it.",
+            ),
+            Self::ExcludeHost(_) => (
+                "Exclude this host",
+                "Why is it dead? Make sure that it is really down. If it is only unreachable from here, its service still takes part. The last page says what to do when it returns.",
+            ),
+            Self::Kill(..) => (
+                "End it with SIGKILL",
+                "Why? It ignores its stop command. SIGKILL ends it at once: a file that it is writing may be incomplete. Firstlight checks the process again right before.",
+            ),
+            Self::IncludeHost(_) => (
+                "Include this host again",
+                "How do you know that it is healthy again?",
+            ),
+            Self::MarkRepaired(_) => (
+                "This host is repaired",
+                "What was done there? This removes the host from the to-do list.",
+            ),
+        }
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct TypeReason {
     about: Reason,
     editor: Editor,
@@ -147,7 +147,7 @@ impl Content for TypeReason {
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let (title, question) = title_and_question(&self.about);
+        let (title, question) = self.about.title_and_question();
         match &self.about {
             Reason::Override(step, host, gate) => {
                 for check in on_step::failed_checks(scene.situation, step) {

@@ -14,7 +14,7 @@ use crate::{
 use runbook::model::StepId;
 use session::Command;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Run {
     pub step: StepId,
     /// The text of the dialog; the record keeps it.

@@ -6,7 +6,7 @@ use crate::{
     ui_state::UiState, view::Scene,
 };
 
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub struct Search {
     editor: Editor,
 }

@@ -10,7 +10,7 @@ use session::{Command, Context, Given};
 /// Most groups that are listed.
 const GROUPS_SHOWN: usize = 6;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct TakeRows {
     pub input: InputId,
     pub answer: String,
@@ -29,7 +29,7 @@ fn marked_groups(scene: Scene<'_>) -> Option<String> {
     for row in open.browse.marked_rows() {
         *counts.entry(table.cell(row, column)).or_default() += 1;
     }
-    let mut counts: Vec<(&str, usize)> = counts.into_iter().collect();
+    let mut counts = Vec::from_iter(counts);
     counts.sort_by_key(|(_, count)| Reverse(*count));
     let more = counts.len().saturating_sub(GROUPS_SHOWN);
     counts.truncate(GROUPS_SHOWN);

@@ -63,8 +63,7 @@ fn ended_as_recommended(state: &State) -> Option<&Step> {
             .as_ref()
             .is_some_and(|end| context.applies(&end.when).unwrap_or(false));
         let recommended = model.inputs.iter().any(|input| {
-            let advised = context.advised(input);
-            advised.is_some_and(|choice| {
+            context.advised(input).is_some_and(|choice| {
                 context.answer(input) == Some(Answer::Text(choice.value.clone()))
             })
         });

@@ -306,7 +306,9 @@ fn gone(happened: &Value) -> String {
 /// How many of them run again, if somebody has checked.
 fn back(happened: &Value) -> Option<String> {
     let jobs = list(happened, "lost_jobs");
-    jobs.first()?;
+    if jobs.is_empty() {
+        return None;
+    }
     let [awaited, unknown] =
         ["awaited", "unknown"].map(|name| jobs.iter().map(|job| known_count(job, name)).sum());
     let fates = [

@@ -1,6 +1,9 @@
 //! Describes each event in a sentence, for the report's timeline and for the line mode.
 
-use crate::compose::{only_if, prefixed};
+use crate::{
+    compose::{only_if, prefixed},
+    model,
+};
 use runbook::{
     model::{HostName, InputId, StepId},
     plan::describe,
@@ -257,10 +260,8 @@ pub fn title(state: &State, step: &StepId) -> String {
 
 /// The title of a question.
 pub fn question(state: &State, id: &InputId) -> String {
-    state
-        .runbook()
-        .input(id)
-        .map_or(&id.0, |(_, input)| &input.title)
+    model::input(state, id)
+        .map_or(&id.0, |input| &input.title)
         .clone()
 }
 

@@ -44,11 +44,7 @@ fn stop() -> Fixture {
 fn an_answer_leads_to_the_phrase_at_once() {
     let mut fixture = choice();
     fixture.enter();
-    assert!(
-        fixture.screen().contains("type to confirm: stop west"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("type to confirm: stop west");
     // The page asks again if the question is closed.
     fixture.key(KeyCode::Esc);
     let screen = fixture.screen();
@@ -83,10 +79,6 @@ fn current(fixture: &Fixture) -> String {
         .current()
         .map(|step| step.id.to_string())
         .unwrap_or_default()
-}
-
-fn status(fixture: &Fixture, step: &str) -> StepStatus {
-    fixture.state.step(&step.into()).unwrap().status.clone()
 }
 
 #[test]
@@ -126,13 +118,7 @@ fn findings_say_how_old_they_are() {
         fixture.screen()
     );
     fixture.wait(190_000);
-    assert!(
-        fixture
-            .screen()
-            .contains("found 3m ago: all ages and numbers are from that time"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("found 3m ago: all ages and numbers are from that time");
 }
 
 #[test]
@@ -147,21 +133,13 @@ fn what_is_held_says_so_before_a_phrase_is_typed() {
     );
     fixture.char('p');
     fixture.enter();
-    assert!(
-        fixture.screen().contains("type to confirm"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("type to confirm");
 }
 
 #[test]
 fn what_was_confirmed_together_goes_on_by_itself() {
     let mut fixture = working();
-    assert!(
-        fixture.screen().contains("Stop the schedulers"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Stop the schedulers");
     fixture.settle();
     assert_eq!(current(&fixture), "start", "{}", fixture.screen());
     fixture.enter();
@@ -179,12 +157,12 @@ fn a_dialog_holds_up_what_was_confirmed_only_while_it_asks() {
     fixture.char('A');
     fixture.settle();
     assert_eq!(
-        (current(&fixture).as_str(), status(&fixture, "copy")),
+        (current(&fixture).as_str(), fixture.status("copy")),
         ("copy", StepStatus::Ready)
     );
     fixture.key(KeyCode::Esc);
     assert_eq!(
-        (current(&fixture).as_str(), status(&fixture, "copy")),
+        (current(&fixture).as_str(), fixture.status("copy")),
         ("copy", StepStatus::Active)
     );
 }
@@ -194,18 +172,14 @@ fn what_was_seen_is_corrected_at_the_decision() {
     let mut fixture = choice();
     fixture.char('3');
     fixture.enter();
-    assert!(
-        fixture.screen().contains("Is it lost?  found: yes"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Is it lost?  found: yes");
     fixture.enter();
     fixture.key(KeyCode::Down);
     fixture.enter();
     // The log was judged again, and the question is the same.
     fixture.settle();
     assert_eq!(
-        (current(&fixture).as_str(), status(&fixture, "way")),
+        (current(&fixture).as_str(), fixture.status("way")),
         ("way", StepStatus::Ready)
     );
     assert_eq!(
@@ -214,11 +188,7 @@ fn what_was_seen_is_corrected_at_the_decision() {
     );
     fixture.char('3');
     fixture.enter();
-    assert!(
-        fixture.screen().contains("found: yes, your answer: no"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("found: yes, your answer: no");
     // Going back leads to the same list, not to a page without the findings.
     fixture.key(KeyCode::Esc);
     fixture.char('b');
@@ -290,11 +260,7 @@ fn a_wrong_correction_is_taken_back() {
 fn the_page_of_a_step_proposes_the_same_answer() {
     let mut fixture = choice();
     fixture.char('m');
-    assert!(
-        fixture.screen().contains("What now? copy  (recommended)"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("What now? copy  (recommended)");
     fixture.char('r');
     fixture.enter();
     assert_eq!(
@@ -347,23 +313,19 @@ fn the_unexpected_ends_what_goes_on_by_itself() {
 fn whoever_goes_back_or_takes_over_is_asked_again() {
     let mut fixture = working();
     // Another process does not know the confirmations of this one.
-    fixture.ui = crate::UiState::default();
+    fixture.ui = crate::ui_state::UiState::default();
     fixture.settle();
     assert_eq!(
-        (current(&fixture).as_str(), status(&fixture, "copy")),
+        (current(&fixture).as_str(), fixture.status("copy")),
         ("copy", StepStatus::Ready)
     );
-    assert!(
-        fixture.screen().contains("2.2 Copy the log"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("2.2 Copy the log");
     let mut fixture = stop();
     fixture.char('b');
     fixture.typed("copy it after all");
     fixture.enter();
     assert_eq!(
-        (current(&fixture).as_str(), status(&fixture, "way")),
+        (current(&fixture).as_str(), fixture.status("way")),
         ("way", StepStatus::Ready)
     );
 }
@@ -375,18 +337,14 @@ fn only_a_key_meant_for_the_decision_counts() {
     let before = fixture.clock;
     fixture.frame();
     fixture.raw(press, before, false);
-    assert!(fixture.screen().contains(text::NOT_DRAWN));
+    fixture.assert_shows(text::NOT_DRAWN);
     fixture.raw(press, fixture.clock + Duration::from_secs(1), true);
-    assert!(fixture.screen().contains(text::HELD_DOWN));
+    fixture.assert_shows(text::HELD_DOWN);
     let mut small = choice();
     small.size = (80, 8);
     small.ui.read = None;
     small.enter();
-    assert!(
-        small.screen().contains(text::MORE_BELOW),
-        "{}",
-        small.screen()
-    );
+    small.assert_shows(text::MORE_BELOW);
     for fixture in [&fixture, &small] {
         assert_eq!(
             (current(fixture).as_str(), fixture.state.answers.len()),
@@ -422,5 +380,5 @@ fn nothing_goes_on_by_itself_while_it_is_only_read() {
     let mut fixture = working();
     fixture.health = Health::ReadOnly("ada drives it on ops1 (process 71)".to_owned());
     fixture.settle();
-    assert_eq!(status(&fixture, "copy"), StepStatus::Ready);
+    assert_eq!(fixture.status("copy"), StepStatus::Ready);
 }

@@ -24,7 +24,7 @@ use runbook::{
 };
 use session::{
     ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Given, Opened, Outcome,
-    OutputLine, OutputStore, Refusal, Report, State, Stream, decide,
+    OutputLine, OutputStore, Refusal, Report, State, StepStatus, Stream, decide,
 };
 
 /// A terminal that can do next to nothing.
@@ -255,9 +255,29 @@ impl Fixture {
             output: &self.output,
             leader: self.leader.as_ref(),
             now: self.now,
-            may_copy: true,
             takes_secrets: true,
         }
+    }
+
+    fn with_ui<T>(&mut self, change: impl FnOnce(Situation<'_>, &mut UiState) -> T) -> T {
+        let mut ui = std::mem::take(&mut self.ui);
+        let result = change(self.situation(), &mut ui);
+        self.ui = ui;
+        result
+    }
+
+    pub fn paste(&mut self, text: &str) {
+        self.with_ui(|situation, ui| act::paste(situation, ui, text));
+    }
+
+    pub fn status(&self, step: &str) -> StepStatus {
+        self.state.step(&step.into()).unwrap().status.clone()
+    }
+
+    #[track_caller]
+    pub fn assert_shows(&mut self, text: &str) {
+        let screen = self.screen();
+        assert!(screen.contains(text), "{text:?} is not on\n{screen}");
     }
 
     /// Draws a frame, as the loop does, and tells the screen's state about it.
@@ -266,10 +286,11 @@ impl Fixture {
         self.clock += Duration::from_millis(50);
         let at = self.clock;
         self.ui.drawn(facts, at);
-        let mut ui = std::mem::take(&mut self.ui);
-        let asks = crate::pending_decision::ask_for_phrase(self.situation(), &mut ui);
-        self.ui = ui;
-        if asks { self.frame() } else { buffer }
+        if self.with_ui(crate::pending_decision::ask_for_phrase) {
+            self.frame()
+        } else {
+            buffer
+        }
     }
 
     pub fn frame_at(&self, (width, height): (u16, u16)) -> (Buffer, Facts) {
@@ -323,10 +344,8 @@ impl Fixture {
 
     /// A key as the terminal gave it.
     pub fn raw(&mut self, event: KeyEvent, read: Duration, held: bool) {
-        let mut ui = std::mem::take(&mut self.ui);
-        let todo = act::key(self.situation(), &mut ui, Pressed { event, read, held });
-        self.ui = ui;
-        self.follow(todo);
+        self.with_ui(|situation, ui| act::key(situation, ui, Pressed { event, read, held }));
+        self.follow();
     }
 
     /// Presses the left button on this text.
@@ -352,22 +371,21 @@ impl Fixture {
             row,
             modifiers: KeyModifiers::NONE,
         };
-        let mut ui = std::mem::take(&mut self.ui);
-        let todo = touch::mouse(self.situation(), &mut ui, event, self.clock);
-        self.ui = ui;
-        self.follow(todo);
+        let read = self.clock;
+        self.with_ui(|situation, ui| touch::mouse(situation, ui, event, read));
+        self.follow();
     }
 
     /// Tells the wizard about changes of the session only.
-    fn follow(&mut self, todo: Vec<Request>) {
-        self.perform(todo);
+    fn follow(&mut self) {
+        self.perform();
         if self.state.seq != self.told {
             self.changed();
         }
     }
 
-    fn perform(&mut self, todo: Vec<Request>) {
-        for one in todo {
+    fn perform(&mut self) {
+        for one in std::mem::take(&mut self.ui.requests) {
             if let Request::Ask(number, command) = &one {
                 let answer = self.ask(command);
                 act::answered(&mut self.ui, *number, answer);
@@ -377,14 +395,8 @@ impl Fixture {
                     .table
                     .clone()
                     .ok_or_else(|| format!("opening {}: No such file", kept.path));
-                let mut ui = std::mem::take(&mut self.ui);
-                rows::loaded(
-                    self.situation(),
-                    &mut ui,
-                    *number,
-                    table.map(|table| Arc::new(Loaded::new(table))),
-                );
-                self.ui = ui;
+                let table = table.map(|table| Arc::new(Loaded::new(table)));
+                self.with_ui(|situation, ui| rows::loaded(situation, ui, *number, table));
             }
             if let Request::Preview(number, _) = &one {
                 Preview::arrived(
@@ -403,13 +415,11 @@ impl Fixture {
     /// Does the same as the wizard after each change of the session.
     fn changed(&mut self) {
         for _ in 0..10 {
-            let mut ui = std::mem::take(&mut self.ui);
-            let todo = act::changed(self.situation(), &mut ui);
-            self.ui = ui;
-            if todo.is_empty() {
+            self.with_ui(act::changed);
+            if self.ui.requests.is_empty() {
                 break;
             }
-            self.perform(todo);
+            self.perform();
         }
         self.told = self.state.seq;
     }

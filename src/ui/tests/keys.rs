@@ -20,16 +20,6 @@ fn ready(step: &str) -> Fixture {
     fixture
 }
 
-fn status(fixture: &Fixture, step: &str) -> StepStatus {
-    fixture.state.step(&step.into()).unwrap().status.clone()
-}
-
-fn paste(fixture: &mut Fixture, text: &str) {
-    let mut ui = std::mem::take(&mut fixture.ui);
-    act::paste(fixture.situation(), &mut ui, text);
-    fixture.ui = ui;
-}
-
 fn press(code: KeyCode) -> KeyEvent {
     KeyEvent::new(code, KeyModifiers::NONE)
 }
@@ -56,15 +46,11 @@ fn a_whole_session_by_keys() {
     fixture.enter();
     fixture.char('r');
     // Answers that nobody gave are shown before they are taken.
-    assert!(
-        fixture.screen().contains("Which way? restore"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Which way? restore");
     fixture.enter();
     fixture.settle();
     assert!(
-        matches!(status(&fixture, "decide"), StepStatus::Closed(_)),
+        matches!(fixture.status("decide"), StepStatus::Closed(_)),
         "{}",
         fixture.screen()
     );
@@ -81,17 +67,9 @@ fn a_whole_session_by_keys() {
     assert!(fixture.state.is_over(), "{}", fixture.screen());
     // The last page comes after the last step.
     fixture.key(KeyCode::Left);
-    assert!(
-        fixture.screen().contains("Put back what was changed"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Put back what was changed");
     fixture.key(KeyCode::Right);
-    assert!(
-        fixture.screen().contains("The session is over"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("The session is over");
     fixture.char('q');
     assert_eq!(fixture.done.last(), Some(&Request::End));
     let undone = |entry: &session::UndoEntry| matches!(entry.status, UndoStatus::Undone { .. });
@@ -124,10 +102,10 @@ fn keys_read_before_the_dialog_was_drawn_do_not_confirm() {
     fixture.frame();
     // Drawn by now, but the key was read before.
     fixture.raw(press(KeyCode::Enter), read, false);
-    assert_eq!(status(&fixture, "stop"), StepStatus::Ready);
-    assert!(fixture.screen().contains(text::NOT_DRAWN));
+    assert_eq!(fixture.status("stop"), StepStatus::Ready);
+    fixture.assert_shows(text::NOT_DRAWN);
     fixture.enter();
-    assert_eq!(status(&fixture, "stop"), StepStatus::Active);
+    assert_eq!(fixture.status("stop"), StepStatus::Active);
 }
 
 #[test]
@@ -137,7 +115,7 @@ fn a_key_that_is_held_down_does_not_confirm() {
     fixture.frame();
     let read = fixture.clock + Duration::from_secs(1);
     fixture.raw(press(KeyCode::Enter), read, true);
-    assert_eq!(status(&fixture, "stop"), StepStatus::Ready);
+    assert_eq!(fixture.status("stop"), StepStatus::Ready);
 }
 
 #[test]
@@ -160,11 +138,11 @@ fn a_phrase_is_typed_not_pasted() {
     let mut fixture = ready("initialize");
     fixture.char('r');
     fixture.frame();
-    paste(&mut fixture, "initialize west\n");
-    assert!(fixture.screen().contains(text::NO_PASTE));
+    fixture.paste("initialize west\n");
+    fixture.assert_shows(text::NO_PASTE);
     fixture.enter();
-    assert_eq!(status(&fixture, "initialize"), StepStatus::Ready);
-    assert!(fixture.screen().contains("is not the phrase"));
+    assert_eq!(fixture.status("initialize"), StepStatus::Ready);
+    fixture.assert_shows("is not the phrase");
     // A terminal without bracketed paste gives a paste as keys, all read before the next frame.
     fixture.char('x');
     fixture.key(KeyCode::Backspace);
@@ -174,7 +152,7 @@ fn a_phrase_is_typed_not_pasted() {
         fixture.raw(press(KeyCode::Char(char)), read, false);
     }
     fixture.raw(press(KeyCode::Enter), read, false);
-    assert_eq!(status(&fixture, "initialize"), StepStatus::Ready);
+    assert_eq!(fixture.status("initialize"), StepStatus::Ready);
 }
 
 #[test]
@@ -188,7 +166,7 @@ fn whoever_types_fast_confirms_all_the_same() {
     for key in [KeyCode::Char('s'), KeyCode::Char('t'), KeyCode::Enter] {
         fixture.raw(press(key), read, false);
     }
-    assert_eq!(status(&fixture, "initialize"), StepStatus::Active);
+    assert_eq!(fixture.status("initialize"), StepStatus::Active);
 }
 
 #[test]
@@ -196,7 +174,7 @@ fn a_pasted_line_end_does_not_submit() {
     let mut fixture = ready("stop");
     fixture.char('n');
     fixture.frame();
-    paste(&mut fixture, "first\nsecond\n");
+    fixture.paste("first\nsecond\n");
     assert!(fixture.state.notes.is_empty());
     fixture.enter();
     assert_eq!(fixture.state.notes[0].text, "first second");
@@ -208,10 +186,10 @@ fn nothing_is_confirmed_on_a_screen_too_small_to_read() {
     fixture.size = (10, 3);
     fixture.char('r');
     fixture.enter();
-    assert_eq!(status(&fixture, "stop"), StepStatus::Ready);
+    assert_eq!(fixture.status("stop"), StepStatus::Ready);
     fixture.size = (80, 24);
     fixture.enter();
-    assert_eq!(status(&fixture, "stop"), StepStatus::Active);
+    assert_eq!(fixture.status("stop"), StepStatus::Active);
 }
 
 #[test]
@@ -223,7 +201,7 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
         fixture.ui.dialog.as_ref().unwrap().kind,
         DialogKind::Leave(_)
     ));
-    assert!(fixture.screen().contains("systemctl stop"));
+    fixture.assert_shows("systemctl stop");
     fixture.ctrl('c');
     assert!(fixture.state.held && fixture.ui.leaving);
     let screen = fixture.screen();
@@ -256,7 +234,7 @@ fn suspending_waits_for_the_action() {
     fixture.run(&"stop".into());
     fixture.ctrl('z');
     assert!(fixture.done.is_empty());
-    assert!(fixture.screen().contains("suspending"));
+    fixture.assert_shows("suspending");
 }
 
 #[test]
@@ -264,7 +242,7 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
     let mut fixture = ready("decide");
     fixture.char('s');
     fixture.enter();
-    assert!(fixture.screen().contains("say why"), "{}", fixture.screen());
+    fixture.assert_shows("say why");
     fixture.typed("asked before");
     fixture.enter();
     fixture.run(&"stop".into());
@@ -379,13 +357,13 @@ fn output_is_searched_and_followed() {
     fixture.char('/');
     fixture.typed("entry 50");
     fixture.enter();
-    assert!(fixture.screen().contains("entry 509"));
+    fixture.assert_shows("entry 509");
     fixture.char('N');
-    assert!(fixture.screen().contains("entry 508"));
+    fixture.assert_shows("entry 508");
     fixture.char('n');
     assert_eq!(fixture.ui.output.as_ref().unwrap().found, Some(509));
     fixture.char('f');
-    assert!(fixture.screen().contains("entry 999"));
+    fixture.assert_shows("entry 999");
     // The end of a long line is reached, and nothing beyond it.
     assert!(!fixture.screen().contains("Right scroll"));
     fixture.line("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
@@ -402,7 +380,7 @@ fn output_is_searched_and_followed() {
     for _ in 0..100 {
         fixture.key(KeyCode::Left);
     }
-    assert!(fixture.screen().contains("begin"));
+    fixture.assert_shows("begin");
     fixture.key(KeyCode::Esc);
     assert!(fixture.ui.output.is_none());
 }
@@ -443,11 +421,7 @@ fn help_is_the_table() {
     fixture.size = (160, 200);
     let screen = fixture.screen();
     for binding in keymap::TABLE {
-        let keys: Vec<String> = binding
-            .keys
-            .iter()
-            .map(|key| keymap::key_name(*key))
-            .collect();
+        let keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
         let line = screen.lines().find(|line| line.contains(binding.help));
         let line = line.unwrap_or_else(|| panic!("{} is not in the help", binding.help));
         // Of a row of keys the ends are named.
@@ -472,11 +446,7 @@ fn a_step_opens_at_its_first_line_and_nothing_unseen_is_ticked() {
         fixture.state.current().map(|step| step.id.as_str()),
         Some("decide")
     );
-    assert!(
-        fixture.screen().contains("Only a person knows."),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Only a person knows.");
     let ticked = |fixture: &Fixture| fixture.state.step(&"decide".into()).unwrap().ticked.len();
     fixture.size = (80, 8);
     fixture.frame();

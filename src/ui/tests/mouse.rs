@@ -28,7 +28,7 @@ fn a_click_ticks_and_opens_and_what_is_below_a_dialog_is_out_of_reach() {
     assert_eq!(fixture.state.acknowledged.len(), 1);
     fixture.click("? help");
     assert!(matches!(
-        fixture.ui.dialog.as_ref().map(|dialog| &dialog.kind),
+        fixture.ui.dialog_kind(),
         Some(DialogKind::Help(_))
     ));
     fixture.mouse(MouseEventKind::ScrollDown, (5, 5));

@@ -3,10 +3,7 @@
 use crossterm::event::KeyCode;
 
 use super::fixture::{Fixture, opened};
-use crate::{
-    act::{self, Request},
-    text,
-};
+use crate::{act::Request, text};
 use runbook::{Mode, model::InputId};
 use session::{Command, Outcome, State};
 
@@ -71,9 +68,7 @@ fn no_letter_of_a_secret_is_a_command() {
 #[test]
 fn a_secret_is_pasted_where_it_is_asked_for() {
     let mut fixture = plan();
-    let mut ui = std::mem::take(&mut fixture.ui);
-    act::paste(fixture.situation(), &mut ui, "n open-sesame\n");
-    fixture.ui = ui;
+    fixture.paste("n open-sesame\n");
     fixture.enter();
     assert_eq!(given(&fixture), ["n open-sesame"]);
 }
@@ -85,11 +80,7 @@ fn a_secret_can_be_left_for_later() {
     let mut fixture = plan();
     fixture.typed("abc");
     fixture.key(KeyCode::Esc);
-    assert!(
-        fixture.screen().contains("Tab returns to the question"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Tab returns to the question");
     fixture.typed("nopen");
     assert!(fixture.state.notes.is_empty());
     fixture.char('n');
@@ -114,11 +105,7 @@ fn a_mistyped_secret_is_entered_again_before_a_retry() {
     fixture.attempts_end(|_| Outcome::Failed {
         why: "access denied".to_owned(),
     });
-    assert!(
-        fixture.screen().contains("R asks for its password"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("R asks for its password");
     fixture.char('R');
     assert!(
         fixture.orders.is_empty() && fixture.screen().contains("Enter alone keeps"),

@@ -85,32 +85,18 @@ fn the_files_of_a_step_are_on_its_page() {
 #[test]
 fn a_table_is_opened_filtered_and_left_without_change() {
     let mut fixture = open(200);
-    assert!(
-        fixture.screen().contains("staged tasks: 200"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("staged tasks: 200");
     fixture.char('/');
     fixture.typed("role:ads env=prod");
     let shown = fixture.ui.table.as_ref().unwrap().browse.shown().len();
     assert!(shown > 0 && shown < 200);
-    assert!(
-        fixture.screen().contains(&format!("{shown} of 200 rows")),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows(&format!("{shown} of 200 rows"));
     fixture.enter();
     fixture.char('a');
     assert_eq!(marked(&fixture), shown);
     // Esc shows all rows again and keeps the marks; the next one closes.
     fixture.key(KeyCode::Esc);
-    assert!(
-        fixture
-            .screen()
-            .contains(&format!("staged tasks: 200 rows, {shown} MARKED")),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows(&format!("staged tasks: 200 rows, {shown} MARKED"));
     fixture.key(KeyCode::Esc);
     assert!(fixture.ui.table.is_none());
     assert!(
@@ -129,7 +115,7 @@ fn a_filter_that_is_not_kept_is_the_one_before() {
     fixture.enter();
     fixture.char('/');
     fixture.typed("nothing like it");
-    assert!(fixture.screen().contains(text::NONE_SHOWN));
+    fixture.assert_shows(text::NONE_SHOWN);
     fixture.key(KeyCode::Esc);
     assert_eq!(fixture.ui.table.as_ref().unwrap().browse.typed(), "ads");
     // Text in the filter is never a command.
@@ -145,11 +131,7 @@ fn a_filter_that_is_not_kept_is_the_one_before() {
 fn groups_are_gone_into_and_come_back() {
     let mut fixture = open(200);
     fixture.char('g');
-    assert!(
-        fixture.screen().contains("3 groups by role"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("3 groups by role");
     fixture.enter();
     fixture.char('g');
     fixture.char('g');
@@ -161,17 +143,9 @@ fn groups_are_gone_into_and_come_back() {
         "{typed}"
     );
     fixture.key(KeyCode::Esc);
-    assert!(
-        fixture.screen().contains("groups by job"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("groups by job");
     fixture.key(KeyCode::Esc);
-    assert!(
-        fixture.screen().contains("groups by role"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("groups by role");
     for _ in 0..5 {
         fixture.char('g');
     }
@@ -189,11 +163,7 @@ fn a_row_is_shown_whole_and_the_next_after_it() {
         "{screen}"
     );
     fixture.key(KeyCode::Right);
-    assert!(
-        fixture.screen().contains(" 2 of 20"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows(" 2 of 20");
     fixture.char('y');
     assert!(
         matches!(fixture.done.last(), Some(Request::Copy(key)) if key == "1300000000001-ads-prod-1")
@@ -224,11 +194,7 @@ fn a_file_that_cannot_be_read_says_why_and_where() {
 fn marked_rows_become_the_answer_after_a_question() {
     let mut fixture = answering(200);
     fixture.char('t');
-    assert!(
-        fixture.screen().contains(text::NOTHING_MARKED),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows(text::NOTHING_MARKED);
     fixture.char(' ');
     fixture.char(' ');
     fixture.char('t');

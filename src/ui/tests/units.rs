@@ -6,7 +6,7 @@ use super::fixture::Fixture;
 use crate::{
     doc::scroll_to,
     editor::Editor,
-    keymap::Key,
+    key::Key,
     snapshot_svg,
     theme::{Colours, Signs, Theme},
 };

@@ -72,7 +72,7 @@ impl Keys<'_> {
     fn is_shown(&self, intent: Intent) -> bool {
         let Self { scene, context, .. } = *self;
         let Scene { situation, ui, .. } = scene;
-        let dialog = ui.dialog.as_ref().map(|dialog| &dialog.kind);
+        let dialog = ui.dialog_kind();
         match intent {
             Intent::Redraw
             | Intent::Mouse

@@ -2,12 +2,11 @@
 
 use super::{Scene, offers::offers, page};
 use crate::{
-    compose::only_if,
+    compose::{longest, only_if},
     correct,
     doc::Doc,
     model::{self, Item},
-    pending_decision,
-    pending_decision::PendingDecision,
+    pending_decision::{self, PendingDecision},
     pick,
     theme::Role,
 };
@@ -172,12 +171,7 @@ fn body(
     }
     doc.gap();
     decision_table(state, decision, rows, doc);
-    let widest = decision
-        .evidence
-        .iter()
-        .map(|(word, _)| word.chars().count())
-        .max()
-        .unwrap_or(0);
+    let widest = longest(decision.evidence.iter().map(|(word, _)| word));
     for (word, id) in &decision.evidence {
         if let Some(earlier) = state.step(id) {
             evidence(doc, format!("  {word:<widest$}  "), earlier, findings);

@@ -21,7 +21,6 @@ mod tree;
 
 pub use decision::{RECORD_WIDTH, decision_table, question_text};
 pub use offers::offers_text;
-
 pub use page::{answer_text, by_hand_commands, confirm_body, page_text, row_text};
 pub use progress::waited_for;
 pub use screen::{Info, Scene, draw};

@@ -6,8 +6,7 @@ use unicode_width::UnicodeWidthStr as _;
 use crate::{
     compose::only_if,
     doc::{Doc, centred},
-    pending_decision,
-    pending_decision::Offer,
+    pending_decision::{self, Offer},
     pick,
     theme::Role,
 };

@@ -3,7 +3,7 @@
 use super::Scene;
 use crate::{
     back::failed_choice,
-    compose::{only_if, prefixed},
+    compose::{longest, only_if, prefixed},
     doc::Doc,
     evidence_files, hosts,
     model::{self, FEW, Item, ago},
@@ -69,12 +69,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
 pub fn page_text(state: &State, id: &StepId, width: u16) -> String {
     Doc::record(width, |doc| {
         if let Some(model) = state.model(id) {
-            doc.fact(
-                "why     ",
-                Context::new(state, &LOCAL.into())
-                    .show(&model.why)
-                    .trim_end(),
-            );
+            doc.fact("why     ", Context::here(state).show(&model.why).trim_end());
         }
         confirm_body(state, id, doc);
     })
@@ -336,14 +331,9 @@ pub fn by_hand_commands(doc: &mut Doc, indent: &str, groups: &[(String, Vec<Host
 
 fn rows(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     let hosts = model::listed(scene.state(), step, model, scene.situation.now);
-    let longest = hosts
-        .iter()
-        .map(|host| host.0.chars().count())
-        .max()
-        .unwrap_or(0)
-        .min(16);
+    let width = longest(hosts.iter().map(|host| &host.0)).min(16);
     for host in hosts {
-        let (label, row) = (format!("{:<longest$}  ", host.0), step.row(&host));
+        let (label, row) = (format!("{:<width$}  ", host.0), step.row(&host));
         let (text, role) = row.map_or(("not started".to_owned(), Role::Dim), |row| {
             row_text(scene, step, model, row)
         });

@@ -11,11 +11,9 @@ use crate::{
     dialog,
     doc::{Doc, scroll_to},
     model::Item,
-    pending_decision,
-    pending_decision::PendingDecision,
+    pending_decision::{self, PendingDecision},
     select,
     theme::{Role, Theme},
-    touch::Touched,
     ui_state::{Facts, PLAN, UiState},
 };
 use runbook::model::Step;
@@ -200,9 +198,6 @@ fn draw_page(scene: Scene<'_>, page: Page<'_>, whole: Rect, canvas: &mut Canvas<
     };
     let from = canvas.scrolled(&doc, area, from);
     canvas.scrolled(&notices, notices_area, 0);
-    for (area, item) in doc.items_in(area, from) {
-        canvas.spot(area, Touched::Item(item));
-    }
     let seen = from..from + height;
     let facts = &mut canvas.facts;
     facts.page_height = height;

@@ -7,7 +7,7 @@ use crate::{
     dialog,
     doc::Doc,
     evidence_files,
-    model::Item,
+    model::{self, Item},
     text,
     theme::Theme,
     ui_state::UiState,
@@ -28,7 +28,6 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
         output: &output,
         leader: None,
         now,
-        may_copy: false,
         takes_secrets: false,
     };
     let scene = Scene {
@@ -44,7 +43,7 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
         {
             return dialog::findings(scene, doc, id);
         }
-        for row in state.step(id).iter().flat_map(|step| &step.rows) {
+        for row in model::rows(state, id) {
             dialog::found_on(scene, doc, id, &Item::Row(row.host.clone()));
         }
     });

@@ -8,7 +8,7 @@ use crate::{
     canvas::{
         Canvas, GAP, below, beside_marks, last_columns, right_of, split_bottom, width_with_gaps,
     },
-    compose::{non_empty, only_if},
+    compose::{longest, non_empty, only_if},
     doc::{Doc, scroll_to},
     rows::{Load, Loaded, TableUi},
     text,
@@ -381,16 +381,10 @@ impl<'a> View<'a> {
         );
         let inner = canvas.rule(area, &title);
         let mut doc = Doc::new(theme, beside_marks(area));
-        let longest = table
-            .columns()
-            .iter()
-            .map(|column| column.title.chars().count())
-            .max()
-            .unwrap_or(0)
-            .min(24);
+        let width = longest(table.columns().iter().map(|column| &column.title)).min(24);
         for (at, column) in table.columns().iter().enumerate() {
             doc.fact(
-                &format!(" {:<longest$}  ", column.title),
+                &format!(" {:<width$}  ", column.title),
                 &table.shown(row, at),
             );
         }
