@@ -16,34 +16,33 @@ use std::{
 use tokio::sync::watch;
 
 use super::{
-    act::{self, LEAVE_ASK, Pressed, Request, Situation},
     activity::{self, Activity, OnActivity},
-    background,
+    background_colour,
     dialog::{NewInventory, Preview},
+    handlers::{self, LEAVE_ASK, Pressed, Request, Situation},
     input::Input,
-    pending_decision,
-    rows::{self, Loaded},
+    messages, mouse, pending_decision,
+    table_viewer::{self, Loaded},
     terminal::{self, Screen},
-    text,
     theme::Theme,
-    title, touch,
     ui_state::{Facts, UiState},
     view::{self, Info, Scene},
-    wake::{Remote, Wake, Wakes, spawn},
+    wakeup::{Remote, Wake, Wakes, spawn},
+    window_title,
 };
-use ::text::{table::Table, units::Stamp};
 use engine::{Handle, Health, LeaderBoard, LeaderSeen, Snapshot};
 use runbook::model::{HostName, InputId, StepId};
 use session::{Command, Refusal, State};
+use text::{table::Table, units::Stamp};
 
 /// Most frames a second for changes that no key has caused.
 const FRAMES_PER_SECOND: u64 = 20;
 const FRAME: Duration = Duration::from_millis(1_000 / FRAMES_PER_SECOND);
 /// Time between two frames for the clocks.
 const TICK: Duration = Duration::from_secs(1);
-/// The same while a step runs, for the spinner.
+/// Time between two frames while a step runs, for the spinner.
 const TURN: Duration = Duration::from_millis(250);
-/// After this time the engineer may have looked away.
+/// After a wait of this length the bell rings, because the engineer may have looked away.
 pub const LONG: Duration = Duration::from_secs(20);
 /// How often new output is read while an action runs.
 const OUTPUT_LOOK: Duration = Duration::from_millis(100);
@@ -71,7 +70,7 @@ pub enum TuiEnd {
 /// Stores a secret. Secrets never become part of the session.
 pub type KeepSecret = Box<dyn Fn(&InputId, String) + Send>;
 
-/// Reads a saved table. The argument is what the step's output says about it (`file`, `sha256`). It runs on its own
+/// Reads a saved table. The argument is its entry in the step's output (`file`, `sha256`). It runs on its own
 /// thread and may be slow.
 pub type OpenTable = Arc<dyn Fn(&serde_json::Value) -> Result<Table, String> + Send + Sync>;
 
@@ -111,9 +110,9 @@ pub struct TuiOptions {
     pub foresee: Option<Foresee>,
     /// Reads the inventory again. Without it, the session keeps its inventory.
     pub reread: Option<Reread>,
-    /// Checks hosts that should be repaired. Without it, the engineer's word counts.
+    /// Checks hosts that should be repaired. Without it, the engineer's confirmation is enough.
     pub still_to_do: Option<StillToDo>,
-    /// Stores secrets. Without it, the wizard cannot take any.
+    /// Stores secrets. Without it, none can be entered.
     pub keep_secret: Option<KeepSecret>,
     /// Receives mistyped phrases and opened help pages.
     pub on_activity: Option<OnActivity>,
@@ -148,7 +147,8 @@ impl TuiOptions {
 pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
     let remote = options.wakes.remote.clone();
     let mut app = App::new(handle, options)?;
-    if app.options.ask_colours && app.screen.send(background::QUERY).is_err() || app.draw().is_err()
+    if app.options.ask_colours && app.screen.send(background_colour::QUERY).is_err()
+        || app.draw().is_err()
     {
         return Ok(TuiEnd::TerminalLost);
     }
@@ -159,10 +159,10 @@ pub fn run(handle: Handle, options: TuiOptions) -> io::Result<TuiEnd> {
     // If the terminal breaks after the first frame, it is gone.
     let end = app.serve().unwrap_or(TuiEnd::TerminalLost);
     input.stop(end == TuiEnd::TerminalLost);
-    let writes = matches!(app.snapshot.health, Health::Writing);
+    let is_writing = matches!(app.snapshot.health, Health::Writing);
     drop(app);
-    // The terminal is back, and silent until the hosts have answered.
-    if writes && matches!(end, TuiEnd::Left | TuiEnd::Over) {
+    // The terminal is restored, and stays silent until the hosts have answered.
+    if is_writing && matches!(end, TuiEnd::Left | TuiEnd::Over) {
         drop(writeln!(
             io::stderr(),
             "firstlight: leaving, after saving the session record on the hosts. If a host does not answer, this takes up to 30s."
@@ -210,12 +210,12 @@ impl App {
         let snapshots = handle.snapshots.clone();
         let output = handle.output.clone();
         let board = handle.leader.clone();
-        let asks = carry_asks(handle, &options.wakes.remote)?;
+        let commands = carry_asks(handle, &options.wakes.remote)?;
         let resumed = options.resumed && !snapshot.state.is_over();
         let message = options
             .warning
             .clone()
-            .or_else(|| resumed.then(|| text::RESUMED.to_owned()));
+            .or_else(|| resumed.then(|| messages::RESUMED.to_owned()));
         Ok(Self {
             screen,
             snapshots,
@@ -224,7 +224,7 @@ impl App {
             output,
             leader: board.get(),
             board,
-            asks,
+            asks: commands,
             options,
             info,
             ui: UiState {
@@ -252,11 +252,11 @@ impl App {
             if let Some(end) = self.end {
                 return Ok(end);
             }
-            let since = self.drawn.elapsed();
-            if self.dirty && (self.urgent || since >= FRAME) || since >= self.tick() {
+            let since_frame = self.drawn.elapsed();
+            if self.dirty && (self.urgent || since_frame >= FRAME) || since_frame >= self.tick() {
                 self.draw()?;
             } else {
-                self.wait(since)?;
+                self.wait(since_frame)?;
             }
         }
     }
@@ -270,21 +270,21 @@ impl App {
     /// cluster.
     fn notice(&mut self) {
         let state = &self.snapshot.state;
-        let back = state
+        let returned = state
             .left_out
             .iter()
-            .filter(|one| one.answers_again())
+            .filter(|host| host.answers_again())
             .count();
-        if back > self.back && state.is_over() {
+        if returned > self.back && state.is_over() {
             drop(self.screen.send(BELL));
             // The top of the last page says what to do about this host.
             self.ui.scroll = 0;
         }
-        self.back = back;
-        let works = pending_decision::shows_progress(self.situation(), &self.ui);
+        self.back = returned;
+        let is_working = pending_decision::shows_progress(self.situation(), &self.ui);
         match self.works {
-            None if works => self.works = Some(Instant::now()),
-            Some(since) if !works => {
+            None if is_working => self.works = Some(Instant::now()),
+            Some(since) if !is_working => {
                 self.works = None;
                 if since.elapsed() >= LONG {
                     // If the terminal is gone, the next frame notices it.
@@ -295,14 +295,14 @@ impl App {
         }
     }
 
-    fn wait(&mut self, since: Duration) -> io::Result<()> {
+    fn wait(&mut self, since_frame: Duration) -> io::Result<()> {
         let busy = self.snapshot.state.is_busy();
-        let mut limit = self.tick().saturating_sub(since);
+        let mut limit = self.tick().saturating_sub(since_frame);
         if busy {
             limit = limit.min(OUTPUT_LOOK);
         }
         if self.dirty {
-            limit = limit.min(FRAME.saturating_sub(since));
+            limit = limit.min(FRAME.saturating_sub(since_frame));
         }
         if let Ok(wake) = self.options.wakes.receiver.recv_timeout(limit) {
             self.take(wake)?;
@@ -322,33 +322,46 @@ impl App {
     }
 
     fn take(&mut self, wake: Wake) -> io::Result<()> {
-        let were_open = activity::open_pages(&self.ui);
+        let open_before = activity::open_pages(&self.ui);
         match wake {
-            Wake::Key(event, read) => {
-                let last = self.last_key.replace((event.code, read));
-                let held = last
-                    .is_some_and(|(code, at)| code == event.code && read.saturating_sub(at) < HELD);
+            Wake::Key(event, read_at) => {
+                let last = self.last_key.replace((event.code, read_at));
+                let held = last.is_some_and(|(code, last_at)| {
+                    code == event.code && read_at.saturating_sub(last_at) < HELD
+                });
                 self.with_ui(|situation, ui| {
-                    act::key(situation, ui, Pressed { event, read, held });
+                    handlers::key(
+                        situation,
+                        ui,
+                        Pressed {
+                            event,
+                            read: read_at,
+                            held,
+                        },
+                    );
                 });
             }
-            Wake::Mouse(event, read) => {
-                self.with_ui(|situation, ui| touch::mouse(situation, ui, event, read));
+            Wake::Mouse(event, read_at) => {
+                self.with_ui(|situation, ui| mouse::mouse(situation, ui, event, read_at));
             }
-            Wake::Paste(text) => self.with_ui(|situation, ui| act::paste(situation, ui, &text)),
-            Wake::Loaded(number, result) => {
-                self.with_ui(|situation, ui| rows::loaded(situation, ui, number, result));
+            Wake::Paste(text) => {
+                self.with_ui(|situation, ui| handlers::paste(situation, ui, &text));
             }
-            Wake::Preview(number, lines) => Preview::arrived(&mut self.ui, number, lines),
-            Wake::NewInventory(number, result) => {
-                NewInventory::arrived(&mut self.ui, number, result);
+            Wake::Loaded(request_id, result) => {
+                self.with_ui(|situation, ui| {
+                    table_viewer::loaded(situation, ui, request_id, result);
+                });
             }
-            Wake::Answered(number, answer) if number != LEAVE_ASK => {
+            Wake::Preview(request_id, lines) => Preview::arrived(&mut self.ui, request_id, lines),
+            Wake::NewInventory(request_id, result) => {
+                NewInventory::arrived(&mut self.ui, request_id, result);
+            }
+            Wake::Answered(request_id, answer) if request_id != LEAVE_ASK => {
                 if matches!(answer, Err(Refusal::WrongPhrase { .. })) {
                     self.report(Activity::MistypedPhrase);
                 }
-                act::answered(&mut self.ui, number, answer);
-                // The answer may let confirmed steps continue.
+                handlers::answered(&mut self.ui, request_id, answer);
+                // The reply may let confirmed steps continue.
                 self.with_ui(pending_decision::run_confirmed);
             }
             other => {
@@ -357,7 +370,7 @@ impl App {
             }
         }
         for page in activity::open_pages(&self.ui) {
-            if !were_open.contains(&page) {
+            if !open_before.contains(&page) {
                 self.report(page);
             }
         }
@@ -384,7 +397,7 @@ impl App {
         }
     }
 
-    /// Changes the state of the screen.
+    /// Calls a handler, which needs the situation and the mutable screen state together.
     fn with_ui<T>(&mut self, change: impl FnOnce(Situation<'_>, &mut UiState) -> T) -> T {
         let mut ui = std::mem::take(&mut self.ui);
         let result = change(self.situation(), &mut ui);
@@ -393,21 +406,21 @@ impl App {
     }
 
     fn report(&self, activity: Activity) {
-        if let Some(report) = &self.options.on_activity {
-            report(&self.snapshot.state, activity);
+        if let Some(on_activity) = &self.options.on_activity {
+            on_activity(&self.snapshot.state, activity);
         }
     }
 
     fn take_flags(&mut self) -> io::Result<()> {
-        let flagged = self.remote().take_flags();
-        if flagged.quit {
+        let flags = self.remote().take_flags();
+        if flags.quit {
             self.finish();
         }
-        if flagged.continued {
+        if flags.continued {
             self.screen.retake()?;
             (self.dirty, self.urgent) = (true, true);
         }
-        if flagged.changed {
+        if flags.changed {
             self.take_changes();
         }
         Ok(())
@@ -415,7 +428,7 @@ impl App {
 
     fn take_changes(&mut self) {
         self.snapshot = self.snapshots.borrow_and_update().clone();
-        self.with_ui(act::changed);
+        self.with_ui(handlers::changed);
         self.notice();
         self.dirty = true;
         drop(self.perform());
@@ -433,54 +446,62 @@ impl App {
         let (sender, state) = (self.remote().sender(), Arc::clone(&self.snapshot.state));
         match request {
             // Check the host first: it counts as repaired only if nothing is left to do there.
-            Request::Ask(number, Command::MarkRepaired { host, how }) => {
-                let (look, asks) = (self.options.still_to_do.clone(), self.asks.clone());
+            Request::Ask(request_id, Command::MarkRepaired { host, how }) => {
+                let (check, commands) = (self.options.still_to_do.clone(), self.asks.clone());
                 spawn("tui-returned", move || {
-                    match look.and_then(|look| look(&state, &host)) {
+                    match check.and_then(|check| check(&state, &host)) {
                         Some(why) => {
-                            drop(sender.send(Wake::Answered(number, Err(Refusal::NotYet(why)))));
+                            drop(
+                                sender.send(Wake::Answered(request_id, Err(Refusal::NotYet(why)))),
+                            );
                         }
-                        None => drop(asks.send((number, Command::MarkRepaired { host, how }))),
+                        None => {
+                            drop(commands.send((request_id, Command::MarkRepaired { host, how })));
+                        }
                     }
                 })?;
             }
-            Request::Ask(number, command) => {
-                if self.asks.send((number, command)).is_err() {
+            Request::Ask(request_id, command) => {
+                if self.asks.send((request_id, command)).is_err() {
                     self.finish();
                 }
             }
             Request::Secret(input, secret) => {
-                if let Some(keep) = &self.options.keep_secret {
-                    keep(&input, secret);
+                if let Some(store) = &self.options.keep_secret {
+                    store(&input, secret);
                 }
             }
-            Request::Load(number, file) if let Some(open) = self.options.open_table.clone() => {
+            Request::Load(request_id, file) if let Some(open) = self.options.open_table.clone() => {
                 spawn("tui-table", move || {
                     let loaded = open(&file.evidence).map(|table| Arc::new(Loaded::new(table)));
-                    drop(sender.send(Wake::Loaded(number, loaded)));
+                    drop(sender.send(Wake::Loaded(request_id, loaded)));
                 })?;
             }
-            Request::Load(number, _) => {
+            Request::Load(request_id, _) => {
                 let why = "tables cannot be opened here".to_owned();
-                self.with_ui(|situation, ui| rows::loaded(situation, ui, number, Err(why)));
+                self.with_ui(|situation, ui| {
+                    table_viewer::loaded(situation, ui, request_id, Err(why));
+                });
             }
-            Request::Preview(number, step) if let Some(foresee) = self.options.foresee.clone() => {
+            Request::Preview(request_id, step)
+                if let Some(preview) = self.options.foresee.clone() =>
+            {
                 spawn("tui-foresee", move || {
-                    drop(sender.send(Wake::Preview(number, foresee(&state, &step))));
+                    drop(sender.send(Wake::Preview(request_id, preview(&state, &step))));
                 })?;
             }
-            Request::Preview(number, _) => {
+            Request::Preview(request_id, _) => {
                 let why = "you are only watching this session: there is no preview";
-                Preview::arrived(&mut self.ui, number, vec![why.to_owned()]);
+                Preview::arrived(&mut self.ui, request_id, vec![why.to_owned()]);
             }
-            Request::Reread(number) if let Some(reread) = self.options.reread.clone() => {
+            Request::Reread(request_id) if let Some(reload) = self.options.reread.clone() => {
                 spawn("tui-inventory", move || {
-                    drop(sender.send(Wake::NewInventory(number, reread(&state))));
+                    drop(sender.send(Wake::NewInventory(request_id, reload(&state))));
                 })?;
             }
-            Request::Reread(number) => {
+            Request::Reread(request_id) => {
                 let why = "You are only watching this session. Only the person who drives it can change its inventory.";
-                NewInventory::arrived(&mut self.ui, number, Err(why.to_owned()));
+                NewInventory::arrived(&mut self.ui, request_id, Err(why.to_owned()));
             }
             Request::Copy(text) => self.screen.copy(&text)?,
             Request::Redraw => self.screen.forget(),
@@ -532,41 +553,42 @@ impl App {
             theme,
             info: &self.info,
         };
-        let mut facts = Facts::default();
+        let mut layout = Facts::default();
         let mut began = self.started.elapsed();
         self.screen.draw(|frame| {
             let area = frame.area();
-            facts = view::draw(scene, area, frame.buffer_mut());
-            if let Some(cursor) = facts.cursor {
+            layout = view::draw(scene, area, frame.buffer_mut());
+            if let Some(cursor) = layout.cursor {
                 frame.set_cursor_position(cursor);
             }
             began = self.started.elapsed();
         })?;
         let ended = self.started.elapsed();
         let is_quick = ended.saturating_sub(began) <= QUICK;
-        self.ui.drawn(facts, if is_quick { began } else { ended });
+        self.ui.drawn(layout, if is_quick { began } else { ended });
         self.screen
-            .entitle(&theme.clean(&title::title(self.situation(), &self.ui)))?;
+            .entitle(&theme.clean(&window_title::title(self.situation(), &self.ui)))?;
         self.drawn = Instant::now();
-        let asks = self.ui.decided.is_some() && self.with_ui(pending_decision::ask_for_phrase);
-        (self.dirty, self.urgent) = (asks, asks);
+        let opened_dialog =
+            self.ui.decided.is_some() && self.with_ui(pending_decision::ask_for_phrase);
+        (self.dirty, self.urgent) = (opened_dialog, opened_dialog);
         Ok(())
     }
 }
 
-/// Starts a thread that sends commands to the engine, one at a time, and returns the answers.
+/// Starts a thread that sends commands to the engine, one at a time, and passes the replies to the main loop.
 fn carry_asks(handle: Handle, remote: &Remote) -> io::Result<Sender<(u64, Command)>> {
-    let (asks, waiting) = channel::<(u64, Command)>();
+    let (commands, queue) = channel::<(u64, Command)>();
     let sender = remote.sender();
     spawn("tui-ask", move || {
-        for (number, command) in waiting {
+        for (request_id, command) in queue {
             let answer = handle.ask_blocking(command);
-            if sender.send(Wake::Answered(number, answer)).is_err() {
+            if sender.send(Wake::Answered(request_id, answer)).is_err() {
                 return;
             }
         }
     })?;
-    Ok(asks)
+    Ok(commands)
 }
 
 /// Starts a thread that reports new states of the session. It ends with the engine.

@@ -1,12 +1,12 @@
 //! Decides which commands the bottom line and the list of commands show.
 
 use super::{
-    act::Situation,
-    back, evidence_files, hosts,
-    keymap::{Context, Intent},
+    evidence_files, exclusion, go_back,
+    handlers::Situation,
+    keymap::{Intent, KeyContext},
     model::{self, Item},
-    on_step::failed_checks,
     pending_decision, secret,
+    step_keys::failed_checks,
     ui_state::{UiState, page_context},
 };
 use session::{RowStatus, StepCondition, StepStatus, step_condition};
@@ -16,32 +16,32 @@ pub fn is_useful(
     situation: Situation<'_>,
     ui: &UiState,
     selected: Option<&Item>,
-    meant: Intent,
+    intent: Intent,
 ) -> bool {
     let state = situation.state;
-    if meant == Intent::Note && secret::may_be_typed(state) {
+    if intent == Intent::Note && secret::may_be_typed(state) {
         return false;
     }
     let Some((step, model)) = ui.shown_step(state) else {
         return matches!(
-            meant,
+            intent,
             Intent::Help | Intent::Leave | Intent::Note | Intent::Palette | Intent::Run
         );
     };
     // The pages of a decision and of the progress differ from the page of the step.
     if let Some(pending) = pending_decision::pending_decision(situation, ui) {
-        match meant {
-            Intent::Act | Intent::Explain => return true,
+        match intent {
+            Intent::Activate | Intent::ToggleDetails => return true,
             Intent::Evidence => return pending.has_evidence(),
             // Enter does the same there.
             Intent::Run | Intent::NextRow | Intent::Copy => return false,
             _ => {}
         }
     } else if pending_decision::shows_progress(situation, ui) {
-        match meant {
-            // The page already tells about a host that is back.
+        match intent {
+            // The page already reports a host that has returned.
             Intent::ExcludeHost if state.runs_again().is_some() => {}
-            Intent::Act
+            Intent::Activate
             | Intent::Retry
             | Intent::Override
             | Intent::ByHand
@@ -55,42 +55,46 @@ pub fn is_useful(
         }
     }
     let context = page_context(state);
-    let walks = context == Context::Walk;
-    let current = walks && state.has_its_turn(&step.id);
+    let in_steps = context == KeyContext::Running;
+    let is_current = in_steps && state.has_its_turn(&step.id);
     let condition = step_condition(state, step, situation.now);
-    let again =
+    let asks_again =
         step.asks_again() && matches!(condition, StepCondition::Failed | StepCondition::Blocked);
-    let claimed = step.is_only_claimed(model) || again;
+    let can_run_again = step.is_only_claimed(model) || asks_again;
     let on_host = selected.and_then(Item::host).is_some();
     let mut rows = step.rows.iter();
-    match meant {
-        Intent::Explain => current && pending_decision::has_decisions(state),
-        Intent::Act => {
-            context == Context::Plan || on_host || current && matches!(selected, Some(Item::Ask(_)))
+    match intent {
+        Intent::ToggleDetails => is_current && pending_decision::has_decisions(state),
+        Intent::Activate => {
+            context == KeyContext::Plan
+                || on_host
+                || is_current && matches!(selected, Some(Item::Ask(_)))
         }
         // Not on the first page: Enter does the same there.
-        Intent::Run => current && (step.status == StepStatus::Ready || claimed),
+        Intent::Run => is_current && (step.status == StepStatus::Ready || can_run_again),
         Intent::Acknowledge => match selected {
             Some(Item::Consequence(id)) => !state.acknowledged.contains(id),
-            Some(Item::Check(_)) => current,
+            Some(Item::Check(_)) => is_current,
             _ => false,
         },
         Intent::ResolveDoubt => {
-            current && rows.any(|row| matches!(row.status, RowStatus::InDoubt { .. }))
+            is_current && rows.any(|row| matches!(row.status, RowStatus::InDoubt { .. }))
         }
-        Intent::Retry if model.actions.is_empty() => current && condition == StepCondition::Blocked,
+        Intent::Retry if model.actions.is_empty() => {
+            is_current && condition == StepCondition::Blocked
+        }
         Intent::Retry => {
-            current
-                && !claimed
+            is_current
+                && !can_run_again
                 && rows.any(|row| model::is_stopped(row) || model::checks_since(row).is_some())
         }
-        Intent::Override => current && !failed_checks(situation, &step.id).is_empty(),
-        Intent::ByHand => walks && !step.is_closed(),
-        Intent::Skip => current && model.may_skip,
-        Intent::ExcludeHost => hosts::is_useful(situation, ui),
-        Intent::GoBack => back::is_useful(state, ui),
+        Intent::Override => is_current && !failed_checks(situation, &step.id).is_empty(),
+        Intent::ByHand => in_steps && !step.is_closed(),
+        Intent::Skip => is_current && model.may_skip,
+        Intent::ExcludeHost => exclusion::is_useful(situation, ui),
+        Intent::GoBack => go_back::is_useful(state, ui),
         Intent::Drift => model::has_drifted(state),
-        Intent::Copy => walks || context == Context::Over && ui.viewing.is_some(),
+        Intent::Copy => in_steps || context == KeyContext::Over && ui.viewing.is_some(),
         Intent::NextRow => selected.is_some(),
         Intent::Preview => !step.is_closed() && !model::only_looks(model),
         Intent::Evidence => on_host,
@@ -100,7 +104,7 @@ pub fn is_useful(
         }
         Intent::Search | Intent::Output => !situation.output.is_empty(),
         Intent::OpenTable => evidence_files::any_table(state),
-        Intent::Hold | Intent::NewInventory | Intent::Abandon => walks,
+        Intent::Pause | Intent::ReloadInventory | Intent::Abandon => in_steps,
         _ => true,
     }
 }

@@ -4,18 +4,18 @@ use ratatui::{buffer::Buffer, layout::Rect};
 
 use crate::{
     doc::Doc,
+    mouse::Touched,
     theme::{Role, Theme},
-    touch::Touched,
     ui_state::Facts,
 };
 
-/// Narrower areas have no marks for more text.
+/// Narrower areas have no scroll marks.
 const MARKS_FROM: u16 = 12;
 
 pub struct Canvas<'a> {
     pub theme: Theme,
     pub buf: &'a mut Buffer,
-    /// The sizes and places of everything that was drawn so far.
+    /// The sizes and positions of everything that was drawn so far.
     pub facts: Facts,
 }
 
@@ -49,12 +49,12 @@ impl Canvas<'_> {
 
     /// Draws a page like [`Doc::draw`], with marks at the right edge if there is more text above or below. Its
     /// visible items react to a click.
-    pub fn scrolled(&mut self, doc: &Doc, area: Rect, from: usize) -> usize {
-        let from = doc.draw(area, self.buf, from);
-        let until = from + usize::from(area.height);
+    pub fn scrolled(&mut self, doc: &Doc, area: Rect, scroll: usize) -> usize {
+        let scroll = doc.draw(area, self.buf, scroll);
+        let until = scroll + usize::from(area.height);
         for (first, last, item) in &doc.items {
-            if *last >= from && *first < until {
-                let (top, end) = (first.saturating_sub(from), until.min(last + 1) - from);
+            if *last >= scroll && *first < until {
+                let (top, end) = (first.saturating_sub(scroll), until.min(last + 1) - scroll);
                 let lines = Rect {
                     y: area.y + top as u16,
                     height: (end - top) as u16,
@@ -65,10 +65,10 @@ impl Canvas<'_> {
         }
         if area.width >= MARKS_FROM && area.height >= 2 {
             let edge = last_columns(area, 1);
-            if from > 0 {
+            if scroll > 0 {
                 self.write(edge, Role::Strong, self.theme.sign("↑", "^"));
             }
-            if from + usize::from(area.height) < doc.len() {
+            if scroll + usize::from(area.height) < doc.len() {
                 self.write(
                     split_bottom(edge, 1).1,
                     Role::Strong,
@@ -76,16 +76,16 @@ impl Canvas<'_> {
                 );
             }
         }
-        from
+        scroll
     }
 
     /// Lets an area react to a click.
-    pub fn spot(&mut self, area: Rect, what: Touched) {
-        self.facts.spots.push((area, what));
+    pub fn spot(&mut self, area: Rect, target: Touched) {
+        self.facts.spots.push((area, target));
     }
 }
 
-/// Width of the text in this area. The last column is for the marks of [`Canvas::scrolled`].
+/// Width of the text in this area. The last column is for the marks of [`Canvas::draw_scrolled`].
 pub fn beside_marks(area: Rect) -> u16 {
     area.width - u16::from(area.width >= MARKS_FROM)
 }

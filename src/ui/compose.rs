@@ -35,7 +35,7 @@ pub fn non_empty(text: &str) -> Option<&str> {
 pub fn grouped<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
     let mut groups: Vec<(K, Vec<V>)> = Vec::new();
     for (key, value) in pairs {
-        match groups.iter_mut().find(|(known, _)| *known == key) {
+        match groups.iter_mut().find(|(existing, _)| *existing == key) {
             Some((_, values)) => values.push(value),
             None => groups.push((key, vec![value])),
         }

@@ -14,8 +14,8 @@ use super::{
     model::Item,
     theme::{Role, Theme},
 };
-use ::text::wrap;
 use session::Finding;
+use text::wrap;
 
 /// Longer pages are cut, with a note at the end.
 const LINES_MAX: usize = 5_000;
@@ -55,7 +55,7 @@ impl Doc {
         }
     }
 
-    /// Returns what a function writes as plain text, for the record or for the line mode.
+    /// Returns the page that `write` fills as plain text, for the record or for the line mode.
     pub fn record(width: u16, write: impl FnOnce(&mut Self)) -> String {
         let mut doc = Self::new(Theme::RECORDED, width);
         write(&mut doc);
@@ -74,21 +74,21 @@ impl Doc {
         self.lines.is_empty()
     }
 
-    /// The columns that are left after so many.
-    pub fn room(&self, taken: usize) -> usize {
-        usize::from(self.width).saturating_sub(taken)
+    /// The columns that remain if `used` are occupied.
+    pub fn room(&self, used: usize) -> usize {
+        usize::from(self.width).saturating_sub(used)
     }
 
     /// Appends the first lines of another page, with a note if it has more.
-    pub fn take(&mut self, other: Self, most: usize) {
-        let more = other.len() > most;
+    pub fn take(&mut self, other: Self, max_lines: usize) {
+        let has_more = other.len() > max_lines;
         self.lines.extend(
             other
                 .lines
                 .into_iter()
-                .take(most.saturating_sub(more.into())),
+                .take(max_lines.saturating_sub(has_more.into())),
         );
-        if more {
+        if has_more {
             self.text(Role::Dim, "and more, in the evidence of the step");
         }
     }
@@ -106,11 +106,11 @@ impl Doc {
     }
 
     /// Adds the first lines of a paragraph, with a note how to see the rest.
-    pub fn begin_of(&mut self, text: &str, most: usize) {
+    pub fn begin_of(&mut self, text: &str, max_lines: usize) {
         let before = self.len();
         self.text(Role::Plain, text);
-        if self.len() - before > most {
-            self.lines.truncate(before + most);
+        if self.len() - before > max_lines {
+            self.lines.truncate(before + max_lines);
             self.text(Role::Dim, "\u{2026} m shows the rest");
         }
     }
@@ -146,7 +146,7 @@ impl Doc {
         self.put(None, mark_role, mark, role, text);
     }
 
-    /// The same for an item that can be selected.
+    /// Adds a paragraph after a mark, as an item that can be selected.
     pub fn item(&mut self, item: Item, mark_role: Role, mark: &str, role: Role, text: &str) {
         self.put(Some(item), mark_role, mark, role, text);
     }
@@ -200,22 +200,23 @@ impl Doc {
     }
 
     /// Draws the page from this line on, or from an earlier one if the page is shorter. Returns the first line.
-    pub fn draw(&self, area: Rect, buf: &mut Buffer, from: usize) -> usize {
-        let from = from.min(self.len().saturating_sub(area.height.into()));
-        for (line, y) in self.lines.iter().skip(from).zip(area.y..area.bottom()) {
+    pub fn draw(&self, area: Rect, buf: &mut Buffer, scroll: usize) -> usize {
+        let scroll = scroll.min(self.len().saturating_sub(area.height.into()));
+        for (line, y) in self.lines.iter().skip(scroll).zip(area.y..area.bottom()) {
             buf.set_line(area.x, y, line, area.width);
         }
-        from
+        scroll
     }
 }
 
 /// The first visible line, so that a range of lines is visible.
-pub fn scroll_to(from: usize, height: usize, (first, last): (usize, usize)) -> usize {
-    from.max((last + 1).saturating_sub(height)).min(first)
+pub fn scroll_to(scroll: usize, height: usize, (first, last): (usize, usize)) -> usize {
+    scroll.max((last + 1).saturating_sub(height)).min(first)
 }
 
-/// The first visible entry of a list, so that the one at `at` is in the middle.
-pub fn centred(at: usize, height: usize, count: usize) -> usize {
-    at.saturating_sub(height / 2)
+/// The first visible entry of a list, so that the one at `index` is in the middle.
+pub fn centred(index: usize, height: usize, count: usize) -> usize {
+    index
+        .saturating_sub(height / 2)
         .min(count.saturating_sub(height))
 }

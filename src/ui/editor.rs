@@ -66,9 +66,9 @@ impl Editor {
         // Terminals send the line ends of a paste as carriage returns.
         let text = text.trim_end_matches(['\n', '\r']).replace("\r\n", "\n");
         let text = text.replace(['\n', '\r', '\t'], " ");
-        let room = CHARS_MAX.saturating_sub(self.text().chars().count());
+        let space = CHARS_MAX.saturating_sub(self.text().chars().count());
         self.before
-            .extend(text.chars().filter(|char| !char.is_control()).take(room));
+            .extend(text.chars().filter(|char| !char.is_control()).take(space));
     }
 
     /// Removes the character after the cursor.

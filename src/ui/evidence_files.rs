@@ -26,18 +26,18 @@ pub struct SavedFile {
 impl SavedFile {
     /// True if the wizard can open it as a table.
     pub fn is_table(&self) -> bool {
-        self.path.ends_with(::text::table::FILE_ENDS)
+        self.path.ends_with(text::table::FILE_ENDS)
     }
 
     /// True for the same file, even under another name.
     pub fn same_as(&self, other: &Self) -> bool {
-        let (one, other) = (&self.evidence, &other.evidence);
-        one.get("file") == other.get("file") && one.get("sha256") == other.get("sha256")
+        let (this, other) = (&self.evidence, &other.evidence);
+        this.get("file") == other.get("file") && this.get("sha256") == other.get("sha256")
     }
 }
 
 /// Adds the files of a step that the list does not have yet.
-fn add_files(state: &State, step: &StepId, all: &mut Vec<SavedFile>) {
+fn add_files(state: &State, step: &StepId, files: &mut Vec<SavedFile>) {
     let Some(model) = state.model(step) else {
         return;
     };
@@ -46,7 +46,7 @@ fn add_files(state: &State, step: &StepId, all: &mut Vec<SavedFile>) {
         .decision
         .as_ref()
         .and_then(|decision| decision.table.as_ref());
-    let mut found = Vec::new();
+    let mut step_files = Vec::new();
     for register in model.registers().chain(shown.map(|table| &table.from)) {
         let Some(outputs) = state.outputs.get(register) else {
             continue;
@@ -59,12 +59,12 @@ fn add_files(state: &State, step: &StepId, all: &mut Vec<SavedFile>) {
             } else {
                 title
             };
-            walk(name, value, DEPTH_MAX, &mut found);
+            walk(name, value, DEPTH_MAX, &mut step_files);
         }
     }
-    for file in found {
-        if !all.iter().any(|known| known.same_as(&file)) {
-            all.push(file);
+    for file in step_files {
+        if !files.iter().any(|listed| listed.same_as(&file)) {
+            files.push(file);
         }
     }
 }
@@ -104,7 +104,7 @@ pub fn any_table(state: &State) -> bool {
         })
 }
 
-fn walk(name: &str, value: &Value, depth: usize, kept: &mut Vec<SavedFile>) {
+fn walk(name: &str, value: &Value, depth: usize, files: &mut Vec<SavedFile>) {
     let Some(members) = value.as_object() else {
         return;
     };
@@ -112,7 +112,7 @@ fn walk(name: &str, value: &Value, depth: usize, kept: &mut Vec<SavedFile>) {
         (members.get("file"), members.get("sha256"))
     {
         let path = members.get("path").and_then(Value::as_str);
-        kept.push(SavedFile {
+        files.push(SavedFile {
             name: name.to_owned(),
             path: path.unwrap_or(file).to_owned(),
             bytes: members.get("bytes").and_then(Value::as_u64).unwrap_or(0),
@@ -120,7 +120,7 @@ fn walk(name: &str, value: &Value, depth: usize, kept: &mut Vec<SavedFile>) {
         });
         return;
     }
-    if depth == 0 || kept.len() >= FILES_MAX {
+    if depth == 0 || files.len() >= FILES_MAX {
         return;
     }
     for (member, value) in members.iter().filter(|(_, value)| value.is_object()) {
@@ -130,7 +130,7 @@ fn walk(name: &str, value: &Value, depth: usize, kept: &mut Vec<SavedFile>) {
         } else {
             format!("{name}: {member}")
         };
-        walk(&name, value, depth - 1, kept);
+        walk(&name, value, depth - 1, files);
     }
 }
 

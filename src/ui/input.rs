@@ -16,9 +16,9 @@ use rustix::{
 };
 
 use super::{
-    background::{AnswerFilter, Heard},
+    background_colour::{AnswerFilter, Heard},
     terminal::Tty,
-    wake::{Wake, spawn},
+    wakeup::{Wake, spawn},
 };
 
 /// How often the size is checked. A signal to another thread does not end a wait.
@@ -67,11 +67,11 @@ impl Input {
 /// the terminal is gone.
 fn poll(
     tty: &Tty,
-    wanted: PollFlags,
+    interest: PollFlags,
     stop: &UnixStream,
     timeout: Option<&Timespec>,
 ) -> io::Result<Option<PollFlags>> {
-    let mut fds = [PollFd::new(tty, wanted), PollFd::new(stop, PollFlags::IN)];
+    let mut fds = [PollFd::new(tty, interest), PollFd::new(stop, PollFlags::IN)];
     match rustix::event::poll(&mut fds, timeout) {
         Ok(_) | Err(rustix::io::Errno::INTR) => {}
         Err(error) => return Err(error.into()),
@@ -102,9 +102,9 @@ fn read(
     while let Some(events) = poll(tty, PollFlags::IN, stop, Some(&WAIT))? {
         // Keys that arrive together were all typed before the screen could react.
         let read = started.elapsed();
-        let mut heard = false;
+        let mut has_events = false;
         while event::poll(Duration::ZERO)? {
-            heard = true;
+            has_events = true;
             let wake = match event::read()? {
                 Event::Key(key) => match filter.take(key) {
                     Heard::Key => Wake::Key(key, read),
@@ -120,7 +120,7 @@ fn read(
                 return Ok(());
             }
         }
-        if !heard && events.contains(PollFlags::IN) {
+        if !has_events && events.contains(PollFlags::IN) {
             wake(tty)?;
         }
     }
@@ -130,6 +130,6 @@ fn read(
 /// Makes crossterm report a key that came together with a change of the size; otherwise it would wait for the next key.
 /// Setting the terminal's own settings again does that.
 fn wake(tty: &Tty) -> io::Result<()> {
-    let same = tcgetattr(tty)?;
-    Ok(tcsetattr(tty, OptionalActions::Now, &same)?)
+    let settings = tcgetattr(tty)?;
+    Ok(tcsetattr(tty, OptionalActions::Now, &settings)?)
 }

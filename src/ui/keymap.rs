@@ -5,9 +5,9 @@ use crossterm::event::{KeyCode, KeyEvent};
 
 use super::{compose::unique, key::Key};
 
-/// Makes the commands and the sections of the help page that they belong to.
+/// Declares the commands and the sections of the help page that they belong to.
 macro_rules! commands {
-    ($($purpose:ident $title:literal: $($intent:ident)+;)+) => {
+    ($($section:ident $title:literal: $($intent:ident)+;)+) => {
         /// A command of the engineer. The help page explains each one.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Intent {
@@ -16,26 +16,26 @@ macro_rules! commands {
 
         impl Intent {
             /// The section of a command.
-            pub fn purpose(self) -> Purpose {
+            pub fn section(self) -> HelpSection {
                 match self {
-                    $($(Self::$intent)|+ => Purpose::$purpose),+
+                    $($(Self::$intent)|+ => HelpSection::$section),+
                 }
             }
         }
 
         /// The sections of the help page.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Purpose {
-            $($purpose),+
+        pub enum HelpSection {
+            $($section),+
         }
 
-        impl Purpose {
+        impl HelpSection {
             /// All sections in their order.
-            pub const ALL: &[Self] = &[$(Self::$purpose),+];
+            pub const ALL: &[Self] = &[$(Self::$section),+];
 
             pub fn title(self) -> &'static str {
                 match self {
-                    $(Self::$purpose => $title),+
+                    $(Self::$section => $title),+
                 }
             }
         }
@@ -59,32 +59,32 @@ impl Intent {
 }
 
 commands! {
-    GoOn "Continue":
-        Run Act Acknowledge Number Submit NextField Take;
+    Continue "Continue":
+        Run Activate Acknowledge SelectNumber Submit NextField UseAsAnswer;
     Understand "See more before you decide":
-        Explain Evidence Preview OpenTable Output UndoList Drift;
+        ToggleDetails Evidence Preview OpenTable Output UndoList Drift;
     Trouble "Solve a problem":
-        Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost NewInventory;
+        Retry ResolveDoubt Override ByHand DidByHand Skip ExcludeHost ReloadInventory;
     Record "Report and take notes":
         Note Brief Copy;
     Stop "Stop, go back, leave":
-        Hold GoBack Abandon Leave Interrupt Close StepOut;
+        Pause GoBack Abandon Leave Interrupt Close StepOut;
     Move "Move around":
         NextItem PreviousItem NextRow PreviousRow NextStep PreviousStep CurrentStep
         PageDown PageUp Top Bottom Search Follow NextMatch PreviousMatch Filter Mark
-        MarkRange MarkShown Invert Unmark SortNext SortBack Group Details ColumnsRight
+        MarkRange MarkShown Invert Unmark SortNext ReverseSort Group Details ColumnsRight
         ColumnsLeft;
     Screen "Screen":
-        Palette Help Redraw Mouse Suspend;
+        Palette Help Redraw ToggleMouse Suspend;
 }
 
 /// The part of the screen in which a key is pressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Context {
+pub enum KeyContext {
     /// The first page, before the start.
     Plan,
     /// The pages of the steps.
-    Walk,
+    Running,
     /// The last page.
     Over,
     /// The full-screen output.
@@ -104,19 +104,19 @@ pub enum Context {
     Confirm,
 }
 
-impl Context {
+impl KeyContext {
     /// True for a page that nothing covers.
     pub fn is_page(self) -> bool {
-        MAIN.contains(&self)
+        PAGES.contains(&self)
     }
 }
 
-/// One entry of the table.
+/// The keys of a command, and where they apply.
 pub struct Binding {
     pub intent: Intent,
     /// The keys. The bottom line shows the first one.
     pub keys: &'static [Key],
-    pub contexts: &'static [Context],
+    pub contexts: &'static [KeyContext],
     /// One or two words for the bottom line and the list of commands.
     pub label: &'static str,
     /// A sentence for the help page.
@@ -137,26 +137,26 @@ impl Binding {
 /// A list of contexts, or the name of one.
 macro_rules! contexts {
     ([$($context:ident)+]) => {
-        &[$(Context::$context),+]
+        &[$(KeyContext::$context),+]
     };
     ($named:ident) => {
         $named
     };
 }
 
-const MAIN: &[Context] = contexts!([Plan Walk Over]);
-const WALK: &[Context] = contexts!([Walk]);
-const STEPS: &[Context] = contexts!([Walk Over]);
-const EVERYWHERE: &[Context] =
-    contexts!([Plan Walk Over Output Table Row Filter Read Choose Type Confirm]);
-const LISTED: &[Context] = contexts!([Plan Walk Over Output Table Row Read Choose]);
+const PAGES: &[KeyContext] = contexts!([Plan Running Over]);
+const RUNNING: &[KeyContext] = contexts!([Running]);
+const STARTED: &[KeyContext] = contexts!([Running Over]);
+const EVERYWHERE: &[KeyContext] =
+    contexts!([Plan Running Over Output Table Row Filter Read Choose Type Confirm]);
+const WITH_LISTS: &[KeyContext] = contexts!([Plan Running Over Output Table Row Read Choose]);
 /// Not in tables: `g` groups there, and Home and End go to the ends.
-const ENDED: &[Context] = contexts!([Plan Walk Over Output Row Read Choose]);
-const TABLES: &[Context] = contexts!([Table]);
-const DIALOGS: &[Context] = contexts!([Output Row Read Choose Type Confirm]);
+const SCROLLABLE: &[KeyContext] = contexts!([Plan Running Over Output Row Read Choose]);
+const TABLES: &[KeyContext] = contexts!([Table]);
+const DIALOGS: &[KeyContext] = contexts!([Output Row Read Choose Type Confirm]);
 
 /// A character, a named key, or `(ctrl CHARACTER)`.
-macro_rules! one_key {
+macro_rules! key {
     ($char:literal) => {
         Key {
             code: KeyCode::Char($char),
@@ -177,13 +177,13 @@ macro_rules! one_key {
     };
 }
 
-/// Makes the table. An entry has the command, its keys, the contexts, the label, and the text for the help page.
+/// Declares the key bindings. An entry has the command, its keys, the contexts, the label, and the text for the help page.
 macro_rules! table {
     ($($intent:ident [$($key:tt)+] $contexts:tt $label:literal $help:literal;)+) => {
         /// The help page and the bottom line use this order. A narrow line shows only the first keys.
-        pub const TABLE: &[Binding] = &[$(Binding {
+        pub const BINDINGS: &[Binding] = &[$(Binding {
             intent: Intent::$intent,
-            keys: &[$(one_key!($key)),+],
+            keys: &[$(key!($key)),+],
             contexts: contexts!($contexts),
             label: $label,
             help: $help,
@@ -192,63 +192,63 @@ macro_rules! table {
 }
 
 table! {
-    Run ['r'] [Plan Walk] "run"
+    Run ['r'] [Plan Running] "run"
         "Start the session, or run the step that is ready. A step that changes something asks first.";
-    Acknowledge [' '] [Plan Walk] "tick"
+    Acknowledge [' '] [Plan Running] "tick"
         "Accept a consequence; tick or untick an item of the checklist.";
-    Act [Enter] MAIN "open"
+    Activate [Enter] PAGES "open"
         "Choose the selected answer, or open the selected host or check.";
-    Explain ['m'] WALK "more"
+    ToggleDetails ['m'] RUNNING "more"
         "Show the details of the step, with every command and check. The same key goes back.";
-    Number ['1' '2' '3' '4' '5' '6' '7' '8' '9'] WALK "choose"
+    SelectNumber ['1' '2' '3' '4' '5' '6' '7' '8' '9'] RUNNING "choose"
         "Select the answer with this number.";
-    ResolveDoubt ['d'] WALK "unknown result"
+    ResolveDoubt ['d'] RUNNING "unknown result"
         "Say whether an action with an unknown result has happened, or let Firstlight check again.";
-    Retry ['R'] WALK "run again"
+    Retry ['R'] RUNNING "run again"
         "Run the failed action of the selected host again.";
-    ExcludeHost ['x'] STEPS "exclude host"
+    ExcludeHost ['x'] STARTED "exclude host"
         "Exclude the selected host if it is dead, or include it again. After the end: confirm that it is repaired.";
-    Override ['o'] WALK "override"
+    Override ['o'] RUNNING "override"
         "Count a failed check as passed. Asks for a reason.";
-    ByHand ['h'] WALK "by hand"
+    ByHand ['h'] RUNNING "by hand"
         "Show how to do the step by hand.";
     DidByHand ['h'] [Read] "I did it by hand"
         "Below the commands for a step: say that you did it.";
-    GoBack ['b'] WALK "back"
+    GoBack ['b'] RUNNING "back"
         "Go back to the last question, or restart from the earlier step that is shown. Works until something has been changed since.";
-    Abandon ['A'] WALK "abort"
+    Abandon ['A'] RUNNING "abort"
         "Abort the session and undo its changes. Shows first what that would do.";
-    Evidence ['e'] STEPS "evidence"
+    Evidence ['e'] STARTED "evidence"
         "Show everything that was found on the selected host or check.";
-    Skip ['s'] WALK "skip"
+    Skip ['s'] RUNNING "skip"
         "Skip the step, if the runbook allows it. Asks for a reason.";
-    Drift ['D'] WALK "changed since"
+    Drift ['D'] RUNNING "changed since"
         "Show which results of earlier steps have changed.";
-    Preview ['w'] WALK "preview"
+    Preview ['w'] RUNNING "preview"
         "Show what the step would do now, for example which lines of a file it would change. Changes nothing.";
-    OpenTable ['t'] STEPS "table"
+    OpenTable ['t'] STARTED "table"
         "Open a table, for example the tasks that a restore would kill.";
-    Note ['n'] MAIN "note"
+    Note ['n'] PAGES "note"
         "Write a note into the session record.";
-    Brief ['B'] STEPS "brief"
+    Brief ['B'] STARTED "brief"
         "Show a short status of the session, to paste into the incident channel.";
-    Copy ['y'] [Walk Over Read] "copy"
+    Copy ['y'] [Running Over Read] "copy"
         "Copy the commands of the selected host to the clipboard.";
-    NextRow [Tab] MAIN "next"
+    NextRow [Tab] PAGES "next"
         "Select the next host or question.";
-    PreviousRow [BackTab] MAIN "previous"
+    PreviousRow [BackTab] PAGES "previous"
         "Select the previous host or question.";
-    NextStep [Right ']'] STEPS "next step"
+    NextStep [Right ']'] STARTED "next step"
         "Show the next step.";
-    PreviousStep [Left '['] STEPS "previous step"
+    PreviousStep [Left '['] STARTED "previous step"
         "Show the previous step, with its evidence.";
-    CurrentStep ['c' Esc] STEPS "current step"
+    CurrentStep ['c' Esc] STARTED "current step"
         "Show the current step again.";
-    UndoList ['u'] STEPS "changes"
+    UndoList ['u'] STARTED "changes"
         "List the changes by this session, and which of them are still in place.";
-    Output ['l'] STEPS "output"
+    Output ['l'] STARTED "output"
         "Show the live output on the whole screen.";
-    Search ['/'] [Walk Over Output] "search"
+    Search ['/'] [Running Over Output] "search"
         "Search the output.";
     NextMatch ['n'] [Output] "next match"
         "Go down to the next match.";
@@ -256,21 +256,21 @@ table! {
         "Go up to the previous match.";
     Follow ['f'] [Output] "follow"
         "Follow the newest line.";
-    Hold ['p'] WALK "pause"
+    Pause ['p'] RUNNING "pause"
         "Pause: start nothing new. The same key continues.";
-    NewInventory ['I'] WALK "inventory"
+    ReloadInventory ['I'] RUNNING "inventory"
         "Read the corrected inventory file, show what differs, and continue with it.";
-    Palette [':'] MAIN "commands"
+    Palette [':'] PAGES "commands"
         "Find a command by its name.";
-    Help ['?'] [Plan Walk Over Table] "help"
+    Help ['?'] [Plan Running Over Table] "help"
         "Show this list of keys.";
-    Leave ['q'] MAIN "leave"
+    Leave ['q'] PAGES "leave"
         "Leave. `firstlight resume` continues the session.";
     Mark [' '] TABLES "mark"
         "In a table: mark or unmark the row or group, and go to the next one.";
     Filter ['/'] TABLES "filter"
         "Filter the rows while you type: word, column:text, column=exact, !word.";
-    Take ['t'] TABLES "use as answer"
+    UseAsAnswer ['t'] TABLES "use as answer"
         "Answer the question with the marked rows. Asks first.";
     MarkShown ['a'] TABLES "mark all"
         "Mark all rows shown, or unmark them if all are marked.";
@@ -288,7 +288,7 @@ table! {
         "Unmark all rows, also those that are not shown.";
     Copy ['y'] [Table Row] "copy ids"
         "In a table: copy the ids of the marked rows to the clipboard.";
-    SortBack ['S'] TABLES "reverse"
+    ReverseSort ['S'] TABLES "reverse"
         "Reverse the order.";
     ColumnsRight [Right '>'] [Table Output] "scroll"
         "Scroll right, to more columns or the end of long lines.";
@@ -306,9 +306,9 @@ table! {
         "Go to the last row.";
     StepOut [Esc] [Table Filter] "back"
         "In a table: drop the filter, then close the table. Answers nothing.";
-    NextItem [Down 'j'] LISTED "down"
+    NextItem [Down 'j'] WITH_LISTS "down"
         "Select the next entry, or scroll down.";
-    PreviousItem [Up 'k'] LISTED "up"
+    PreviousItem [Up 'k'] WITH_LISTS "up"
         "Select the previous entry, or scroll up.";
     NextItem [Down] [Filter Type Confirm] "down"
         "In a dialog: select the next entry, or scroll down.";
@@ -318,9 +318,9 @@ table! {
         "Scroll down one page.";
     PageUp [PageUp (ctrl 'b')] EVERYWHERE "page up"
         "Scroll up one page.";
-    Top ['g'] ENDED "top"
+    Top ['g'] SCROLLABLE "top"
         "Go to the top.";
-    Bottom ['G'] ENDED "bottom"
+    Bottom ['G'] SCROLLABLE "bottom"
         "Go to the bottom.";
     Submit [Enter] [Choose Type Confirm] "do it"
         "In a dialog: confirm.";
@@ -332,7 +332,7 @@ table! {
         "Close the page or table.";
     Redraw [(ctrl 'l')] EVERYWHERE "redraw"
         "Redraw the screen.";
-    Mouse ['M'] MAIN "mouse"
+    ToggleMouse ['M'] PAGES "mouse"
         "Let the mouse select text, as in any terminal. The same key gives it back. In most terminals Shift does the same.";
     Suspend [(ctrl 'z')] EVERYWHERE "suspend"
         "Suspend Firstlight, if no action is running.";
@@ -341,30 +341,30 @@ table! {
 }
 
 /// Returns the meaning of a key in a context.
-pub fn intent(context: Context, event: KeyEvent) -> Option<Intent> {
-    let pressed = Key::from_event(event)?;
-    TABLE
+pub fn intent(context: KeyContext, event: KeyEvent) -> Option<Intent> {
+    let key = Key::from_event(event)?;
+    BINDINGS
         .iter()
-        .find(|binding| binding.contexts.contains(&context) && binding.keys.contains(&pressed))
+        .find(|binding| binding.contexts.contains(&context) && binding.keys.contains(&key))
         .map(|binding| binding.intent)
 }
 
 /// Returns the meaning that a key would have on the page of a step.
 pub fn elsewhere(event: KeyEvent) -> Option<&'static Binding> {
-    binding(Context::Walk, intent(Context::Walk, event)?)
+    binding(KeyContext::Running, intent(KeyContext::Running, event)?)
 }
 
 /// The first entry for each intent of a context.
-pub fn bindings(context: Context) -> impl Iterator<Item = &'static Binding> {
-    let here = TABLE
+pub fn bindings(context: KeyContext) -> impl Iterator<Item = &'static Binding> {
+    let in_context = BINDINGS
         .iter()
-        .filter(move |one| one.contexts.contains(&context));
-    unique(here.map(|one| one.intent)).filter_map(move |intent| binding(context, intent))
+        .filter(move |entry| entry.contexts.contains(&context));
+    unique(in_context.map(|entry| entry.intent)).filter_map(move |intent| binding(context, intent))
 }
 
 /// The first entry for an intent in a context.
-pub fn binding(context: Context, intent: Intent) -> Option<&'static Binding> {
-    TABLE
+pub fn binding(context: KeyContext, intent: Intent) -> Option<&'static Binding> {
+    BINDINGS
         .iter()
         .find(|binding| binding.intent == intent && binding.contexts.contains(&context))
 }

@@ -1,64 +1,64 @@
-//! The wizard: shows a session on a terminal, and takes the engineer's commands.
+//! The wizard: shows a session on a terminal, and accepts the engineer's commands.
 //!
 //! One thread owns the terminal and draws, one reads keys, and one sends commands to the engine. A slow disk never
 //! freezes the screen, and a frozen terminal never stops the engine. Each frame depends only on the session's state and
 //! on [`UiState`].
 //!
-//! The wizard works at any size of the terminal, and gives the terminal back after an error, a panic or a lost
+//! The wizard works at any size of the terminal, and restores the terminal after an error, a panic or a lost
 //! connection. It changes the session only with commands, and has no code for a particular runbook.
 
-mod act;
 mod activity;
 mod app;
 mod available_keys;
-mod back;
-mod background;
+mod background_colour;
 mod canvas;
 mod compose;
-mod correct;
+mod correction;
 mod dialog;
 mod doc;
 mod editor;
 mod evidence_files;
-mod fates;
-mod pending_decision;
-mod hosts;
+mod exclusion;
+mod go_back;
+mod handlers;
 mod input;
 mod key;
 mod keymap;
+mod messages;
 mod model;
-mod on_step;
-mod pick;
+mod mouse;
+mod output_search;
+mod pending_decision;
+mod pick_list;
 pub mod report;
-mod rows;
-mod search;
 mod secret;
-mod select;
+mod selection;
+mod step_keys;
 mod svg;
+mod table_viewer;
+mod task_fates;
 mod terminal;
-mod text;
 mod theme;
-mod title;
-mod touch;
 mod ui_state;
 mod view;
-mod wake;
+mod wakeup;
+mod window_title;
 
 #[cfg(test)]
 mod tests;
 
 pub use activity::{Activity, OnActivity};
 pub use app::{Foresee, LONG, OpenTable, Reread, StillToDo, TuiEnd, TuiOptions, run};
-pub use correct::{answered_before, commands as corrections, questions, rests_on};
+pub use correction::{answered_before, commands as corrections, questions, rests_on};
 pub use dialog::{abandon_text, by_hand_text, undo_text};
-pub use hosts::seems_dead;
+pub use exclusion::seems_dead;
+pub use messages::mode_sentence;
 pub use pending_decision::{Offer, first_asked, offers, proposed};
 pub use svg::snapshot_svg;
 pub use terminal::put_back;
-pub use text::mode_sentence;
 pub use theme::{Colours, Signs, Theme};
 pub use view::{
     RECORD_WIDTH, cluster_text, evidence_text, lists_text, offers_text, page_text, question_text,
     waited_for,
 };
-pub use wake::{Remote, Wakes, remote};
+pub use wakeup::{Remote, Wakes, remote};

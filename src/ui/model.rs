@@ -4,7 +4,6 @@
 use std::{borrow::Borrow, collections::BTreeMap};
 
 use super::compose::{Joined, grouped, only_if};
-use ::text::{units::Stamp, words::duration};
 use runbook::{
     kind::Kind,
     model::{
@@ -14,6 +13,7 @@ use runbook::{
     text::Slot,
 };
 use session::{Closing, Context, Life, Row, RowStatus, State, StepState, StepStatus, row_gates};
+use text::{units::Stamp, words::duration};
 
 /// The status of a completed step.
 pub const DONE: StepStatus = StepStatus::Closed(Closing::Done);
@@ -23,14 +23,17 @@ pub fn step<'a>(state: &'a State, id: &StepId) -> Option<(&'a StepState, &'a Ste
     state.step(id).zip(state.model(id))
 }
 
-/// The same for the current step.
+/// The state and the description of the current step.
 pub fn current(state: &State) -> Option<(&StepState, &Step)> {
     step(state, &state.current()?.id)
 }
 
-/// The same for all steps.
+/// The state and the description of each step.
 pub fn steps(state: &State) -> impl Iterator<Item = (&StepState, &Step)> {
-    state.steps.iter().filter_map(|one| step(state, &one.id))
+    state
+        .steps
+        .iter()
+        .filter_map(|step_state| step(state, &step_state.id))
 }
 
 /// The title of a step; empty if the runbook does not have it.
@@ -76,7 +79,7 @@ pub fn is_stopped(row: &Row) -> bool {
     )
 }
 
-/// Since when the checks of a host run; `None` if they do not.
+/// When the checks of a host started; `None` if they are not running.
 pub fn checks_since(row: &Row) -> Option<Stamp> {
     match row.status {
         RowStatus::Verifying { since } => Some(since),
@@ -231,55 +234,55 @@ pub fn tally(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
     for row in &step.rows {
         *counts.entry(HostProgress::of(model, row, now)).or_default() += 1;
     }
-    let said = counts
+    let parts = counts
         .into_iter()
-        .map(|(standing, count)| format!("{count} {}", standing.word()));
-    Some(said.joined(", "))
+        .map(|(progress, count)| format!("{count} {}", progress.word()));
+    Some(parts.joined(", "))
 }
 
 /// Joins host names. Consecutive numbers become a range, such as `s1 to s9`.
 pub fn names(hosts: &[impl Borrow<HostName>]) -> String {
     let hosts: Vec<&HostName> = hosts.iter().map(Borrow::borrow).collect();
-    let mut said = Vec::new();
+    let mut entries = Vec::new();
     let mut rest = hosts.as_slice();
     while let Some(first) = rest.first() {
         let pairs = rest.iter().zip(rest.iter().skip(1));
-        let mut parts = pairs.map(|(one, next)| counts_on(one.as_str(), next.as_str()));
+        let mut parts = pairs.map(|(host, next)| counts_on(host.as_str(), next.as_str()));
         let more = match parts.next().flatten() {
-            Some(begin) => 1 + parts.take_while(|part| *part == Some(begin)).count(),
+            Some(pattern) => 1 + parts.take_while(|part| *part == Some(pattern)).count(),
             None => 0,
         };
-        let (words, count) = match rest.get(more) {
+        let (entry, count) = match rest.get(more) {
             Some(last) if more >= COUNTED_FROM => (format!("{first} to {last}"), more + 1),
             _ => (first.to_string(), 1),
         };
-        said.push(words);
+        entries.push(entry);
         rest = rest.split_at(count).1;
     }
-    said.join(", ")
+    entries.join(", ")
 }
 
 /// The text before and after the number in a name, if `next` has the next number and the same text.
-fn counts_on<'a>(one: &'a str, next: &str) -> Option<(&'a str, &'a str)> {
-    let same = one
+fn counts_on<'a>(name: &'a str, next: &str) -> Option<(&'a str, &'a str)> {
+    let common_len = name
         .bytes()
         .zip(next.bytes())
-        .take_while(|(one, next)| one == next)
+        .take_while(|(name, next)| name == next)
         .count();
-    let before = one
-        .get(..same)?
+    let before = name
+        .get(..common_len)?
         .trim_end_matches(|char: char| char.is_ascii_digit());
-    let rest = one.get(before.len()..)?;
+    let rest = name.get(before.len()..)?;
     let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
     let (number, after) = rest.split_at_checked(digits)?;
-    let wanted = format!(
+    let expected = format!(
         "{before}{:0digits$}{after}",
         number.parse::<u64>().ok()?.checked_add(1)?
     );
-    (next == wanted).then_some((before, after))
+    (next == expected).then_some((before, after))
 }
 
-/// True once the results of the hosts say more than the explanation of the step.
+/// True once the results of the hosts are more useful than the explanation of the step.
 pub fn rows_first(step: &StepState) -> bool {
     !matches!(step.status, StepStatus::Locked | StepStatus::Ready) && !step.rows.is_empty()
 }
@@ -306,9 +309,9 @@ pub fn commands(
     model: &Step,
 ) -> Vec<(Vec<String>, Vec<HostName>)> {
     // A reopened step runs only where it is needed again.
-    let is_again = step.status == StepStatus::Ready;
+    let is_rerun = step.status == StepStatus::Ready;
     let mut hosts = hosts(state, step, model);
-    hosts.retain(|host| state.is_left_out(host).is_none() && !(is_again && is_done_on(step, host)));
+    hosts.retain(|host| state.is_left_out(host).is_none() && !(is_rerun && is_done_on(step, host)));
     grouped(
         hosts
             .into_iter()
@@ -316,31 +319,35 @@ pub fn commands(
     )
 }
 
-/// The commands to do a step by hand, each with its hosts. `only` limits them to one host; otherwise completed hosts
-/// are left out.
+/// The commands to do a step by hand, each with its hosts. `only_host` limits them to one host; otherwise completed
+/// hosts are omitted.
 pub fn typed_by_hand(
     state: &State,
     id: &StepId,
-    only: Option<&HostName>,
+    only_host: Option<&HostName>,
 ) -> Vec<(String, Vec<HostName>)> {
     let Some((step, model)) = step(state, id) else {
         return Vec::new();
     };
     grouped(hosts(state, step, model).into_iter().filter_map(|host| {
-        let is_wanted = match only {
-            Some(only) => *only == host,
+        let is_wanted = match only_host {
+            Some(only_host) => *only_host == host,
             None => !is_done_on(step, &host) && state.is_left_out(&host).is_none(),
         };
         // Some hosts have nothing to do, such as the host whose log is copied to the others.
         let context = Context::new(state, &host);
-        let mut whens = model.actions.iter().map(|action| action.when.as_ref());
+        let mut conditions = model.actions.iter().map(|action| action.when.as_ref());
         let is_idle = context.comes(model.by_hand_when.as_ref()) == Some(false)
-            || !model.actions.is_empty() && whens.all(|when| context.comes(when) == Some(false));
+            || !model.actions.is_empty()
+                && conditions.all(|when| context.comes(when) == Some(false));
         if !is_wanted || is_idle {
             return None;
         }
-        let typed = context.typed(&model.by_hand);
-        Some((state.inventory().with_destinations(typed.trim_end()), host))
+        let commands = context.typed(&model.by_hand);
+        Some((
+            state.inventory().with_destinations(commands.trim_end()),
+            host,
+        ))
     }))
 }
 
@@ -359,30 +366,30 @@ pub fn host_commands(state: &State, model: &Step, host: &HostName) -> Vec<String
 
 /// Fills in the values of an action. Values that are not known yet keep their names.
 pub fn shown_kind(context: &Context<'_>, kind: &Kind) -> Kind {
-    let mut done = kind.clone();
-    if template::render_kind(&mut done, context).is_ok() {
-        return done;
+    let mut rendered = kind.clone();
+    if template::render_kind(&mut rendered, context).is_ok() {
+        return rendered;
     }
-    let mut part = kind.clone();
-    part.texts(&mut |slot| {
+    let mut partial = kind.clone();
+    partial.texts(&mut |slot| {
         if let Slot::Plain(text) | Slot::Private(text) = slot {
             text.0 = context.show(text);
         }
     });
-    part
+    partial
 }
 
 /// The number of a step, such as `2.1`: phase and step, both counted from 1.
 pub fn number(state: &State, id: &StepId) -> String {
-    for (phase_at, phase) in state.runbook().phases.iter().enumerate() {
-        if let Some(step_at) = phase.steps.iter().position(|step| &step.id == id) {
-            return format!("{}.{}", phase_at + 1, step_at + 1);
+    for (phase_index, phase) in state.runbook().phases.iter().enumerate() {
+        if let Some(step_index) = phase.steps.iter().position(|step| &step.id == id) {
+            return format!("{}.{}", phase_index + 1, step_index + 1);
         }
     }
     String::new()
 }
 
-/// Since when this process waits for a step: nobody waited before the session was resumed.
+/// When this process began to wait for a step. The time before a resume does not count.
 pub fn waits_since(state: &State, step: &StepState) -> Option<Stamp> {
     let since = step.started.or(step.ready)?;
     let resumed = state.resumed.filter(|_| !step.is_closed());
@@ -403,13 +410,15 @@ pub fn is_walking(state: &State) -> bool {
 /// True if a step shows what it will do before it runs. A read-only step does not, unless it would use an answer that
 /// nobody has given.
 pub fn asks_first(state: &State, model: &Step) -> bool {
-    let mut open = model
+    let mut unanswered = model
         .inputs
         .iter()
-        .filter(|one| !state.answers.contains_key(&one.id));
+        .filter(|input| !state.answers.contains_key(&input.id));
     match &model.confirm {
         Confirm::None => false,
-        Confirm::Key => model.danger > Danger::Reads || open.any(|input| state.is_asked(input)),
+        Confirm::Key => {
+            model.danger > Danger::Reads || unanswered.any(|input| state.is_asked(input))
+        }
         Confirm::Phrase(_) => true,
     }
 }
@@ -420,7 +429,7 @@ mod tests {
 
     #[test]
     fn names_that_count_up_are_joined() {
-        for (given, said) in [
+        for (given, expected) in [
             ("s1 s2 s3", "s1, s2, s3"),
             ("s1 s2 s3 s4", "s1 to s4"),
             ("h008 h009 h010 h011 h013 db", "h008 to h011, h013, db"),
@@ -434,7 +443,7 @@ mod tests {
             ("", ""),
         ] {
             let hosts: Vec<HostName> = given.split_whitespace().map(HostName::from).collect();
-            assert_eq!(names(&hosts), said);
+            assert_eq!(names(&hosts), expected);
         }
     }
 }

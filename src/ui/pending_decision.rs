@@ -1,12 +1,12 @@
 //! The current decision: its answers, and the later steps that it also confirms.
 
 use super::{
-    act::{Pressed, Situation},
-    correct,
+    correction,
+    handlers::{Pressed, Situation},
+    messages,
     model::{self, DONE, Item},
-    on_step,
-    select::{self, selected},
-    text,
+    selection::{self, selected},
+    step_keys,
     ui_state::{Asked, UiState},
 };
 use crossterm::event::KeyCode;
@@ -21,7 +21,7 @@ use session::{
 pub struct Agreed {
     /// Confirmations that cover later steps.
     confirmed: session::Agreed,
-    /// Confirmations without an answer of the engine, by the number of the request.
+    /// Confirmations that the engine has not replied to yet, with their request ids.
     asked: Vec<(u64, With)>,
     /// The last step that was started because it was confirmed earlier, and the question behind it.
     begun: Option<(StepId, u64)>,
@@ -29,42 +29,42 @@ pub struct Agreed {
     answered: Option<(StepId, Vec<InputId>)>,
     /// The step that runs again as soon as this question has this answer.
     corrected: Option<(StepId, InputId, String)>,
-    /// The state to restore if the engine refuses to go back. The number is that of the request.
+    /// The id of a request to go back, and the state to restore if the engine refuses it.
     before: Option<(u64, Box<Self>)>,
 }
 
 impl Agreed {
-    /// A command was sent with this number.
-    pub fn asks(&mut self, number: u64, command: &Command) {
+    /// Records that a command was sent with this request id.
+    pub fn asks(&mut self, request_id: u64, command: &Command) {
         if matches!(command, Command::GoBack { .. }) {
             // After going back, the engineer is asked again.
             let before = std::mem::take(self);
-            self.before = Some((number, Box::new(before)));
+            self.before = Some((request_id, Box::new(before)));
         }
         self.asked
-            .extend(session::Agreed::confirmed_by(command).map(|with| (number, with)));
+            .extend(session::Agreed::confirmed_by(command).map(|with| (request_id, with)));
     }
 
-    /// The engine has answered the request.
-    pub fn is_taken(&mut self, number: u64, taken: bool) {
-        if let Some((_, before)) = self.before.take_if(|(asked, _)| *asked == number)
-            && !taken
+    /// Records the engine's reply to a request.
+    pub fn is_taken(&mut self, request_id: u64, is_accepted: bool) {
+        if let Some((_, before)) = self.before.take_if(|(id, _)| *id == request_id)
+            && !is_accepted
         {
             *self = *before;
         }
-        if let Some(at) = self.asked.iter().position(|(asked, _)| *asked == number) {
-            let (_, with) = self.asked.remove(at);
-            if taken {
+        if let Some(index) = self.asked.iter().position(|(id, _)| *id == request_id) {
+            let (_, with) = self.asked.remove(index);
+            if is_accepted {
                 self.confirmed.take(with);
             }
         }
-        if !taken {
+        if !is_accepted {
             self.answered = None;
             self.corrected = None;
         }
     }
 
-    /// The answer to a question of an earlier step changes.
+    /// Records that the answer to a question of an earlier step is being corrected.
     pub fn corrects(&mut self, model: &Step, input: &InputId, value: &str) {
         self.confirmed = session::Agreed::only_for(model);
         self.corrected = Some((model.id.clone(), input.clone(), value.to_owned()));
@@ -152,11 +152,11 @@ pub fn shows_progress(situation: Situation<'_>, ui: &UiState) -> bool {
 }
 
 /// True if a key was pressed after this question was visible to its end; otherwise a message says why it cannot answer.
-pub fn was_read(ui: &mut UiState, asked: Option<Asked>, pressed: Pressed) -> bool {
-    let why = match ui.read.filter(|(read, _)| Some(*read) == asked) {
-        _ if pressed.held => text::HELD_DOWN,
-        None => text::MORE_BELOW,
-        Some((_, since)) if pressed.read < since => text::NOT_DRAWN,
+pub fn was_read(ui: &mut UiState, question: Option<Asked>, pressed: Pressed) -> bool {
+    let why = match ui.read.filter(|(visible, _)| Some(*visible) == question) {
+        _ if pressed.held => messages::HELD_DOWN,
+        None => messages::MORE_BELOW,
+        Some((_, since)) if pressed.read < since => messages::NOT_DRAWN,
         Some(_) => return true,
     };
     ui.say(why);
@@ -206,12 +206,12 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
     let context = Context::here(state);
     let values: Vec<String> = match &input.kind {
         InputKind::Choice(_) => {
-            let advised = context.advised(input).map(|choice| &choice.value);
+            let recommended = context.advised(input).map(|choice| &choice.value);
             let offers = context.offered(input).into_iter().map(|choice| Offer {
                 value: choice.value.clone(),
                 shown: context.shown(choice),
                 means: choice.means.as_ref().map(|means| context.show(means)),
-                advised: advised == Some(&choice.value),
+                advised: recommended == Some(&choice.value),
             });
             return offers.collect();
         }
@@ -243,7 +243,7 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
         .collect()
 }
 
-/// The present answer: by a person, or the default.
+/// The current answer: by a person, or the default.
 pub fn answer_now(state: &State, input: &Input) -> Option<String> {
     Context::here(state).answer(input).and_then(text_of)
 }
@@ -263,20 +263,20 @@ fn text_of(answer: Answer) -> Option<String> {
 /// Answers that must be recorded before a step runs, because the proposed answer is not the default. `None` as the
 /// answer means that the engineer has to choose.
 pub fn to_be_given(state: &State, model: &Step) -> Vec<(InputId, Option<String>)> {
-    let open = state
+    let unanswered = state
         .asked_by(model)
         .filter(|input| !state.answers.contains_key(&input.id) && !input.optional);
-    let differs = open.filter(|input| proposed(state, input) != answer_now(state, input));
-    differs
+    let differing = unanswered.filter(|input| proposed(state, input) != answer_now(state, input));
+    differing
         .map(|input| (input.id.clone(), proposed(state, input)))
         .collect()
 }
 
 /// True if the engineer has to choose, because no answer is recommended.
 pub fn is_undecided(situation: Situation<'_>, ui: &UiState) -> bool {
-    let asked = pending_decision(situation, ui)
+    let question = pending_decision(situation, ui)
         .and_then(|pending| first_asked(situation.state, pending.model));
-    asked.is_some_and(|input| {
+    question.is_some_and(|input| {
         matches!(input.kind, InputKind::Choice(_)) && proposed(situation.state, input).is_none()
     })
 }
@@ -302,7 +302,7 @@ pub fn covered_by<'a>(state: &'a State, id: &StepId) -> Vec<&'a str> {
 pub fn select_number(situation: Situation<'_>, ui: &mut UiState, code: KeyCode) {
     if let Some(pending) = pending_decision(situation, ui)
         && let Some(number @ 1..) = code.as_char().and_then(|digit| digit.to_digit(10))
-        && let Some(answer) = select::answers(situation.state, pending)
+        && let Some(answer) = selection::answers(situation.state, pending)
             .into_iter()
             .nth(number as usize - 1)
     {
@@ -314,8 +314,8 @@ pub fn select_number(situation: Situation<'_>, ui: &mut UiState, code: KeyCode) 
 pub fn accept_answer(situation: Situation<'_>, ui: &mut UiState, pending: PendingDecision<'_>) {
     let (state, id) = (situation.state, &pending.step.id);
     match selected(situation, ui) {
-        Some(Item::Correct(earlier)) => correct::open(state, ui, earlier),
-        None if is_undecided(situation, ui) => ui.say(text::CHOOSE),
+        Some(Item::Correct(earlier)) => correction::open(state, ui, earlier),
+        None if is_undecided(situation, ui) => ui.say(messages::CHOOSE),
         Some(Item::Offer(input, value))
             if let Some(question) = first_asked(state, pending.model)
                 && !(state.answers.contains_key(&input)
@@ -324,7 +324,7 @@ pub fn accept_answer(situation: Situation<'_>, ui: &mut UiState, pending: Pendin
             ui.decided = Some(id.clone());
             answer_first(ui, id, vec![(input, chosen(question, value))]);
         }
-        _ => on_step::run(situation, ui),
+        _ => step_keys::run(situation, ui),
     }
 }
 
@@ -349,15 +349,15 @@ pub fn ask_for_phrase(situation: Situation<'_>, ui: &mut UiState) -> bool {
     let between = state
         .position(&decided)
         .and_then(|from| state.steps.get(from + 1..state.position(&pending.step.id)?));
-    let direct = between.is_some_and(|steps| steps.iter().all(|step| step.status != DONE));
-    let read = ui
+    let is_direct = between.is_some_and(|steps| steps.iter().all(|step| step.status != DONE));
+    let was_visible = ui
         .read
-        .is_some_and(|(read, _)| Some(read) == pending.asked(state));
-    let phrase = pending.runs() && matches!(pending.model.confirm, Confirm::Phrase(_));
-    if !(direct && read && phrase && ui.dialog.is_none() && ui.output.is_none()) {
+        .is_some_and(|(visible, _)| Some(visible) == pending.asked(state));
+    let needs_phrase = pending.runs() && matches!(pending.model.confirm, Confirm::Phrase(_));
+    if !(is_direct && was_visible && needs_phrase && ui.dialog.is_none() && ui.output.is_none()) {
         return false;
     }
-    on_step::run(situation, ui);
+    step_keys::run(situation, ui);
     // No key was pressed for this step, so only its dialog may open.
     ui.requests.clear();
     ui.dialog.is_some()
@@ -385,14 +385,14 @@ pub fn run_confirmed(situation: Situation<'_>, ui: &mut UiState) {
             .dialog
             .as_ref()
             .is_some_and(|dialog| dialog.form().delays_steps);
-    let can = !state.held && situation.is_writing() && !is_delayed;
+    let can_start = !state.held && situation.is_writing() && !is_delayed;
     if let Some((id, inputs)) = &ui.agreed.answered
         && *id == step.id
     {
         if inputs.iter().all(|input| state.answers.contains_key(input)) {
             ui.agreed.answered = None;
-            if can {
-                on_step::run(situation, ui);
+            if can_start {
+                step_keys::run(situation, ui);
             }
         }
         return;
@@ -400,14 +400,18 @@ pub fn run_confirmed(situation: Situation<'_>, ui: &mut UiState) {
     if let Some((id, input, value)) = &ui.agreed.corrected
         && *id == step.id
     {
-        let asked = model.inputs.iter().find(|one| one.id == *input);
-        if asked.and_then(|asked| answer_now(state, asked)).as_ref() != Some(value) {
+        let corrected = model.inputs.iter().find(|candidate| candidate.id == *input);
+        if corrected
+            .and_then(|corrected| answer_now(state, corrected))
+            .as_ref()
+            != Some(value)
+        {
             return;
         }
         ui.agreed.corrected = None;
     }
     let question = Some((step.id.clone(), step.asked_seq));
-    if can
+    if can_start
         && ui.agreed.begun != question
         && let Some(command) = ui.agreed.confirmed.next(state, situation.now)
     {

@@ -4,11 +4,11 @@
 use crossterm::event::KeyCode;
 
 use super::{
-    act::{Pressed, Request, Situation},
+    handlers::{Pressed, Request, Situation},
     key::Key,
     model::{self, Item},
-    on_step,
-    select::selected,
+    selection::selected,
+    step_keys,
     ui_state::UiState,
 };
 use runbook::model::{HostName, InputId, InputKind, StepId};
@@ -48,11 +48,11 @@ pub fn ask_for_lost(situation: Situation<'_>, ui: &mut UiState) {
     });
     if let Some(input) = lost {
         ui.secrets_asked.push(input.id.clone());
-        on_step::open_answer(situation, ui, &input.id);
+        step_keys::open_answer(situation, ui, &input.id);
     }
 }
 
-/// The selected question, if it takes a secret now.
+/// The selected question, if it asks for a secret now.
 fn selected_secret(situation: Situation<'_>, ui: &UiState) -> Option<InputId> {
     let state = situation.state;
     let Some(Item::Ask(id)) = selected(situation, ui) else {
@@ -73,7 +73,7 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> bool
     match key.code {
         KeyCode::Esc => pass(ui, id),
         KeyCode::Char(_) if !key.ctrl => {
-            on_step::open_answer(situation, ui, &id);
+            step_keys::open_answer(situation, ui, &id);
             if let Some(dialog) = &mut ui.dialog
                 && let Some(editor) = dialog.kind.content_mut().editor()
             {
@@ -88,7 +88,7 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) -> bool
 /// Opens the selected secret for pasted text.
 pub fn open_selected(situation: Situation<'_>, ui: &mut UiState) {
     if let Some(id) = selected_secret(situation, ui) {
-        on_step::open_answer(situation, ui, &id);
+        step_keys::open_answer(situation, ui, &id);
     }
 }
 
@@ -110,14 +110,21 @@ pub fn retry(situation: Situation<'_>, ui: &mut UiState, step: &StepId, hosts: V
         .used_secrets(model)
         .map(|input| input.id.clone())
         .collect();
-    let then = hosts
+    let commands = hosts
         .into_iter()
         .map(|host| Command::Retry {
             step: step.clone(),
             host,
         })
         .collect();
-    next(situation, ui, Entering { inputs, then });
+    next(
+        situation,
+        ui,
+        Entering {
+            inputs,
+            then: commands,
+        },
+    );
 }
 
 fn next(situation: Situation<'_>, ui: &mut UiState, entering: Entering) {
@@ -125,7 +132,7 @@ fn next(situation: Situation<'_>, ui: &mut UiState, entering: Entering) {
     if situation.takes_secrets
         && let Some(id) = entering.inputs.first()
     {
-        on_step::open_answer(situation, ui, id);
+        step_keys::open_answer(situation, ui, id);
         ui.entering = Some(entering);
     } else {
         entering
@@ -142,7 +149,7 @@ pub fn submit(situation: Situation<'_>, ui: &mut UiState, input: InputId, typed:
     }
     ui.selected = None;
     let mut entering = ui.entering.take().unwrap_or_default();
-    entering.inputs.retain(|one| *one != input);
+    entering.inputs.retain(|id| *id != input);
     if !typed.is_empty() {
         ui.requests.push(Request::Secret(input.clone(), typed));
         ui.ask(Command::Answer {

@@ -22,7 +22,7 @@ pub fn snapshot_svg(buffer: &Buffer, title: &str) -> String {
     let mut body = String::new();
     for (row, cells) in buffer.content.chunks(columns.max(1)).enumerate() {
         let mut left = MARGIN;
-        for run in cells.chunk_by(|one, next| look(one) == look(next)) {
+        for run in cells.chunk_by(|cell, next| look(cell) == look(next)) {
             body += &elements(run, left, MARGIN + row * CELL_HEIGHT);
             left += run.len() * CELL_WIDTH;
         }
@@ -39,12 +39,12 @@ pub fn snapshot_svg(buffer: &Buffer, title: &str) -> String {
 
 /// Neighbouring cells with the same style become one text that is stretched to their width.
 fn elements(run: &[Cell], left: usize, top: usize) -> String {
-    let (front, back, modifier) = run.first().map(look).unwrap_or_default();
+    let (foreground, background, modifier) = run.first().map(look).unwrap_or_default();
     let width = run.len() * CELL_WIDTH;
     let text: String = run.iter().map(Cell::symbol).collect();
-    let rect = back.map(|back| format!("<rect x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{CELL_HEIGHT}\" fill=\"{back}\"/>\n"));
+    let rect = background.map(|background| format!("<rect x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{CELL_HEIGHT}\" fill=\"{background}\"/>\n"));
     let element = format!(
-        "<text x=\"{left}\" y=\"{}\" fill=\"{front}\" textLength=\"{width}\" lengthAdjust=\"spacingAndGlyphs\"{}{}>{}</text>\n",
+        "<text x=\"{left}\" y=\"{}\" fill=\"{foreground}\" textLength=\"{width}\" lengthAdjust=\"spacingAndGlyphs\"{}{}>{}</text>\n",
         top + CELL_HEIGHT - 5,
         only_if(modifier.contains(Modifier::BOLD), " font-weight=\"bold\""),
         only_if(modifier.contains(Modifier::DIM), " opacity=\"0.65\""),
@@ -55,12 +55,12 @@ fn elements(run: &[Cell], left: usize, top: usize) -> String {
 
 /// The colour of a cell's text, that of its background, and whether it is bold or dim.
 fn look(cell: &Cell) -> (&'static str, Option<&'static str>, Modifier) {
-    let (front, back) = (named(cell.fg).unwrap_or(FOREGROUND), named(cell.bg));
+    let (foreground, background) = (named(cell.fg).unwrap_or(FOREGROUND), named(cell.bg));
     let weight = cell.modifier & (Modifier::BOLD | Modifier::DIM);
     if cell.modifier.contains(Modifier::REVERSED) {
-        (back.unwrap_or(BACKGROUND), Some(front), weight)
+        (background.unwrap_or(BACKGROUND), Some(foreground), weight)
     } else {
-        (front, back, weight)
+        (foreground, background, weight)
     }
 }
 

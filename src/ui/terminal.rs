@@ -1,8 +1,8 @@
-//! Takes the terminal for the wizard, and gives it back on every path.
+//! Sets up the terminal for the wizard, and restores it on every path.
 //!
 //! The wizard uses raw mode, the alternate screen and bracketed paste, and sends each frame as a synchronized update.
 //!
-//! After a panic of the thread that owns the terminal, the terminal is given back first, and the panic is reported
+//! After a panic of the thread that owns the terminal, the terminal is restored first, and the panic is reported
 //! next. A panic of another thread is reported after the end, so that nothing is written over a frame. Only SIGKILL
 //! leaves the terminal as it is; `reset` repairs it then.
 
@@ -36,7 +36,7 @@ use ratatui::{
     layout::Rect,
 };
 
-/// Room for a coloured frame of 200 by 60 cells, so that it is written in one piece.
+/// Space for a coloured frame of 200 by 60 cells, so that it is written in one piece.
 const FRAME_BYTES: usize = 64 * 1024;
 
 /// A stop signal has reached every thread after this time.
@@ -56,17 +56,17 @@ const OLD_TITLE: &str = "\u{1b}[23;2t";
 
 /// True while the wizard has the terminal.
 static TAKEN: AtomicBool = AtomicBool::new(false);
-/// The thread that has taken the terminal.
+/// The thread that owns the terminal.
 static OWNER: Mutex<Option<ThreadId>> = Mutex::new(None);
-/// Reports of other threads that wait until the terminal is given back.
+/// Panic messages of other threads. They are printed after the terminal is restored.
 static HELD_BACK: Mutex<Vec<String>> = Mutex::new(Vec::new());
 static HOOK: Once = Once::new();
 
 type Backend = CrosstermBackend<BufWriter<Stdout>>;
 
-/// The taken terminal.
+/// The terminal in raw mode. Dropping it restores the terminal.
 pub(super) struct Screen {
-    /// Never dropped. Its own drop shows the cursor, which `put_back` has done already, and panics if the terminal is
+    /// Never dropped. Its own drop shows the cursor, which `restore_terminal` has done already, and panics if the terminal is
     /// gone. The leak is two buffers at the end of a run.
     terminal: ManuallyDrop<Terminal<Backend>>,
     /// Size of the frames.
@@ -80,18 +80,18 @@ pub(super) struct Screen {
 }
 
 impl Screen {
-    /// Takes the terminal. `window` is true for a terminal emulator, which has a window title.
+    /// Sets up the terminal. `window` is true for a terminal emulator, which has a window title.
     pub(super) fn take(window: bool) -> io::Result<Self> {
         install_hook();
         *OWNER.lock().unwrap_or_else(PoisonError::into_inner) = Some(std::thread::current().id());
         // After the poll crossterm notices changes of the size, even before the first key. Poll only here: if the terminal
         // is gone, crossterm would never return.
-        let taken = take_modes().and_then(|()| crossterm::event::poll(Duration::ZERO));
+        let modes_set = take_modes().and_then(|()| crossterm::event::poll(Duration::ZERO));
         let backend = CrosstermBackend::new(BufWriter::with_capacity(FRAME_BYTES, io::stdout()));
         // A fixed size, because some terminals report none.
         let viewport = Viewport::Fixed(USUAL_SIZE);
         let terminal =
-            taken.and_then(|_| Terminal::with_options(backend, TerminalOptions { viewport }));
+            modes_set.and_then(|_| Terminal::with_options(backend, TerminalOptions { viewport }));
         Ok(Self {
             terminal: ManuallyDrop::new(terminal.inspect_err(|_| drop(put_back()))?),
             area: USUAL_SIZE,
@@ -147,7 +147,7 @@ impl Screen {
 
     /// Sets the window title.
     pub(super) fn entitle(&mut self, title: &str) -> io::Result<()> {
-        if self.title.as_ref().is_none_or(|known| known == title) {
+        if self.title.as_ref().is_none_or(|current| current == title) {
             return Ok(());
         }
         self.title = Some(title.to_owned());
@@ -160,7 +160,7 @@ impl Screen {
         self.send(if listen { MOUSE_ON } else { MOUSE_OFF })
     }
 
-    /// Gives the terminal back, stops the process, and takes the terminal again when the process continues. Returns
+    /// Restores the terminal, stops the process, and sets the terminal up again when the process continues. Returns
     /// false if the process was not stopped: without a shell with job control nobody could continue it, so the kernel
     /// ignores the request.
     ///
@@ -168,12 +168,12 @@ impl Screen {
     /// has to stop too, or its shell never notices.
     pub(super) fn suspend(&mut self) -> io::Result<bool> {
         put_back()?;
-        let asked = Instant::now();
+        let started = Instant::now();
         let sent = rustix::process::kill_current_process_group(rustix::process::Signal::TSTP);
         // The signal goes to the process, not to this thread, and may take a moment to arrive. Taking the terminal
         // earlier would let the shell reset its modes.
         std::thread::sleep(STOP_ARRIVES);
-        let stopped = asked.elapsed() > NOT_STOPPED;
+        let stopped = started.elapsed() > NOT_STOPPED;
         self.take_again()?;
         sent.map_err(io::Error::from).map(|()| stopped)
     }
@@ -252,7 +252,7 @@ fn take_modes() -> io::Result<()> {
     )
 }
 
-/// Gives the terminal back if the wizard has it. Tries every step, and returns the first error.
+/// Restores the terminal if the wizard owns it. Tries every step, and returns the first error.
 pub fn put_back() -> io::Result<()> {
     if !TAKEN.swap(false, Ordering::AcqRel) {
         return Ok(());
@@ -273,24 +273,24 @@ pub fn put_back() -> io::Result<()> {
     raw.and(rest)
 }
 
-/// Installs the panic hook. It gives the terminal back before it reports a panic of the owner, and keeps reports of
+/// Installs the panic hook. It restores the terminal before it reports a panic of the owner, and keeps reports of
 /// other threads until the end.
 fn install_hook() {
     HOOK.call_once(|| {
-        let before = std::panic::take_hook();
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
             let owner = *OWNER.lock().unwrap_or_else(PoisonError::into_inner);
-            let ours = owner == Some(std::thread::current().id());
-            if ours {
+            let is_owner = owner == Some(std::thread::current().id());
+            if is_owner {
                 drop(put_back());
             } else if TAKEN.load(Ordering::Acquire) {
-                let mut held = HELD_BACK.lock().unwrap_or_else(PoisonError::into_inner);
-                if held.len() < 32 {
-                    held.push(format!("a defect of firstlight: {info}"));
+                let mut deferred = HELD_BACK.lock().unwrap_or_else(PoisonError::into_inner);
+                if deferred.len() < 32 {
+                    deferred.push(format!("a defect of firstlight: {info}"));
                 }
                 return;
             }
-            before(info);
+            previous_hook(info);
         }));
     });
 }

@@ -6,13 +6,13 @@
 use ratatui::style::{Color, Modifier, Style};
 use unicode_width::UnicodeWidthChar as _;
 
-use ::text::clean;
 use session::{Finding, StepCondition};
+use text::clean;
 
 /// Longer texts are cut, with a mark at the end.
 const TEXT_CHARS_MAX: usize = 16_000;
 
-/// The look of the wizard.
+/// The appearance of the wizard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Theme {
     /// The symbols.
@@ -74,10 +74,10 @@ impl Theme {
         colours: Colours::None,
     };
 
-    /// The first sign, or its replacement if the font does not have it.
-    pub fn sign<T>(self, fine: T, ascii: T) -> T {
+    /// The Unicode symbol, or its ASCII replacement if the font does not have it.
+    pub fn sign<T>(self, unicode: T, ascii: T) -> T {
         if self.signs == Signs::Fine {
-            fine
+            unicode
         } else {
             ascii
         }
@@ -109,7 +109,7 @@ impl Theme {
 
     /// The symbol, the word and the role of a step's condition.
     pub fn condition(self, condition: StepCondition) -> (char, &'static str, Role) {
-        let (fine, ascii, word, role) = match condition {
+        let (unicode, ascii, word, role) = match condition {
             StepCondition::Locked => ('·', '.', "later", Role::Dim),
             StepCondition::Ready => ('▸', '>', "ready", Role::Strong),
             StepCondition::Running => ('●', '*', "running", Role::Busy),
@@ -121,7 +121,7 @@ impl Theme {
             StepCondition::NotNeeded => ('-', '-', "not needed", Role::Dim),
             StepCondition::Skipped => ('»', 's', "skipped", Role::Warn),
         };
-        (self.sign(fine, ascii), word, role)
+        (self.sign(unicode, ascii), word, role)
     }
 
     /// The symbol and the role of a finding.
@@ -163,7 +163,7 @@ impl Theme {
 
     /// Cuts a clean text to this width.
     pub fn cut(self, text: &str, width: usize) -> String {
-        ::text::cut(text, width, self.ellipsis())
+        text::cut(text, width, self.ellipsis())
     }
 
     /// Cleans a text and cuts it to this width.
@@ -194,14 +194,14 @@ fn is_latin(char: char) -> bool {
     char.is_alphabetic() && char < '\u{180}'
 }
 
-/// Replaces all characters outside of ASCII, except those that `kept` accepts.
-fn to_ascii(text: &str, kept: fn(char) -> bool) -> String {
+/// Replaces all characters outside of ASCII, except those that `keep` accepts.
+fn to_ascii(text: &str, keep: fn(char) -> bool) -> String {
     // Accents that are separate characters take no column.
     text.chars()
         .filter(|char| *char == '\n' || char.width() != Some(0))
         .map(|char| match char {
             '\n' | ' '..='~' => char,
-            char if kept(char) => char,
+            char if keep(char) => char,
             '\u{2018}' | '\u{2019}' => '\'',
             '\u{201c}' | '\u{201d}' => '"',
             '\u{2013}' | '\u{2014}' | '─' => '-',

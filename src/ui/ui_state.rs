@@ -1,5 +1,5 @@
-//! The state of the screen besides the session: the selection, the scroll position, the open dialog and the text that
-//! was typed into it.
+//! The state of the screen that is not part of the session: the selection, the scroll position, the open dialog and
+//! the text that was typed into it.
 //!
 //! The same session state and the same `UiState` always give the same frame. No part of the session is kept here, so
 //! this state can be lost at any time.
@@ -7,14 +7,14 @@
 use std::time::Duration;
 
 use super::{
-    act::Request,
     dialog::{Dialog, DialogKind},
-    keymap::Context,
+    handlers::Request,
+    keymap::KeyContext,
     model::{self, Item},
+    mouse::Touched,
     pending_decision::Agreed,
-    rows::TableUi,
     secret::Entering,
-    touch::Touched,
+    table_viewer::TableUi,
 };
 use ratatui::layout::Rect;
 use runbook::model::{HostName, InputId, Step, StepId};
@@ -53,7 +53,7 @@ pub struct UiState {
     pub table: Option<TableUi>,
     /// The open dialog.
     pub dialog: Option<Dialog>,
-    /// The answer to the last key.
+    /// The message in response to the last key.
     pub message: Option<String>,
     /// True once the engineer has asked to leave when no action runs.
     pub leaving: bool,
@@ -71,11 +71,11 @@ pub struct UiState {
     pub entering: Option<Entering>,
     /// True while the terminal handles the mouse itself.
     pub mouse_left: bool,
-    /// Number of the next request.
+    /// The id of the next request.
     pub next_number: u64,
-    /// Requests that the loop of the wizard has not taken yet.
+    /// Requests that the main loop has not executed yet.
     pub requests: Vec<Request>,
-    /// Sizes and places of the newest frame.
+    /// Sizes and positions in the newest frame.
     pub facts: Facts,
 }
 
@@ -95,7 +95,7 @@ pub type Asked = (usize, u64);
 /// The first page, before any step.
 pub const PLAN: Asked = (usize::MAX, 0);
 
-/// Sizes and places of a frame. The next key needs them, for example to scroll by a page.
+/// Sizes and positions in a frame. The next key needs them, for example to scroll by a page.
 #[derive(Default)]
 pub struct Facts {
     /// Areas that react to a click.
@@ -139,12 +139,12 @@ pub struct Facts {
 }
 
 impl UiState {
-    /// Returns the keys that count now.
-    pub fn context(&self, state: &State) -> Context {
+    /// Returns the context that decides what keys mean now.
+    pub fn context(&self, state: &State) -> KeyContext {
         match (&self.dialog, self.open_table(), self.output) {
             (Some(dialog), ..) => dialog.form().context,
             (_, Some(table), _) => table.context(),
-            (.., Some(_)) => Context::Output,
+            (.., Some(_)) => KeyContext::Output,
             _ => page_context(state),
         }
     }
@@ -209,7 +209,7 @@ impl UiState {
         self.requests.push(Request::Copy(text));
     }
 
-    /// A new number for a request.
+    /// Allocates the id of a request.
     pub fn number(&mut self) -> u64 {
         self.next_number += 1;
         self.next_number - 1
@@ -217,12 +217,12 @@ impl UiState {
 
     /// Sends a command to the engine.
     pub fn ask(&mut self, command: Command) {
-        let number = self.number();
-        self.agreed.asks(number, &command);
-        self.requests.push(Request::Ask(number, command));
+        let request_id = self.number();
+        self.agreed.asks(request_id, &command);
+        self.requests.push(Request::Ask(request_id, command));
     }
 
-    /// The same for a dialog, which stays open until the engine accepts the command.
+    /// Sends the command of a dialog, which stays open until the engine accepts it.
     pub fn ask_and_wait(&mut self, command: Command) {
         if let Some(dialog) = &mut self.dialog {
             dialog.waiting = Some(self.next_number);
@@ -231,23 +231,23 @@ impl UiState {
         self.ask(command);
     }
 
-    /// Stores the sizes and places of a frame. `at` is when it was on the screen.
-    pub fn drawn(&mut self, facts: Facts, at: Duration) {
-        self.scroll = facts.page_scroll;
-        if let Some(asked) = facts
+    /// Stores the layout of a frame. `at` is when it was on the screen.
+    pub fn drawn(&mut self, layout: Facts, at: Duration) {
+        self.scroll = layout.page_scroll;
+        if let Some(question) = layout
             .asks
-            .filter(|asked| self.read.is_none_or(|(read, _)| read != *asked))
+            .filter(|question| self.read.is_none_or(|(visible, _)| visible != *question))
         {
-            self.read = Some((asked, at));
+            self.read = Some((question, at));
         }
         if let Some(table) = self.table.as_mut().filter(|table| table.open) {
-            table.top = facts.table_top;
+            table.top = layout.table_top;
             if table.row.is_some() {
-                table.row_scroll = facts.row_scroll;
+                table.row_scroll = layout.row_scroll;
             }
         }
         if let Some(dialog) = &mut self.dialog
-            && facts.dialog_read
+            && layout.dialog_read
             && dialog
                 .drawn
                 .is_none_or(|(revision, _)| revision != dialog.revision)
@@ -255,15 +255,15 @@ impl UiState {
             dialog.drawn = Some((dialog.revision, at));
             dialog.first_drawn.get_or_insert(at);
         }
-        self.facts = facts;
+        self.facts = layout;
     }
 }
 
-/// Returns the keys to which the page reacts.
-pub fn page_context(state: &State) -> Context {
+/// Returns the key context of the page, whatever covers it.
+pub fn page_context(state: &State) -> KeyContext {
     match state.life {
-        Life::Opening => Context::Plan,
-        Life::Walking | Life::Ending { .. } => Context::Walk,
-        Life::Ended { .. } => Context::Over,
+        Life::Opening => KeyContext::Plan,
+        Life::Walking | Life::Ending { .. } => KeyContext::Running,
+        Life::Ended { .. } => KeyContext::Over,
     }
 }

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 
 use super::{Content, Foot, Form};
 use crate::{
-    act::Situation,
     compose::{Joined, only_if, unique},
     doc::Doc,
     editor::Editor,
+    handlers::Situation,
     model,
     report::{self, status::Losses},
     theme::Role,
     ui_state::UiState,
     view::Scene,
 };
-use ::text::phrase;
+use text::phrase;
 
 use session::{Command, Context, State, kept_aside};
 
@@ -54,9 +54,9 @@ impl Content for Abandon {
         "Abort the session?".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
-        foot.field("word   > ", &self.word, !self.on_reason);
-        foot.field("reason > ", &self.reason, self.on_reason);
+    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+        footer.field("word   > ", &self.word, !self.on_reason);
+        footer.field("reason > ", &self.reason, self.on_reason);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
@@ -73,16 +73,16 @@ impl Content for Abandon {
 
     fn submit(&self, _: Situation<'_>, ui: &mut UiState) {
         let typed = self.word.text();
-        let is_right = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
-        if is_right && self.on_reason {
+        let is_confirmed = ABORT_WORDS.iter().any(|word| phrase::is_same(&typed, word));
+        if is_confirmed && self.on_reason {
             let reason = self.reason.text();
             return ui.ask_and_wait(Command::Abandon { reason });
         }
         if let Some(dialog) = &mut ui.dialog {
             dialog.revision += 1;
-            dialog.refusal = (!is_right).then(|| "type \u{201c}abort\u{201d} first".to_owned());
+            dialog.refusal = (!is_confirmed).then(|| "type \u{201c}abort\u{201d} first".to_owned());
             dialog.kind = Self {
-                on_reason: is_right,
+                on_reason: is_confirmed,
                 ..self.clone()
             }
             .into();
@@ -106,47 +106,47 @@ fn what_follows(state: &State) -> &'static str {
 fn show_consequences(state: &State, doc: &mut Doc) {
     let cluster = &state.inventory().cluster;
     if !state.has_changed_anything() {
-        let say = format!("Nothing was changed. {cluster} stays as it is.");
-        return doc.text(Role::Strong, &say);
+        let text = format!("Nothing was changed. {cluster} stays as it is.");
+        return doc.text(Role::Strong, &text);
     }
     if let Some(model) = state.past_return() {
-        let say = format!(
+        let text = format!(
             "\u{201c}{}\u{201d} CANNOT BE UNDONE. An abort only ends the session early.",
             model.title
         );
-        doc.text(Role::Bad, &say);
+        doc.text(Role::Bad, &text);
     }
     if let Some((model, host)) = state.undecided() {
-        let say = format!(
+        let text = format!(
             "\u{201c}{}\u{201d} on {host} has no result yet: what can be undone depends on it",
             model.title
         );
-        doc.labelled("first     ", Role::Bad, &say);
+        doc.labelled("first     ", Role::Bad, &text);
     }
     doc.fact("undo      ", &put_back(state));
     for (model, row) in state.half_done() {
-        let say = format!(
+        let text = format!(
             "\u{201c}{}\u{201d} on {}, which failed halfway",
             model.title, row.host
         );
-        doc.labelled("and undo  ", Role::Warn, &say);
+        doc.labelled("and undo  ", Role::Warn, &text);
     }
     for stays in stays(state) {
         doc.labelled("stays     ", Role::Warn, &stays);
     }
     doc.labelled("then      ", Role::Strong, &afterwards(state));
     // These tasks are killed even after an abort: undoing changes does not bring them back into the restored state.
-    let told = report::by_owner(&Losses::of(state).to_tell);
-    if !told.is_empty() {
+    let owners = report::by_owner(&Losses::of(state).to_tell);
+    if !owners.is_empty() {
         doc.labelled(
             "killed    ",
             Role::Bad,
-            &format!("in any case: tasks of {told}"),
+            &format!("in any case: tasks of {owners}"),
         );
     }
 }
 
-/// The same as text.
+/// The consequences of an abort, as text of this width.
 pub fn abandon_text(state: &State, width: u16) -> String {
     Doc::record(width, |doc| show_consequences(state, doc))
 }
@@ -177,31 +177,31 @@ fn put_back(state: &State) -> String {
 
 /// Lists the changes that Firstlight cannot undo.
 fn stays(state: &State) -> Vec<String> {
-    let mut stays: Vec<String> = state.stays().iter().map(ToString::to_string).collect();
+    let mut changes: Vec<String> = state.stays().iter().map(ToString::to_string).collect();
     if let Some((model, _)) = state.undecided() {
-        stays.push(format!(
+        changes.push(format!(
             "the changes by \u{201c}{}\u{201d}, if it has happened",
             model.title
         ));
     }
-    let aside = kept_aside(state).len();
-    if aside > 0 {
-        stays.push(format!(
-            "{aside} directories that Firstlight renamed and keeps"
+    let renamed = kept_aside(state).len();
+    if renamed > 0 {
+        changes.push(format!(
+            "{renamed} directories that Firstlight renamed and keeps"
         ));
     }
-    stays
+    changes
 }
 
 fn afterwards(state: &State) -> String {
     // The runbook's text describes the cluster as it was before the point of no return.
-    let said = state
+    let description = state
         .runbook()
         .abandon
         .as_ref()
         .filter(|_| state.past_return().is_none() && state.undecided().is_none());
-    let said = said.and_then(|text| Context::here(state).text(text).ok());
-    said.unwrap_or_else(|| {
+    let description = description.and_then(|text| Context::here(state).text(text).ok());
+    description.unwrap_or_else(|| {
         "Firstlight checks the cluster, and starts nothing without asking".to_owned()
     })
 }

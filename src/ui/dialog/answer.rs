@@ -2,7 +2,7 @@
 
 use super::{Content, Foot, Form};
 use crate::{
-    act::Situation, doc::Doc, editor::Editor, model, secret, theme::Role, ui_state::UiState,
+    doc::Doc, editor::Editor, handlers::Situation, model, secret, theme::Role, ui_state::UiState,
     view::Scene,
 };
 use runbook::model::InputId;
@@ -34,18 +34,18 @@ impl Content for Answer {
         input.title.clone()
     }
 
-    fn show_fields(&self, scene: Scene<'_>, foot: &mut Foot) {
+    fn show_fields(&self, scene: Scene<'_>, footer: &mut Foot) {
         if !self.is_secret {
-            return foot.field("> ", &self.editor, true);
+            return footer.field("> ", &self.editor, true);
         }
         let hint = if scene.state().answers.contains_key(&self.input) {
             "What you type is not shown. Enter alone keeps what you entered before."
         } else {
             "What you type is not shown, and never written down."
         };
-        foot.doc.text(Role::Dim, hint);
+        footer.doc.text(Role::Dim, hint);
         let stars = "*".repeat(self.editor.text().chars().count());
-        foot.line("> ", &stars, self.editor.before().chars().count(), true);
+        footer.line("> ", &stars, self.editor.before().chars().count(), true);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {

@@ -1,7 +1,7 @@
 //! Asks whether to start the session.
 
 use super::{Content, Form};
-use crate::{act::Situation, doc::Doc, text, theme::Role, ui_state::UiState, view::Scene};
+use crate::{doc::Doc, handlers::Situation, messages, theme::Role, ui_state::UiState, view::Scene};
 use session::Command;
 
 #[derive(Clone)]
@@ -15,7 +15,7 @@ impl Content for Begin {
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
         let opened = &state.session.opened;
-        let mode = text::mode_sentence(opened.mode, opened.inventory.practice);
+        let mode = messages::mode_sentence(opened.mode, opened.inventory.practice);
         doc.text(Role::Strong, &state.runbook().title);
         doc.labelled("cluster  ", Role::Strong, &state.inventory().cluster);
         doc.labelled("mode     ", Role::Strong, mode);

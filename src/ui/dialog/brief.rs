@@ -1,7 +1,7 @@
 //! Shows the status of the session, to paste into a chat.
 
 use super::{Content, Form};
-use crate::{act::Situation, doc::Doc, report, view::Scene};
+use crate::{doc::Doc, handlers::Situation, report, view::Scene};
 
 #[derive(Clone)]
 pub struct Brief(pub String);
@@ -16,10 +16,10 @@ impl Content for Brief {
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
         for line in self.0.lines() {
-            let (label, said) = line
+            let (label, text) = line
                 .split_at_checked(report::BRIEF_LABEL)
                 .unwrap_or(("", line));
-            doc.fact(label, said);
+            doc.fact(label, text);
         }
         "Status, to paste into the incident channel".to_owned()
     }

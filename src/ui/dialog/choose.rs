@@ -2,14 +2,15 @@
 
 use super::{Content, Form, Height, Reason, ask_reason};
 use crate::{
-    act::Situation,
     compose::{Joined, non_empty, only_if, prefixed},
-    correct,
+    correction,
     doc::Doc,
     evidence_files::{self, SavedFile},
-    keymap::Context,
+    handlers::Situation,
+    keymap::KeyContext,
+    messages,
     model::{self, Item},
-    on_step, pending_decision, pick, rows, secret, text,
+    pending_decision, pick_list, secret, step_keys, table_viewer,
     theme::Role,
     ui_state::UiState,
     view::Scene,
@@ -20,7 +21,7 @@ use runbook::{
 };
 use session::{AttemptId, Command, State, UndoEntry, UndoStatus};
 
-/// Lower dialogs do not show details of the selected entry.
+/// Shorter dialogs do not show details of the selected entry.
 const DETAILS_FROM_HEIGHT: u16 = 12;
 /// Most lines of these details.
 pub const DETAILS_MAX: u16 = 8;
@@ -64,7 +65,7 @@ impl Choices {
     fn list(&self, situation: Situation<'_>) -> Vec<(String, Effect)> {
         let state = situation.state;
         match self {
-            Self::FailedChecks(step) => on_step::failed_checks(situation, step)
+            Self::FailedChecks(step) => step_keys::failed_checks(situation, step)
                 .into_iter()
                 .map(|check| {
                     (
@@ -124,10 +125,10 @@ impl Choices {
             Self::Correct(step) => state
                 .model(step)
                 .into_iter()
-                .flat_map(|model| correct::questions(state, model))
-                .map(|(input, now)| {
+                .flat_map(|model| correction::questions(state, model))
+                .map(|(input, current_answer)| {
                     (
-                        format!("{}  {now}", input.title),
+                        format!("{}  {current_answer}", input.title),
                         Effect::Open(Self::NewAnswer(step.clone(), input.id.clone())),
                     )
                 })
@@ -145,7 +146,7 @@ impl Choices {
         }
     }
 
-    /// The found things that the list offers, and their members to show as columns.
+    /// The entries that the list offers, and their members to show as columns.
     fn table<'a>(&self, state: &'a State) -> Option<(Vec<serde_json::Value>, &'a [String])> {
         let Self::Answer(id) = self else { return None };
         let input = model::input(state, id)?;
@@ -170,10 +171,10 @@ enum Effect {
 
 /// The changes of the session as text, one per line, with their status.
 pub fn undo_text(state: &State) -> String {
-    let others = Some(text::not_listed(state)).filter(|others| !others.is_empty());
+    let others = Some(messages::not_listed(state)).filter(|others| !others.is_empty());
     let listed = state.undo.iter().rev().map(|entry| change(state, entry));
     non_empty(&others.into_iter().chain(listed).joined("\n"))
-        .unwrap_or(text::NOTHING_CHANGED)
+        .unwrap_or(messages::NOTHING_CHANGED)
         .to_owned()
 }
 
@@ -193,11 +194,11 @@ fn change(state: &State, entry: &UndoEntry) -> String {
             format!("undone or left by hand on {host}, step {step}: {reason}")
         }
         UndoStatus::Settled { by } => {
-            let for_good = state
+            let is_permanent = state
                 .model(by)
                 .is_some_and(|by| by.danger > Danger::Changes);
             let (by, step) = (numbered(state, by), numbered(state, &entry.step));
-            if for_good {
+            if is_permanent {
                 format!("PERMANENT on {host} since {by}: the change by {step} cannot be undone")
             } else {
                 format!("finished on {host} since {by}: the change by {step} need not be undone")
@@ -216,7 +217,7 @@ fn numbered(state: &State, id: &StepId) -> String {
 }
 
 fn hosts_to_retry(state: &State, step: &StepId) -> Vec<(String, Effect)> {
-    let hosts = on_step::stopped(state, step);
+    let hosts = step_keys::stopped(state, step);
     let mut entries = Vec::new();
     // Steps that run on one host after the other cannot run again on all at once.
     if hosts.len() > 1
@@ -250,15 +251,15 @@ impl Choose {
         let title = match &self.of {
             Choices::FailedChecks(_) => "Which check should count as passed?",
             Choices::Changes => {
-                for line in text::not_listed(state).lines() {
+                for line in messages::not_listed(state).lines() {
                     doc.text(Role::Warn, line);
                 }
                 "Changes by this session, newest first"
             }
             Choices::UnknownResult(attempt) => {
-                if let Some(known) = state.attempts.get(attempt) {
-                    let action = format!("{}: {}", known.host, plan::describe(&known.kind));
-                    let doubt = known.doubt.as_deref().unwrap_or("it is still running");
+                if let Some(record) = state.attempts.get(attempt) {
+                    let action = format!("{}: {}", record.host, plan::describe(&record.kind));
+                    let doubt = record.doubt.as_deref().unwrap_or("it is still running");
                     doc.text(Role::Plain, &action);
                     doc.text(Role::Warn, doubt);
                     doc.gap();
@@ -286,7 +287,7 @@ impl Choose {
 impl Content for Choose {
     fn form(&self) -> Form {
         Form {
-            context: Context::Choose,
+            context: KeyContext::Choose,
             height: if let Choices::Answer(_) = self.of {
                 Height::WithDetails
             } else {
@@ -306,15 +307,15 @@ impl Content for Choose {
         let title = self.show_question(scene.state(), doc);
         let list = self.of.list(scene.situation);
         if let Some((entries, show)) = self.of.table(scene.state()) {
-            let laid = pick::lay_out(doc.theme, &entries, show, doc.room(2));
-            doc.fact(&laid.heading, "");
-            for (at, (line, fit)) in laid.lines.iter().enumerate() {
-                let role = pick::role(*fit);
-                doc.item(Item::Entry(at), role, line, role, "");
+            let layout = pick_list::lay_out(doc.theme, &entries, show, doc.room(2));
+            doc.fact(&layout.heading, "");
+            for (index, (line, is_usable)) in layout.lines.iter().enumerate() {
+                let role = pick_list::role(*is_usable);
+                doc.item(Item::Entry(index), role, line, role, "");
             }
         } else {
-            for (at, (line, _)) in list.iter().enumerate() {
-                doc.item(Item::Entry(at), Role::Plain, "", Role::Plain, line);
+            for (index, (line, _)) in list.iter().enumerate() {
+                doc.item(Item::Entry(index), Role::Plain, "", Role::Plain, line);
             }
         }
         if list.is_empty() {
@@ -336,14 +337,14 @@ impl Content for Choose {
         let Some(entry) = entries.get(self.selected) else {
             return;
         };
-        let short = pick::lay_out(doc.theme, &entries, show, doc.room(2)).short;
-        let mut about = Doc::new(doc.theme, doc.width);
-        for (text, role) in pick::details(entry, show, &short) {
-            about.text(role, &text);
+        let short = pick_list::lay_out(doc.theme, &entries, show, doc.room(2)).short;
+        let mut details = Doc::new(doc.theme, doc.width);
+        for (text, role) in pick_list::details(entry, show, &short) {
+            details.text(role, &text);
         }
-        if height >= DETAILS_FROM_HEIGHT && !about.is_empty() {
+        if height >= DETAILS_FROM_HEIGHT && !details.is_empty() {
             doc.text(Role::Dim, "more about the selected one:");
-            doc.take(about, DETAILS_MAX.min(height / 3).into());
+            doc.take(details, DETAILS_MAX.min(height / 3).into());
         }
     }
 
@@ -357,14 +358,14 @@ impl Content for Choose {
         };
         match effect {
             Effect::Send(command) => ui.ask_and_wait(command),
-            Effect::AskReason(about) => ask_reason(situation, ui, about),
+            Effect::AskReason(reason) => ask_reason(situation, ui, reason),
             Effect::Refuse(why) => ui.refuse(&why),
             Effect::Open(choices) => choices.open(ui, None),
-            Effect::OpenFile(file) if file.is_table() => rows::open(ui, file, None),
+            Effect::OpenFile(file) if file.is_table() => table_viewer::open(ui, file, None),
             Effect::OpenFile(file) => ui.refuse(&format!("not a table; the file is {}", file.path)),
             Effect::Retry(step, hosts) => secret::retry(situation, ui, &step, hosts),
             Effect::Correct(step, input, value) => {
-                correct::take(situation.state, ui, &step, &input, &value);
+                correction::take(situation.state, ui, &step, &input, &value);
             }
         }
     }

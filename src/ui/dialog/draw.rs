@@ -17,11 +17,11 @@ use crate::{
 
 /// In a smaller area nobody can read a dialog, so it cannot be confirmed.
 const READ_FROM: (u16, u16) = (20, 5);
-/// Height of the lowest dialog, such as one that only asks for the phrase of a decision.
+/// Height of the smallest dialog, such as one that only asks for the phrase of a decision.
 const HEIGHT_LEAST: u16 = 6;
 
 /// Draws the open dialog.
-pub fn draw(scene: Scene<'_>, open: &Dialog, mut area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw(scene: Scene<'_>, dialog: &Dialog, mut area: Rect, canvas: &mut Canvas<'_>) {
     // Put the field for a phrase right below the decision, which stays visible, on screens of any height.
     let is_decided = scene.ui.asks_to_run() && scene.decision().is_some();
     let (left, row) = canvas.facts.page_end;
@@ -36,16 +36,18 @@ pub fn draw(scene: Scene<'_>, open: &Dialog, mut area: Rect, canvas: &mut Canvas
         return;
     }
     let mut doc = Doc::new(scene.theme, beside_marks(area));
-    let title = open.kind.content().show(scene, &mut doc);
-    let foot = Foot::new(scene, open, area);
+    let title = dialog.kind.content().show(scene, &mut doc);
+    let footer = Foot::new(scene, dialog, area);
     // Keep a line free for a refusal, so that nothing moves when it appears.
-    let refused = open.refusal.is_some() || scene.ui.message.is_some();
-    let own =
-        u16::try_from(doc.len() + foot.doc.len() + 1 + usize::from(!refused)).unwrap_or(u16::MAX);
-    let height = match open.form().height {
+    let refused = dialog.refusal.is_some() || scene.ui.message.is_some();
+    let text_height =
+        u16::try_from(doc.len() + footer.doc.len() + 1 + usize::from(!refused)).unwrap_or(u16::MAX);
+    let height = match dialog.form().height {
         _ if is_decided => HEIGHT_LEAST,
-        Height::Text => own,
-        Height::WithDetails => own.max(area.height * 2 / 3).min(own + DETAILS_MAX),
+        Height::Text => text_height,
+        Height::WithDetails => text_height
+            .max(area.height * 2 / 3)
+            .min(text_height + DETAILS_MAX),
         Height::Lines(lines) => lines,
         Height::Screen => area.height,
     };
@@ -53,22 +55,22 @@ pub fn draw(scene: Scene<'_>, open: &Dialog, mut area: Rect, canvas: &mut Canvas
     let (_, area) = split_bottom(area, height.max(HEIGHT_LEAST));
     Clear.render(area, canvas.buf);
     let inner = canvas.rule(area, &format!(" {} ", scene.theme.clean(&title)));
-    let (upper, lower) = split_bottom(inner, foot.doc.len() as u16);
+    let (upper, lower) = split_bottom(inner, footer.doc.len() as u16);
     let height = usize::from(upper.height);
-    let from = match doc.selected_lines {
-        Some(range) if height > 0 => scroll_to(open.scroll, height, range),
-        _ => open.scroll,
+    let scroll = match doc.selected_lines {
+        Some(range) if height > 0 => scroll_to(dialog.scroll, height, range),
+        _ => dialog.scroll,
     };
-    let from = canvas.scrolled(&doc, upper, from);
-    foot.doc.draw(lower, canvas.buf, usize::MAX);
-    let whole = usize::from(lower.height) >= foot.doc.len();
-    let facts = &mut canvas.facts;
-    facts.dialog_height = height;
-    facts.dialog_scroll = from;
-    facts.dialog_read =
-        area.width >= READ_FROM.0 && area.height >= READ_FROM.1 && whole && height > 0;
-    if whole && let Some((column, line)) = foot.cursor {
-        facts.cursor = Some(((area.x + column).min(area.right() - 1), lower.y + line));
+    let scroll = canvas.scrolled(&doc, upper, scroll);
+    footer.doc.draw(lower, canvas.buf, usize::MAX);
+    let footer_fits = usize::from(lower.height) >= footer.doc.len();
+    let layout = &mut canvas.facts;
+    layout.dialog_height = height;
+    layout.dialog_scroll = scroll;
+    layout.dialog_read =
+        area.width >= READ_FROM.0 && area.height >= READ_FROM.1 && footer_fits && height > 0;
+    if footer_fits && let Some((column, line)) = footer.cursor {
+        layout.cursor = Some(((area.x + column).min(area.right() - 1), lower.y + line));
     }
 }
 
@@ -80,21 +82,21 @@ pub struct Foot {
 }
 
 impl Foot {
-    fn new(scene: Scene<'_>, open: &Dialog, area: Rect) -> Self {
+    fn new(scene: Scene<'_>, dialog: &Dialog, area: Rect) -> Self {
         let mut doc = Doc::new(scene.theme, area.width);
-        let content = open.kind.content();
+        let content = dialog.kind.content();
         content.show_details(scene, &mut doc, area.height);
-        if let Some(refusal) = &open.refusal {
+        if let Some(refusal) = &dialog.refusal {
             doc.marked(Role::Warn, "! ", Role::Bad, refusal);
         } else if let Some(message) = &scene.ui.message {
             doc.message(message);
         }
-        if open.waiting.is_some() {
+        if dialog.waiting.is_some() {
             doc.text(Role::Busy, "saving…");
         }
-        let mut foot = Self { doc, cursor: None };
-        content.show_fields(scene, &mut foot);
-        foot
+        let mut footer = Self { doc, cursor: None };
+        content.show_fields(scene, &mut footer);
+        footer
     }
 
     /// Adds a text field. The cursor is in the active one.
@@ -105,12 +107,12 @@ impl Foot {
         self.line(label, &shown, before, is_active);
     }
 
-    /// Adds a text field with this text, of which so many letters are before the cursor.
+    /// Adds a text field that shows this text. `before` is the number of characters before the cursor.
     pub fn line(&mut self, label: &str, shown: &str, before: usize, is_active: bool) {
-        let room = self.doc.room(label.width() + 1).max(1);
+        let space = self.doc.room(label.width() + 1).max(1);
         // Show the end of a long text, where the cursor is.
-        let skip = before.saturating_sub(room);
-        let tail: String = shown.chars().skip(skip).take(room).collect();
+        let skip = before.saturating_sub(space);
+        let tail: String = shown.chars().skip(skip).take(space).collect();
         self.doc.marked(Role::Strong, label, Role::Plain, &tail);
         if is_active {
             let column = (label.width() + before - skip) as u16;

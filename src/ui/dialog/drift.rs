@@ -23,26 +23,26 @@ impl Content for Drift {
         let unknown = state
             .drift_that_counts()
             .filter(|drift| drift.finding == Finding::Unknown);
-        let mut unseen = grouped(unknown.map(|drift| ((&drift.host, &drift.seen), drift)));
-        unseen.retain(|(_, drifts)| drifts.len() > 1);
-        for ((host, why), drifts) in &unseen {
+        let mut unchecked = grouped(unknown.map(|drift| ((&drift.host, &drift.seen), drift)));
+        unchecked.retain(|(_, drifts)| drifts.len() > 1);
+        for ((host, why), drifts) in &unchecked {
             let count = drifts.len();
-            let say = format!("{host}: {count} results could not be checked: {why}");
-            doc.finding("", Finding::Unknown, &say);
+            let text = format!("{host}: {count} results could not be checked: {why}");
+            doc.finding("", Finding::Unknown, &text);
         }
         for drift in state.drift_that_counts() {
-            if !unseen.iter().any(|(_, drifts)| drifts.contains(&drift)) {
+            if !unchecked.iter().any(|(_, drifts)| drifts.contains(&drift)) {
                 let number = model::number(state, &drift.step);
-                let say = format!(
+                let text = format!(
                     "step {number} on {}: {}: {}",
                     drift.host, drift.say, drift.seen
                 );
-                doc.finding("", drift.finding, &say);
+                doc.finding("", drift.finding, &text);
             }
         }
-        let again = model::steps(state).filter(|(step, _)| !step.is_closed());
+        let open_steps = model::steps(state).filter(|(step, _)| !step.is_closed());
         for (why, steps) in
-            grouped(again.filter_map(|(step, model)| Some((step.reopened.as_ref()?, model))))
+            grouped(open_steps.filter_map(|(step, model)| Some((step.reopened.as_ref()?, model))))
         {
             doc.marked(
                 Role::Warn,

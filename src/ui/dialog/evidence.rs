@@ -7,10 +7,10 @@ use crate::{
     theme::Role,
     view::{Scene, decision_table, row_text},
 };
-use ::text::words::duration;
 use runbook::{model::StepId, plan};
 use serde_json::Value;
 use session::RowStatus;
+use text::words::duration;
 
 #[derive(Clone)]
 pub struct Evidence {
@@ -45,17 +45,17 @@ pub fn findings(scene: Scene<'_>, doc: &mut Doc, step: &StepId) {
         return;
     };
     decision_table(state, decision, usize::MAX, doc);
-    let judged = decision
+    let source = decision
         .table
         .as_ref()
         .and_then(|table| model::source_of(state, &table.from));
     let listed = decision.evidence.iter().map(|(_, id)| id);
-    for id in judged.map(|step| &step.id).into_iter().chain(listed) {
+    for id in source.map(|step| &step.id).into_iter().chain(listed) {
         for row in model::rows(state, id) {
-            let mut found = Doc::new(scene.theme, doc.width);
-            let title = found_on(scene, &mut found, id, &Item::Row(row.host.clone()));
+            let mut section = Doc::new(scene.theme, doc.width);
+            let title = found_on(scene, &mut section, id, &Item::Row(row.host.clone()));
             doc.text(Role::Strong, &title);
-            doc.take(found, usize::MAX);
+            doc.take(section, usize::MAX);
             doc.gap();
         }
     }
@@ -104,11 +104,11 @@ pub fn found_on(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &Item) -> St
         let (line, role) = row_text(scene, step, model, row);
         doc.text(role, &line);
         if let RowStatus::Running { attempt, .. } | RowStatus::InDoubt { attempt, .. } = &row.status
-            && let Some(known) = state.attempts.get(attempt)
+            && let Some(record) = state.attempts.get(attempt)
         {
             doc.fact(
                 "action  ",
-                &format!("{attempt}: {}", plan::describe(&known.kind)),
+                &format!("{attempt}: {}", plan::describe(&record.kind)),
             );
         }
         doc.gap();
@@ -121,38 +121,48 @@ pub fn found_on(scene: Scene<'_>, doc: &mut Doc, id: &StepId, item: &Item) -> St
         }
     }
     let since = model::checks_since(row).unwrap_or(now);
-    for (at, (gate, known)) in model.gates.iter().zip(&row.gates).enumerate() {
-        if matches!(item, Item::Gate(_, only) if *only != at) {
+    for (index, (gate, result)) in model.gates.iter().zip(&row.gates).enumerate() {
+        if matches!(item, Item::Gate(_, only) if *only != index) {
             continue;
         }
-        let view = session::gate_view(gate, known, since, now);
-        doc.text(Role::Strong, &format!("{}. {}", at + 1, known.order.say));
-        if known.order.not_needed.is_none() {
-            doc.labelled("  checks   ", Role::Dim, &plan::describe(&known.order.kind));
+        let view = session::gate_view(gate, result, since, now);
+        doc.text(
+            Role::Strong,
+            &format!("{}. {}", index + 1, result.order.say),
+        );
+        if result.order.not_needed.is_none() {
+            doc.labelled(
+                "  checks   ",
+                Role::Dim,
+                &plan::describe(&result.order.kind),
+            );
         }
         doc.fact("  passed   ", if view.open { "yes" } else { "no" });
-        if known
+        if result
             .seen
             .as_ref()
-            .is_none_or(|seen| seen.text != view.reason)
+            .is_none_or(|observation| observation.text != view.reason)
         {
             doc.fact("  reason   ", &view.reason);
         }
-        if let Some(seen) = &known.seen {
-            let (checked, unchanged) = (ago(now, seen.last), duration(seen.last.since(seen.since)));
+        if let Some(observation) = &result.seen {
+            let (checked, unchanged) = (
+                ago(now, observation.last),
+                duration(observation.last.since(observation.since)),
+            );
             doc.finding(
                 "  ",
-                seen.finding,
+                observation.finding,
                 &format!(
                     "{} (checked {checked}, unchanged for {unchanged})",
-                    seen.text
+                    observation.text
                 ),
             );
             // Skip details that the line above already has.
-            for detail in seen
+            for detail in observation
                 .details
                 .iter()
-                .filter(|detail| !seen.text.contains(*detail))
+                .filter(|detail| !observation.text.contains(*detail))
             {
                 doc.fact("      ", detail);
             }

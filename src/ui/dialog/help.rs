@@ -3,7 +3,7 @@
 use super::{Content, Form};
 use crate::{
     doc::Doc,
-    keymap::{self, Binding, Purpose},
+    keymap::{self, Binding, HelpSection},
     theme::Role,
     view::Scene,
 };
@@ -23,14 +23,14 @@ impl Content for Help {
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
-        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::TABLE
+        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::BINDINGS
             .iter()
             .partition(|binding| binding.contexts.iter().any(|context| context.is_page()));
-        for purpose in Purpose::ALL {
+        for section in HelpSection::ALL {
             doc.gap();
-            doc.text(Role::Strong, purpose.title());
+            doc.text(Role::Strong, section.title());
             for binding in &on_pages {
-                if binding.intent.purpose() == *purpose {
+                if binding.intent.section() == *section {
                     show_keys(doc, binding);
                 }
             }

@@ -2,14 +2,14 @@
 
 use super::{Content, Form};
 use crate::{
-    act::{self, Situation},
     doc::Doc,
-    text,
+    handlers::{self, Situation},
+    messages,
     theme::Role,
     ui_state::UiState,
     view::Scene,
 };
-use ::text::wrap;
+use text::wrap;
 
 use runbook::plan;
 use session::State;
@@ -26,19 +26,19 @@ impl Content for Leave {
     }
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
-        let say = if scene.situation.is_writing() {
+        let text = if scene.situation.is_writing() {
             &consequences(scene.state())
         } else {
             "You are only watching: the session continues without you."
         };
-        for line in wrap(say, usize::from(u16::MAX)) {
+        for line in wrap(text, usize::from(u16::MAX)) {
             doc.text(Role::Plain, &line);
         }
         "Leave?".to_owned()
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        act::leave_when_idle(situation, ui);
+        handlers::leave_when_idle(situation, ui);
     }
 }
 
@@ -49,9 +49,12 @@ fn consequences(state: &State) -> String {
         down.as_ref()
             .map(|down| format!("{down}. It stays down until you resume this session.")),
     );
-    let running = state.attempts.values().filter(|one| one.doubt.is_none());
+    let running = state
+        .attempts
+        .values()
+        .filter(|attempt| attempt.doubt.is_none());
     let running: String = running
-        .map(|one| format!("  {} on {}\n", plan::describe(&one.kind), one.host))
+        .map(|attempt| format!("  {} on {}\n", plan::describe(&attempt.kind), attempt.host))
         .collect();
     lines.push(if running.is_empty() {
         "No action is running. `firstlight resume` continues the session.".to_owned()
@@ -65,6 +68,6 @@ fn consequences(state: &State) -> String {
             "{count} changes of this session are still on the cluster."
         )),
     }
-    lines.extend(text::left_stopped(state).filter(|_| down.is_none()));
+    lines.extend(messages::left_stopped(state).filter(|_| down.is_none()));
     lines.join("\n")
 }

@@ -2,9 +2,9 @@
 
 use super::{Content, Form, Reason, ask_reason};
 use crate::{
-    act::Situation,
     compose::Joined,
     doc::Doc,
+    handlers::Situation,
     model,
     theme::Role,
     ui_state::UiState,
@@ -58,20 +58,20 @@ impl Content for Manual {
         let groups = model::typed_by_hand(state, &self.step, self.host.as_ref());
         by_hand_commands(doc, "", &groups);
         doc.gap();
-        let rows = self
+        let hosts = self
             .host
             .as_ref()
             .map_or("all hosts where it is not done yet", HostName::as_str);
         let only_asks = state.model(&self.step).is_some_and(Step::only_asks);
-        let say = match (groups.is_empty(), only_asks) {
+        let text = match (groups.is_empty(), only_asks) {
             (true, true) => "There is nothing to do by hand. Answer the question.",
             (true, false) => "Nothing: it is already done or not needed on every host.",
             (false, true) => "Then answer the question.",
             (false, false) => &format!(
-                "Afterwards press h again to mark it as done by hand on {rows}. Firstlight still runs the checks."
+                "Afterwards press h again to mark it as done by hand on {hosts}. Firstlight still runs the checks."
             ),
         };
-        doc.text(Role::Plain, say);
+        doc.text(Role::Plain, text);
         format!("By hand: {}", model::title(state, &self.step))
     }
 

@@ -1,7 +1,7 @@
 //! The dialogs. Each has a file with its state, its text and its keys; this one has the list of them, and what they have
 //! in common.
 //!
-//! For a new dialog, write such a file and add it to the list. [`UiState::open`] shows it.
+//! For a new dialog, write such a file and add it to the list. [`UiState::open_dialog`] shows it.
 
 mod abandon;
 mod answer;
@@ -25,14 +25,14 @@ mod take_rows;
 use std::time::Duration;
 
 use super::{
-    act::{Pressed, Situation},
     doc::Doc,
     editor::Editor,
+    handlers::{Pressed, Situation},
     key::Key,
-    keymap::{Context, Intent},
+    keymap::{Intent, KeyContext},
+    messages,
     model::Item,
-    text,
-    touch::Touched,
+    mouse::Touched,
     ui_state::UiState,
     view::Scene,
 };
@@ -100,7 +100,7 @@ dialogs! {
 )]
 pub struct Form {
     /// The keys to which it reacts.
-    pub context: Context,
+    pub context: KeyContext,
     pub height: Height,
     /// True if steps that were already confirmed do not start while it is open.
     pub delays_steps: bool,
@@ -119,7 +119,7 @@ pub struct Form {
 pub enum Height {
     /// As high as its text.
     Text,
-    /// The same, with room for details of different lengths.
+    /// As high as its text, with space for details of different lengths.
     WithDetails,
     Lines(u16),
     Screen,
@@ -128,7 +128,7 @@ pub enum Height {
 impl Form {
     /// A dialog that only shows a text.
     pub const READ: Self = Self {
-        context: Context::Read,
+        context: KeyContext::Read,
         height: Height::Text,
         delays_steps: true,
         submit_label: "do it",
@@ -138,7 +138,7 @@ impl Form {
         takes_fast_typing: false,
     };
 
-    /// The same on the whole screen.
+    /// A dialog that shows a text on the whole screen.
     const FULL_SCREEN: Self = Self {
         height: Height::Screen,
         ..Self::READ
@@ -147,7 +147,7 @@ impl Form {
     /// A dialog that asks for Enter.
     fn confirm(submit_label: &'static str) -> Self {
         Self {
-            context: Context::Confirm,
+            context: KeyContext::Confirm,
             submit_label,
             refuses_paste: true,
             ..Self::READ
@@ -157,7 +157,7 @@ impl Form {
     /// A dialog with a text field.
     fn typing(submit_label: &'static str) -> Self {
         Self {
-            context: Context::Type,
+            context: KeyContext::Type,
             submit_label,
             ..Self::READ
         }
@@ -177,7 +177,7 @@ pub trait Content {
     /// Adds the text fields below the text.
     fn show_fields(&self, _: Scene<'_>, _: &mut Foot) {}
 
-    /// The text field that takes letters.
+    /// The text field that has the focus.
     fn editor(&mut self) -> Option<&mut Editor> {
         None
     }
@@ -199,7 +199,7 @@ pub trait Content {
     /// Called after Esc has closed it.
     fn cancelled(&self, _: &mut UiState) {}
 
-    /// The text that is meant for another place.
+    /// The text that `y` copies to the clipboard.
     fn text_to_copy(&self, _: Situation<'_>) -> Option<String> {
         None
     }
@@ -216,7 +216,7 @@ pub struct Dialog {
     pub first_drawn: Option<Duration>,
     /// Why the engine refused the last command.
     pub refusal: Option<String>,
-    /// Number of the request that has no answer yet.
+    /// The id of the request that has no reply yet.
     pub waiting: Option<u64>,
     /// First visible line.
     pub scroll: usize,
@@ -243,7 +243,7 @@ impl Dialog {
     }
 
     /// True if a key that was pressed at this time was meant for what the screen shows now.
-    pub fn answers_frame(&self, read: Duration) -> bool {
+    pub fn answers_frame(&self, read_at: Duration) -> bool {
         // Someone who types fast presses Enter before the last letters are drawn. A pasted text has more letters.
         let undrawn = if self.form().takes_fast_typing {
             TYPED_AHEAD
@@ -251,14 +251,14 @@ impl Dialog {
             0
         };
         self.drawn
-            .is_some_and(|(revision, at)| self.revision - revision <= undrawn && read >= at)
+            .is_some_and(|(revision, at)| self.revision - revision <= undrawn && read_at >= at)
     }
 }
 
 /// Handles a key while a dialog is open.
-pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, intent: Option<Intent>) {
     let Some(dialog) = &mut ui.dialog else { return };
-    match meant {
+    match intent {
         Some(Intent::Close) => {
             let closed = dialog.kind.clone();
             ui.dialog = None;
@@ -284,8 +284,8 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
             }
         }
         // Moves the selection of a list, or scrolls the text.
-        Some(meant)
-            if let Some(line) = meant.moved(
+        Some(intent)
+            if let Some(line) = intent.moved(
                 ui.facts.dialog_scroll,
                 ui.facts.dialog_height.saturating_sub(1),
             ) =>
@@ -295,13 +295,13 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
                 return;
             };
             // An entry may take several lines, so a page is as many entries as are visible.
-            let in_sight = ui
+            let visible = ui
                 .facts
                 .spots
                 .iter()
-                .filter(|(_, what)| matches!(what, Touched::Item(Item::Entry(_))));
-            *selected = meant
-                .moved(*selected, in_sight.count())
+                .filter(|(_, target)| matches!(target, Touched::Item(Item::Entry(_))));
+            *selected = intent
+                .moved(*selected, visible.count())
                 .unwrap_or(0)
                 .min(count.saturating_sub(1));
             dialog.revision += 1;
@@ -322,7 +322,7 @@ impl Dialog {
             return;
         };
         if is_early {
-            self.refusal = Some(text::NOT_DRAWN.to_owned());
+            self.refusal = Some(messages::NOT_DRAWN.to_owned());
             return;
         }
         if editor.key(key) {
@@ -342,13 +342,13 @@ impl Dialog {
     fn why_not_confirmed(&self, pressed: Pressed, is_readable: bool) -> Option<&'static str> {
         // A search changes nothing.
         Some(if pressed.held {
-            text::HELD_DOWN
+            messages::HELD_DOWN
         } else if self.answers_frame(pressed.read) || matches!(self.kind, DialogKind::Search(_)) {
             return None;
         } else if self.form().takes_fast_typing && self.was_drawn_before(pressed) {
             "that key came before your text was shown; read it, then press it again"
         } else if is_readable {
-            text::NOT_DRAWN
+            messages::NOT_DRAWN
         } else {
             "the terminal is too small to show what you confirm: make it larger"
         })
@@ -356,8 +356,8 @@ impl Dialog {
 }
 
 /// True if the session would accept this now; otherwise a message says why not.
-pub fn is_accepted(situation: Situation<'_>, ui: &mut UiState, meant: &Command) -> bool {
-    decide(situation.state, situation.now, meant)
+pub fn is_accepted(situation: Situation<'_>, ui: &mut UiState, command: &Command) -> bool {
+    decide(situation.state, situation.now, command)
         .inspect_err(|refusal| ui.refuse(&refusal.to_string()))
         .is_ok()
 }

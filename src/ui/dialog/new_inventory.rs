@@ -3,8 +3,8 @@
 
 use super::{Content, DialogKind, Form, Height};
 use crate::{
-    act::{self, Request, Situation},
     doc::Doc,
+    handlers::{self, Request, Situation},
     theme::Role,
     ui_state::UiState,
     view::Scene,
@@ -15,7 +15,7 @@ type Differences = Result<Vec<String>, String>;
 
 #[derive(Clone)]
 pub struct NewInventory {
-    /// Number of the request for the differences.
+    /// The id of the request for the differences.
     number: u64,
     /// `None` until they have arrived.
     differences: Option<Differences>,
@@ -24,21 +24,21 @@ pub struct NewInventory {
 impl NewInventory {
     /// Opens the dialog and asks for the differences.
     pub fn ask(ui: &mut UiState) {
-        let number = ui.number();
+        let request_id = ui.number();
         ui.open(Self {
-            number,
+            number: request_id,
             differences: None,
         });
-        ui.requests.push(Request::Reread(number));
+        ui.requests.push(Request::Reread(request_id));
     }
 
     /// Shows the differences, unless the dialog was closed meanwhile.
-    pub fn arrived(ui: &mut UiState, answered: u64, differences: Differences) {
+    pub fn arrived(ui: &mut UiState, request_id: u64, differences: Differences) {
         if let Some(dialog) = &mut ui.dialog
-            && let DialogKind::NewInventory(new) = &mut dialog.kind
-            && new.number == answered
+            && let DialogKind::NewInventory(content) = &mut dialog.kind
+            && content.number == request_id
         {
-            new.differences = Some(differences);
+            content.differences = Some(differences);
             dialog.revision += 1;
         }
     }
@@ -49,7 +49,7 @@ impl Content for NewInventory {
         Form {
             height: Height::Screen,
             // Only if the session can use the new inventory, and it differs.
-            can_submit: matches!(&self.differences, Some(Ok(differs)) if !differs.is_empty()),
+            can_submit: matches!(&self.differences, Some(Ok(changes)) if !changes.is_empty()),
             ..Form::confirm("use the new inventory")
         }
     }
@@ -58,11 +58,11 @@ impl Content for NewInventory {
         match &self.differences {
             None => doc.text(Role::Busy, "Reading the inventory…"),
             Some(Err(why)) => doc.text(Role::Bad, why),
-            Some(Ok(differs)) if differs.is_empty() => doc.text(
+            Some(Ok(changes)) if changes.is_empty() => doc.text(
                 Role::Plain,
                 "Nothing: the session already uses this inventory.",
             ),
-            Some(Ok(differs)) => differs.iter().for_each(|line| doc.text(Role::Plain, line)),
+            Some(Ok(changes)) => changes.iter().for_each(|line| doc.text(Role::Plain, line)),
         }
         "Changes in the inventory".to_owned()
     }
@@ -71,7 +71,7 @@ impl Content for NewInventory {
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         if self.form().can_submit {
             ui.take_over = true;
-            act::leave_when_idle(situation, ui);
+            handlers::leave_when_idle(situation, ui);
         }
     }
 }

@@ -2,13 +2,14 @@
 
 use super::{Content, Foot, Form, Height};
 use crate::{
-    act::{self, Situation},
     available_keys::is_useful,
     doc::Doc,
     editor::Editor,
+    handlers::{self, Situation},
     keymap::{self, Binding},
+    messages,
     model::Item,
-    select, text,
+    selection,
     theme::Role,
     ui_state::{UiState, page_context},
     view::Scene,
@@ -28,7 +29,7 @@ pub struct Palette {
 impl Palette {
     /// Lists the commands that are useful now.
     pub fn new(situation: Situation<'_>, ui: &UiState) -> Self {
-        let selected = select::selected(situation, ui);
+        let selected = selection::selected(situation, ui);
         let all = keymap::bindings(page_context(situation.state));
         Self {
             offered: all
@@ -42,21 +43,21 @@ impl Palette {
     /// The commands whose names contain the typed letters in this order.
     fn found(&self) -> Vec<&'static Binding> {
         let typed = self.editor.text();
-        let mut found = self.offered.clone();
-        found.retain(|binding| in_order(&typed, binding.label));
-        found.sort_by_key(|binding| !binding.label.starts_with(&typed));
-        found
+        let mut matches = self.offered.clone();
+        matches.retain(|binding| in_order(&typed, binding.label));
+        matches.sort_by_key(|binding| !binding.label.starts_with(&typed));
+        matches
     }
 }
 
 /// True if `text` contains the letters of `wanted` in this order.
-fn in_order(wanted: &str, text: &str) -> bool {
+fn in_order(query: &str, text: &str) -> bool {
     let mut letters = text.chars().flat_map(char::to_lowercase);
-    wanted
+    query
         .chars()
         .flat_map(char::to_lowercase)
         .filter(|letter| !letter.is_whitespace())
-        .all(|letter| letters.any(|known| known == letter))
+        .all(|letter| letters.any(|candidate| candidate == letter))
 }
 
 impl Content for Palette {
@@ -70,27 +71,27 @@ impl Content for Palette {
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
-        let found = self.found();
-        let selected = self.selected.min(found.len().saturating_sub(1));
+        let matches = self.found();
+        let selected = self.selected.min(matches.len().saturating_sub(1));
         *doc = Doc::selecting(doc.theme, doc.width, Some(Item::Entry(selected)));
-        for (at, binding) in found.iter().enumerate() {
+        for (index, binding) in matches.iter().enumerate() {
             let label = format!("{:<16}{:<10}", binding.label, binding.key_name());
             doc.item(
-                Item::Entry(at),
+                Item::Entry(index),
                 Role::Strong,
                 &label,
                 Role::Dim,
                 binding.help,
             );
         }
-        if found.is_empty() {
+        if matches.is_empty() {
             doc.text(Role::Warn, "no such command at this moment");
         }
         "Commands".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
-        foot.field("> ", &self.editor, true);
+    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+        footer.field("> ", &self.editor, true);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
@@ -110,15 +111,15 @@ impl Content for Palette {
     /// Executes the selected command.
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
-        let found = self.found();
-        let Some(binding) = found.get(self.selected).or(found.last()) else {
+        let matches = self.found();
+        let Some(binding) = matches.get(self.selected).or(matches.last()) else {
             return;
         };
-        let selected = select::selected(situation, ui);
+        let selected = selection::selected(situation, ui);
         if !is_useful(situation, ui, selected.as_ref(), binding.intent) {
             // The situation has changed since the list was opened.
-            return ui.say(&text::not_here(binding.label));
+            return ui.say(&messages::not_here(binding.label));
         }
-        act::intent(situation, ui, binding.intent);
+        handlers::intent(situation, ui, binding.intent);
     }
 }

@@ -1,14 +1,14 @@
 //! Shows the preview of a step: what it would change on the hosts.
 
 use super::{Content, DialogKind, Form};
-use crate::{act::Request, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
+use crate::{doc::Doc, handlers::Request, model, theme::Role, ui_state::UiState, view::Scene};
 use runbook::model::StepId;
 use session::State;
 
 #[derive(Clone)]
 pub struct Preview {
     step: StepId,
-    /// Number of the request for the preview.
+    /// The id of the request for the preview.
     number: u64,
     /// The preview, once it has arrived.
     lines: Option<Vec<String>>,
@@ -23,20 +23,21 @@ impl Preview {
         if model::only_looks(model) {
             return ui.say("this step changes nothing");
         }
-        let number = ui.number();
+        let request_id = ui.number();
         ui.open(Self {
             step: step.id.clone(),
-            number,
+            number: request_id,
             lines: None,
         });
-        ui.requests.push(Request::Preview(number, step.id.clone()));
+        ui.requests
+            .push(Request::Preview(request_id, step.id.clone()));
     }
 
     /// Shows the preview, unless its dialog was closed meanwhile.
-    pub fn arrived(ui: &mut UiState, answered: u64, lines: Vec<String>) {
+    pub fn arrived(ui: &mut UiState, request_id: u64, lines: Vec<String>) {
         if let Some(dialog) = &mut ui.dialog
             && let DialogKind::Preview(preview) = &mut dialog.kind
-            && preview.number == answered
+            && preview.number == request_id
         {
             preview.lines = Some(lines);
             dialog.revision += 1;

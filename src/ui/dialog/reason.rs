@@ -2,8 +2,8 @@
 
 use super::{Content, Foot, Form, is_accepted};
 use crate::{
-    act::Situation, doc::Doc, editor::Editor, model, on_step, theme::Role, ui_state::UiState,
-    view::Scene,
+    doc::Doc, editor::Editor, handlers::Situation, model, step_keys, theme::Role,
+    ui_state::UiState, view::Scene,
 };
 use runbook::{
     model::{HostName, StepId},
@@ -126,11 +126,11 @@ pub struct TypeReason {
 }
 
 /// Opens the dialog for a reason, unless the session would refuse the command anyway.
-pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, about: Reason) {
-    let meant = about.clone().command("any reason".to_owned());
-    if is_accepted(situation, ui, &meant) {
+pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, reason: Reason) {
+    let command = reason.clone().command("any reason".to_owned());
+    if is_accepted(situation, ui, &command) {
         ui.open(TypeReason {
-            about,
+            about: reason,
             editor: Editor::default(),
         });
     }
@@ -150,21 +150,21 @@ impl Content for TypeReason {
         let (title, question) = self.about.title_and_question();
         match &self.about {
             Reason::Override(step, host, gate) => {
-                for check in on_step::failed_checks(scene.situation, step) {
+                for check in step_keys::failed_checks(scene.situation, step) {
                     if check.host == *host && check.gate == *gate {
                         doc.labelled("check  ", Role::Warn, &check.line);
                     }
                 }
             }
             Reason::ResolveDoubt(attempt, _) => {
-                if let Some(known) = state.attempts.get(attempt) {
-                    let action = format!("{}: {}", known.host, plan::describe(&known.kind));
+                if let Some(record) = state.attempts.get(attempt) {
+                    let action = format!("{}: {}", record.host, plan::describe(&record.kind));
                     doc.labelled("action ", Role::Warn, &action);
                 }
             }
             Reason::UndoByHand(entry) => {
-                if let Some(known) = state.undo.iter().find(|known| &known.id == entry) {
-                    let change = format!("{}: {}", known.host, plan::describe(&known.kind));
+                if let Some(record) = state.undo.iter().find(|record| &record.id == entry) {
+                    let change = format!("{}: {}", record.host, plan::describe(&record.kind));
                     doc.labelled("change ", Role::Warn, &change);
                 }
             }
@@ -180,8 +180,12 @@ impl Content for TypeReason {
             | Reason::Kill(_, host) => doc.labelled("host   ", Role::Strong, host.as_str()),
             Reason::MarkRepaired(host) => {
                 doc.labelled("host   ", Role::Strong, host.as_str());
-                for end in state.open_ends().iter().filter(|end| &end.host == host) {
-                    for todo in &end.todo {
+                for follow_up in state
+                    .open_ends()
+                    .iter()
+                    .filter(|follow_up| &follow_up.host == host)
+                {
+                    for todo in &follow_up.todo {
                         doc.fact("  - ", todo);
                     }
                 }
@@ -192,8 +196,8 @@ impl Content for TypeReason {
         title.to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
-        foot.field("> ", &self.editor, true);
+    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+        footer.field("> ", &self.editor, true);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {

@@ -2,11 +2,11 @@
 
 use super::{Content, Foot, Form, Height};
 use crate::{
-    act::Situation,
     doc::Doc,
     editor::Editor,
-    keymap::Context,
-    model, on_step,
+    handlers::Situation,
+    keymap::KeyContext,
+    model, step_keys,
     theme::Role,
     ui_state::UiState,
     view::{Scene, confirm_body},
@@ -30,9 +30,9 @@ impl Content for Run {
         let has_phrase = self.phrase.is_some();
         Form {
             context: if has_phrase {
-                Context::Type
+                KeyContext::Type
             } else {
-                Context::Confirm
+                KeyContext::Confirm
             },
             height: Height::Screen,
             takes_fast_typing: has_phrase,
@@ -50,10 +50,10 @@ impl Content for Run {
         "Run this step?".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
+    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
         if let Some((phrase, editor)) = &self.phrase {
-            foot.doc.labelled("type to confirm: ", Role::Bad, phrase);
-            foot.field("> ", editor, true);
+            footer.doc.labelled("type to confirm: ", Role::Bad, phrase);
+            footer.field("> ", editor, true);
         }
     }
 
@@ -64,7 +64,7 @@ impl Content for Run {
     /// Runs the step. The proposed answers are recorded first.
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         let model = situation.state.model(&self.step);
-        if model.is_some_and(|model| on_step::answer_proposed(situation.state, ui, model)) {
+        if model.is_some_and(|model| step_keys::answer_proposed(situation.state, ui, model)) {
             ui.dialog = None;
             return;
         }

@@ -2,7 +2,7 @@
 
 use super::{Content, Foot, Form};
 use crate::{
-    act::Situation, doc::Doc, editor::Editor, keymap::Intent, search, theme::Role,
+    doc::Doc, editor::Editor, handlers::Situation, keymap::Intent, output_search, theme::Role,
     ui_state::UiState, view::Scene,
 };
 
@@ -27,8 +27,8 @@ impl Content for Search {
         "Search the output".to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
-        foot.field("> ", &self.editor, true);
+    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+        footer.field("> ", &self.editor, true);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {
@@ -38,7 +38,7 @@ impl Content for Search {
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
         ui.dialog = None;
         ui.query = self.editor.text();
-        search::find(situation, ui, Intent::PreviousMatch);
+        output_search::find(situation, ui, Intent::PreviousMatch);
     }
 
     fn cancelled(&self, ui: &mut UiState) {

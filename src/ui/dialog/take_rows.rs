@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{Content, Form};
-use crate::{act::Situation, doc::Doc, model, theme::Role, ui_state::UiState, view::Scene};
+use crate::{doc::Doc, handlers::Situation, model, theme::Role, ui_state::UiState, view::Scene};
 use runbook::model::InputId;
 use session::{Command, Context, Given};
 
@@ -21,12 +21,12 @@ pub struct TakeRows {
 /// The marked rows, counted by the first column that can group them, the largest group first. A short query may select
 /// more rows than expected: this shows it.
 fn marked_groups(scene: Scene<'_>) -> Option<String> {
-    let open = scene.ui.table.as_ref()?;
-    let found = open.loaded()?;
-    let table = &found.table;
+    let viewer = scene.ui.table.as_ref()?;
+    let loaded = viewer.loaded()?;
+    let table = &loaded.table;
     let column = table.columns().iter().position(|column| column.group)?;
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for row in open.browse.marked_rows() {
+    for row in viewer.browse.marked_rows() {
         *counts.entry(table.cell(row, column)).or_default() += 1;
     }
     let mut counts = Vec::from_iter(counts);
@@ -59,8 +59,8 @@ impl Content for TakeRows {
         }
         doc.gap();
         if self.rows == 0 {
-            let say = "No row is marked: this withdraws the earlier answer.";
-            doc.text(Role::Plain, say);
+            let text = "No row is marked: this withdraws the earlier answer.";
+            doc.text(Role::Plain, text);
         } else {
             let groups = marked_groups(scene).unwrap_or_default();
             doc.labelled("rows    ", Role::Strong, &self.rows.to_string());

@@ -3,8 +3,8 @@
 use super::{
     Story,
     entries::{Command, Evidence, StepTime},
+    impact,
     page::{Block, Entry, Line, Page, Tone, plain, strong},
-    radius,
     sentence::{finding_word, status_word},
 };
 use crate::compose::{grouped, non_empty, only_if, prefixed};
@@ -15,19 +15,19 @@ use text::words::duration;
 const HOST: &str = "HOST";
 
 /// Adds the appendix.
-pub fn write(story: &Story, page: &mut Page) {
-    radius::write(&story.losses.radius, page);
+pub fn write(report: &Story, page: &mut Page) {
+    impact::write(&report.losses.radius, page);
     page.heading("Step by step");
-    steps(story, page);
-    not_done(story, page);
+    steps(report, page);
+    not_done(report, page);
     page.heading("The record");
-    record(story, page);
+    record(report, page);
 }
 
-fn steps(story: &Story, page: &mut Page) {
-    let mut commands: Vec<_> = story.commands.iter().collect();
-    let mut evidence: Vec<_> = story.evidence.iter().collect();
-    let reached: Vec<_> = story
+fn steps(report: &Story, page: &mut Page) {
+    let mut commands: Vec<_> = report.commands.iter().collect();
+    let mut evidence: Vec<_> = report.evidence.iter().collect();
+    let reached: Vec<_> = report
         .steps
         .iter()
         .filter(|step| step.ready.is_some())
@@ -35,70 +35,71 @@ fn steps(story: &Story, page: &mut Page) {
     if reached.is_empty() {
         page.text(plain("No step was started."));
     }
-    for steps in reached.chunk_by(|one, next| one.phase == next.phase) {
+    for steps in reached.chunk_by(|entry, next| entry.phase == next.phase) {
         if let Some(phase) = steps.first().and_then(|step| non_empty(&step.phase)) {
             page.push(Block::Subheading(phase.to_owned()));
         }
         let entries = steps.iter().map(|step| {
             // If two steps have the same title, the text of both is below the first.
-            let own: Vec<_> = commands
-                .extract_if(.., |one| one.step == step.step)
+            let step_commands: Vec<_> = commands
+                .extract_if(.., |entry| entry.step == step.step)
                 .collect();
-            let seen: Vec<_> = evidence
-                .extract_if(.., |one| one.step == step.step)
+            let step_evidence: Vec<_> = evidence
+                .extract_if(.., |entry| entry.step == step.step)
                 .collect();
-            one_step(story, step, &own, &seen)
+            one_step(report, step, &step_commands, &step_evidence)
         });
         page.push(Block::Timeline(entries.collect()));
     }
 }
 
 fn one_step(
-    story: &Story,
+    report: &Story,
     step: &StepTime,
     commands: &[&Command],
     evidence: &[&Evidence],
 ) -> Entry {
     let mut lines = Vec::new();
-    for again in &story.reopened {
-        if again.step.as_ref() == Some(&step.step) {
-            let why = format!(" at {}: {}", story.clock(&again.at), again.text);
+    for rerun in &report.reopened {
+        if rerun.step.as_ref() == Some(&step.step) {
+            let why = format!(" at {}: {}", report.clock(&rerun.at), rerun.text);
             lines.push(strong("had to run again").plain(why));
         }
     }
-    add_commands(story, commands, &mut lines);
+    add_commands(report, commands, &mut lines);
     add_checks(evidence, &mut lines);
     let mut below = Page::default();
     below.list(lines);
-    for one in story
+    for confirmation in report
         .confirmations
         .iter()
-        .filter(|one| one.step == step.step)
+        .filter(|confirmation| confirmation.step == step.step)
     {
         let typed = prefixed(
             ", typing ",
-            one.typed
+            confirmation
+                .typed
                 .as_ref()
                 .map(|typed| format!("\u{201c}{typed}\u{201d}")),
         );
         let title = format!(
             "confirmed by {} at {}{typed}; the screen showed",
-            one.by,
-            story.clock(&one.at)
+            confirmation.by,
+            report.clock(&confirmation.at)
         );
         below.push(Block::More(
             title,
-            one.shown.lines().map(str::to_owned).collect(),
+            confirmation.shown.lines().map(str::to_owned).collect(),
         ));
     }
     below.more(
         "every command and check, with its output",
-        details(story, commands, evidence),
+        details(report, commands, evidence),
     );
     let when = step.started.as_ref().or(step.ready.as_ref());
     let took = prefixed(" in ", step.worked_ms.map(duration));
     Entry {
-        when: when.map(|at| story.clock(at)).unwrap_or_default(),
+        when: when.map(|at| report.clock(at)).unwrap_or_default(),
         tone: match step.status {
             "done" => Tone::Good,
             "failed" | "blocked" | "in doubt" => Tone::Bad,
@@ -112,65 +113,68 @@ fn one_step(
 }
 
 /// Adds the commands and their results. Hosts with the same command and result share a line.
-fn add_commands(story: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
-    let general = commands.iter().map(|one| {
+fn add_commands(report: &Story, commands: &[&Command], lines: &mut Vec<Line>) {
+    let general = commands.iter().map(|command| {
         (
-            without_host(&without_attempt(&one.what, &story.session), &one.host),
-            *one,
+            without_host(
+                &without_attempt(&command.what, &report.session),
+                &command.host,
+            ),
+            *command,
         )
     });
-    for (what, all) in grouped(general) {
-        let undoes = only_if(all.iter().any(|one| one.undoes), "undo: ");
-        lines.push(plain(undoes).code(match all.as_slice() {
-            [one] => &one.what,
+    for (what, group) in grouped(general) {
+        let undoes = only_if(group.iter().any(|command| command.undoes), "undo: ");
+        lines.push(plain(undoes).code(match group.as_slice() {
+            [command] => &command.what,
             _ => &what,
         }));
-        let results = all.iter().map(|one| {
+        let results = group.iter().map(|command| {
             (
-                (one.outcome, without_host(&one.said, &one.host)),
-                one.host.as_str(),
+                (command.outcome, without_host(&command.said, &command.host)),
+                command.host.as_str(),
             )
         });
-        for ((outcome, mut said), hosts) in grouped(results) {
+        for ((outcome, mut message), hosts) in grouped(results) {
             if let [host] = hosts.as_slice() {
-                said = said.replace(HOST, host);
+                message = message.replace(HOST, host);
             }
             let word = status_word(outcome);
             let mut line = on_hosts(hosts);
             if outcome != "done" {
                 line = line.strong(word).plain(": ");
             }
-            lines.push(line.plain(non_empty(&said).unwrap_or(word)));
+            lines.push(line.plain(non_empty(&message).unwrap_or(word)));
         }
     }
 }
 
 /// Adds the results of the checks. Passed checks take one line each.
 fn add_checks(evidence: &[&Evidence], lines: &mut Vec<Line>) {
-    let needed = evidence.iter().filter(|one| one.not_needed.is_none());
-    for (say, all) in grouped(needed.map(|one| (&one.gate, *one))) {
-        let (passed, others): (Vec<_>, Vec<_>) = all
+    let needed = evidence.iter().filter(|check| check.not_needed.is_none());
+    for (gate, group) in grouped(needed.map(|check| (&check.gate, *check))) {
+        let (passed, others): (Vec<_>, Vec<_>) = group
             .into_iter()
-            .partition(|one| one.finding == Some(Finding::Holds));
+            .partition(|check| check.finding == Some(Finding::Holds));
         if let Some(first) = passed.first() {
             let seen = only_if(passed.len() == 1, format!(": {}", first.seen));
-            let hosts = passed.iter().map(|one| one.host.as_str()).collect();
+            let hosts = passed.iter().map(|check| check.host.as_str()).collect();
             lines.push(
                 on_hosts(hosts)
                     .plain("passed: ")
-                    .plain(format!("{say}{seen}")),
+                    .plain(format!("{gate}{seen}")),
             );
         }
-        for one in others {
-            let found = match one.overridden {
+        for check in others {
+            let result = match check.overridden {
                 Some(_) => "overridden",
-                None => one.finding.map_or("not checked", finding_word),
+                None => check.finding.map_or("not checked", finding_word),
             };
-            let seen = prefixed(": ", non_empty(&one.seen));
+            let seen = prefixed(": ", non_empty(&check.seen));
             lines.push(
-                on_hosts(vec![&one.host])
-                    .strong(found)
-                    .plain(format!(": {say}{seen}")),
+                on_hosts(vec![&check.host])
+                    .strong(result)
+                    .plain(format!(": {gate}{seen}")),
             );
         }
     }
@@ -218,57 +222,60 @@ fn without_host(text: &str, host: &str) -> String {
 }
 
 /// Every command and check with all details.
-fn details(story: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec<String> {
+fn details(report: &Story, commands: &[&Command], evidence: &[&Evidence]) -> Vec<String> {
     let mut lines = Vec::new();
-    for one in commands {
-        let took = one.took_ms.map_or("time unknown".to_owned(), duration);
+    for command in commands {
+        let took = command.took_ms.map_or("time unknown".to_owned(), duration);
         lines.push(format!(
             "{} {} on {}: {}: {}, {took}",
-            story.clock(&one.at),
-            one.attempt,
-            one.host,
-            one.what,
-            status_word(one.outcome)
+            report.clock(&command.at),
+            command.attempt,
+            command.host,
+            command.what,
+            status_word(command.outcome)
         ));
         lines.extend(
-            one.guards
+            command
+                .guards
                 .iter()
                 .map(|guard| format!("    checked right before: {guard}")),
         );
-        lines.extend(one.details.iter().map(|detail| format!("    {detail}")));
+        lines.extend(command.details.iter().map(|detail| format!("    {detail}")));
     }
-    for one in evidence {
-        let since = prefixed("since ", one.at.as_ref().map(|at| story.clock(at) + " "));
-        let found = match (&one.not_needed, &one.overridden, one.finding) {
+    for check in evidence {
+        let since = prefixed("since ", check.at.as_ref().map(|at| report.clock(at) + " "));
+        let found = match (&check.not_needed, &check.overridden, check.finding) {
             (Some(why), ..) => format!("not needed: {why}"),
-            (_, Some(why), _) => format!("overridden: {why}; found: {}", one.seen),
-            (.., Some(finding)) => format!("{}: {}", finding_word(finding), one.seen),
+            (_, Some(why), _) => format!("overridden: {why}; found: {}", check.seen),
+            (.., Some(finding)) => format!("{}: {}", finding_word(finding), check.seen),
             _ => "not checked".to_owned(),
         };
         lines.push(format!(
             "{since}{}: {}: {found} ({})",
-            one.host, one.gate, one.what
+            check.host, check.gate, check.what
         ));
-        lines.extend(one.details.iter().map(|detail| format!("    {detail}")));
+        lines.extend(check.details.iter().map(|detail| format!("    {detail}")));
     }
     lines
 }
 
 /// Adds the steps that did not run, with the reasons.
-fn not_done(story: &Story, page: &mut Page) {
-    if story.not_done.is_empty() {
+fn not_done(report: &Story, page: &mut Page) {
+    if report.not_done.is_empty() {
         return;
     }
-    let all = story
+    let entries = report
         .not_done
         .iter()
-        .map(|one| ((&one.step, one.how, &one.why), one.host.as_deref()));
-    let lines = grouped(all).into_iter().map(|((step, how, why), hosts)| {
-        let mut hosts: Vec<_> = hosts.into_iter().flatten().collect();
-        hosts.sort_unstable();
-        let on = prefixed(" on ", non_empty(&hosts.join(", ")));
-        strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
-    });
+        .map(|entry| ((&entry.step, entry.how, &entry.why), entry.host.as_deref()));
+    let lines = grouped(entries)
+        .into_iter()
+        .map(|((step, how, why), hosts)| {
+            let mut hosts: Vec<_> = hosts.into_iter().flatten().collect();
+            hosts.sort_unstable();
+            let on = prefixed(" on ", non_empty(&hosts.join(", ")));
+            strong(how).plain(format!(": {step}{on}{}", prefixed(": ", non_empty(why))))
+        });
     let mut entry = Entry {
         what: plain("Steps and actions that did not run, with the reasons"),
         ..Entry::default()
@@ -279,41 +286,47 @@ fn not_done(story: &Story, page: &mut Page) {
 }
 
 /// Adds the sources of the report.
-fn record(story: &Story, page: &mut Page) {
-    let runbook = plain(format!("{}, SHA-256 ", story.runbook)).code(&story.runbook_sha256);
-    let journal = plain(format!("{} records, head ", story.records)).code(&story.head);
+fn record(report: &Story, page: &mut Page) {
+    let runbook = plain(format!("{}, SHA-256 ", report.runbook)).code(&report.runbook_sha256);
+    let journal = plain(format!("{} records, head ", report.records)).code(&report.head);
     let mut rows = vec![
-        vec![plain("Session"), Line::default().code(&story.session)],
+        vec![plain("Session"), Line::default().code(&report.session)],
         vec![plain("Runbook"), runbook],
-        vec![plain("Inventory"), plain(&story.inventory)],
+        vec![plain("Inventory"), plain(&report.inventory)],
         vec![plain("Journal"), journal],
     ];
-    for one in &story.presences {
-        let end = match &one.left {
+    for presence in &report.presences {
+        let end = match &presence.left {
             Some(why) => &format!("left: {why}"),
-            None if story.summary.over => "to the end",
+            None if report.summary.over => "to the end",
             None => "ended without leaving",
         };
         let away = only_if(
-            one.away_ms > 0,
-            format!(", after {} without a driver", duration(one.away_ms)),
+            presence.away_ms > 0,
+            format!(", after {} without a driver", duration(presence.away_ms)),
         );
         let what = format!(
             " on {}, version {}: {} to {}{away}; {end}",
-            one.machine,
-            one.version,
-            story.clock(&one.from),
-            story.clock(&one.to)
+            presence.machine,
+            presence.version,
+            report.clock(&presence.from),
+            report.clock(&presence.to)
         );
-        rows.push(vec![plain("Driven by"), strong(&one.operator).plain(what)]);
+        rows.push(vec![
+            plain("Driven by"),
+            strong(&presence.operator).plain(what),
+        ]);
     }
     page.push(Block::Table(vec!["", ""], rows));
-    let accepted = story.acknowledged.iter().flat_map(|one| one.text.lines());
+    let accepted = report
+        .acknowledged
+        .iter()
+        .flat_map(|remark| remark.text.lines());
     page.more(
         "consequences that were accepted before the first step",
         accepted.map(str::to_owned).collect(),
     );
-    let show = format!("firstlight journal show {}", story.session);
+    let show = format!("firstlight journal show {}", report.session);
     page.text(plain("All times are UTC. The journal (").code(show).plain(
         ") has every event. The output of each action is in output/ATTEMPT.log next to it. The HTML report has more details than \
          the Markdown report.",

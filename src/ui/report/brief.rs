@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use super::{
-    decided::as_shown,
-    not_known::not_known,
-    radius,
+    decisions::as_shown,
+    impact,
     status::{Losses, Status, Summary, diagnosis},
+    unknowns::not_known,
 };
 use crate::{
     compose::{Joined, only_if, prefixed},
@@ -53,13 +53,13 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         Mode::Recovery => "recovery",
         Mode::Training => "training",
     };
-    let is_left = !driven && !summary.over;
+    let has_no_driver = !driven && !summary.over;
     let what = format!(
         "{}; {mode}; {}{}, driven{} by {}",
         state.runbook().title,
         whole_seconds(summary.took_ms),
         only_if(!summary.over, " so far"),
-        only_if(is_left, " by nobody now, last"),
+        only_if(has_no_driver, " by nobody now, last"),
         state.driver
     );
     let mut out = line(&format!("{}:", opened.inventory.cluster), what);
@@ -71,12 +71,12 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         );
     }
     // After the point of no return only the headline of the diagnosis still matters.
-    let found = match summary.diagnosis.split_once(": ") {
+    let diagnosed = match summary.diagnosis.split_once(": ") {
         Some((headline, _)) if summary.no_way_back.is_some() => headline,
         _ => &summary.diagnosis,
     };
     out.extend([
-        line("found", found.to_owned()),
+        line("found", diagnosed.to_owned()),
         line("decided", decided(state)),
         line("done", done(state)),
         line("runs", runs(state, summary, now)),
@@ -84,7 +84,7 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         line("to tell", to_tell(losses)),
         line("to create", losses.to_create.clone()),
         line("unknown", first_few(not_known(state, driven))),
-        coming(state, now, is_left),
+        coming(state, now, has_no_driver),
     ]);
     if let Some(next) = &summary.next {
         out += &line(
@@ -93,9 +93,9 @@ pub fn brief(state: &State, now: Stamp, driven: bool) -> String {
         );
     }
     out += &line("at risk", at_risk(state, &status, now));
-    for end in state.open_ends() {
-        let host = &end.host;
-        for (number, todo) in (1..).zip(&end.todo) {
+    for follow_up in state.open_ends() {
+        let host = &follow_up.host;
+        for (number, todo) in (1..).zip(&follow_up.todo) {
             out += &line("to do", format!("when {host} returns ({number}): {todo}"));
         }
         out += &line(
@@ -141,10 +141,10 @@ fn ending(state: &State, summary: &Summary) -> String {
     }
     match state.ending() {
         Some(Ending::Abandoned { reason }) => {
-            let stays = prefixed(", but not this: ", summary.permanent.as_ref());
+            let permanent = prefixed(", but not this: ", summary.permanent.as_ref());
             line(
                 "aborted",
-                format!("{reason}; Firstlight is undoing its changes{stays}"),
+                format!("{reason}; Firstlight is undoing its changes{permanent}"),
             )
         }
         Some(Ending::Early { outcome }) => line(
@@ -155,23 +155,23 @@ fn ending(state: &State, summary: &Summary) -> String {
     }
 }
 
-fn newest(all: Vec<String>) -> String {
-    let before = all.len().saturating_sub(NEWEST);
-    all.iter().skip(before).joined("; ")
-        + &only_if(before > 0, format!("; and {before} earlier ones"))
+fn newest(items: Vec<String>) -> String {
+    let earlier = items.len().saturating_sub(NEWEST);
+    items.iter().skip(earlier).joined("; ")
+        + &only_if(earlier > 0, format!("; and {earlier} earlier ones"))
 }
 
-fn first_few(all: Vec<String>) -> String {
-    let more = all.len().saturating_sub(NAMED);
-    all.iter().take(NAMED).joined("; ") + &only_if(more > 0, format!("; and {more} more"))
+fn first_few(items: Vec<String>) -> String {
+    let more = items.len().saturating_sub(NAMED);
+    items.iter().take(NAMED).joined("; ") + &only_if(more > 0, format!("; and {more} more"))
 }
 
 /// The newest decisions, with their answers.
 fn decided(state: &State) -> String {
     let context = Context::here(state);
-    let asked = steps(state)
+    let confirmed = steps(state)
         .filter(|(step, model)| step.confirmed && step.started.is_some() && model.with.is_empty());
-    let told = asked.filter_map(|(_, model)| {
+    let decisions = confirmed.filter_map(|(_, model)| {
         let answers = state
             .asked_by(model)
             .filter_map(|input| match context.answer(input)? {
@@ -185,29 +185,29 @@ fn decided(state: &State) -> String {
         // A confirmation without an answer is in the line "done".
         (!answers.is_empty()).then(|| format!("{}: {}", model.title, answers.join(", ")))
     });
-    newest(told.collect())
+    newest(decisions.collect())
 }
 
 /// True if a step changed something on this host.
 fn has_changed(state: &State, model: &Step, row: &Row) -> bool {
     let context = Context::new(state, &row.host);
-    let mut actions = model.actions.iter().filter(|one| !one.kind.looks());
+    let mut actions = model.actions.iter().filter(|action| !action.kind.looks());
     row.by_hand.is_some()
-        || row.has_acted && actions.any(|one| context.comes(one.when.as_ref()) != Some(false))
+        || row.has_acted && actions.any(|action| context.comes(action.when.as_ref()) != Some(false))
 }
 
 fn done(state: &State) -> String {
     let mut titles = Vec::new();
     for (step, model) in steps(state) {
         // After an early end, undone steps do not count.
-        let mut own = state
+        let mut changes = state
             .undo
             .iter()
-            .filter(|one| one.step == step.id)
+            .filter(|entry| entry.step == step.id)
             .peekable();
         let is_undone = state.ending().is_some()
-            && own.peek().is_some()
-            && own.all(|one| matches!(one.status, UndoStatus::Undone { .. }));
+            && changes.peek().is_some()
+            && changes.all(|entry| matches!(entry.status, UndoStatus::Undone { .. }));
         if step.status == DONE
             && model.danger > Danger::Reads
             && !is_undone
@@ -225,22 +225,22 @@ fn done(state: &State) -> String {
 /// Describes the services that were running at the last check, and those that this session has stopped or started.
 fn runs(state: &State, summary: &Summary, now: Stamp) -> String {
     if let Some(service) = summary.final_service() {
-        let mut said: Vec<(String, &str)> = Vec::new();
+        let mut findings: Vec<(String, &str)> = Vec::new();
         for seen in service.seen_overall() {
             // If the same was checked twice, the later result counts.
-            let words = seen.replace(|one: char| one.is_ascii_digit(), "");
-            said.retain(|(known, _)| *known != words);
-            said.push((words, seen));
+            let pattern = seen.replace(|char: char| char.is_ascii_digit(), "");
+            findings.retain(|(existing, _)| *existing != pattern);
+            findings.push((pattern, seen));
         }
-        return said.iter().map(|(_, seen)| seen).joined("; ");
+        return findings.iter().map(|(_, seen)| seen).joined("; ");
     }
-    let mut told = Vec::new();
+    let mut parts = Vec::new();
     if let Some(last) = state.switched.last() {
         // The last start or stop on each host counts.
         let mut by_host = BTreeMap::new();
-        for one in state.switched.iter() {
-            if one.service == last.service && state.is_left_out(&one.host).is_none() {
-                by_host.insert(&one.host, one.on);
+        for change in state.switched.iter() {
+            if change.service == last.service && state.is_left_out(&change.host).is_none() {
+                by_host.insert(&change.host, change.on);
             }
         }
         for (on, how) in [(false, "is kept STOPPED"), (true, "was started")] {
@@ -249,38 +249,38 @@ fn runs(state: &State, summary: &Summary, now: Stamp) -> String {
                 .filter_map(|(host, is_on)| (*is_on == on).then_some(host))
                 .joined(", ");
             if !hosts.is_empty() {
-                told.push(format!("{} {how} by this session on {hosts}", last.service));
+                parts.push(format!("{} {how} by this session on {hosts}", last.service));
             }
         }
     }
     if let Some((at, seen)) = last_count(state) {
-        told.push(format!("{seen} ({} ago)", whole_seconds(now.since(at))));
+        parts.push(format!("{seen} ({} ago)", whole_seconds(now.since(at))));
     }
-    told.join("; ")
+    parts.join("; ")
 }
 
 /// The last count of what is running on the cluster.
 fn last_count(state: &State) -> Option<(Stamp, &str)> {
-    let mut all = Vec::new();
+    let mut results = Vec::new();
     for (step, model) in steps(state) {
-        let counts = model
+        let is_count = model
             .actions
             .iter()
             .any(|action| action.kind.told() == Some(Told::Running));
-        let at = step.closed.or(step.started).filter(|_| counts);
+        let at = step.closed.or(step.started).filter(|_| is_count);
         for row in &step.rows {
-            all.extend(at.zip(row.report.as_deref()));
+            results.extend(at.zip(row.report.as_deref()));
             for (gate, result) in model.gates.iter().zip(&row.gates) {
                 if gate.kind.told() == Some(Told::Running)
-                    && let Some(seen) = &result.seen
-                    && seen.finding != Finding::Unknown
+                    && let Some(observation) = &result.seen
+                    && observation.finding != Finding::Unknown
                 {
-                    all.push((seen.last, &seen.text));
+                    results.push((observation.last, &observation.text));
                 }
             }
         }
     }
-    all.into_iter().max_by_key(|(at, _)| at.utc_ms)
+    results.into_iter().max_by_key(|(at, _)| at.utc_ms)
 }
 
 /// Describes the tasks that the commit has killed, or will kill.
@@ -292,7 +292,7 @@ fn lost(
     now: Stamp,
 ) -> String {
     if let Some(happened) = losses.happened() {
-        return radius::gone_and_back(&happened.found);
+        return impact::gone_and_back(&happened.found);
     }
     if !summary.over {
         return String::new();
@@ -315,7 +315,7 @@ fn lost(
     };
     let tasks = losses
         .predicted()
-        .map(|one| radius::still_to_kill(&one.found))
+        .map(|prediction| impact::still_to_kill(&prediction.found))
         .unwrap_or_default();
     let (title, at) = (&clock.title, moment(clock.at_ms));
     match ahead {
@@ -333,16 +333,16 @@ fn to_tell(
     }: &Losses,
 ) -> String {
     if !spared.is_empty() {
-        return radius::by_owner(spared) + ": these tasks will not be killed after all";
+        return impact::by_owner(spared) + ": these tasks will not be killed after all";
     }
     only_if(
         !to_tell.is_empty(),
-        format!("{}: {}", radius::by_owner(to_tell), radius::by_job(to_tell)),
+        format!("{}: {}", impact::by_owner(to_tell), impact::by_job(to_tell)),
     )
 }
 
 /// The lines about the running or blocked step, and the next decision.
-fn coming(state: &State, now: Stamp, is_left: bool) -> String {
+fn coming(state: &State, now: Stamp, has_no_driver: bool) -> String {
     let Some((step, model)) = model::current(state) else {
         return String::new();
     };
@@ -366,7 +366,7 @@ fn coming(state: &State, now: Stamp, is_left: bool) -> String {
                 None => why,
             });
         line("waits", format!("{title}: {}", reasons.joined("; ")))
-    } else if is_left {
+    } else if has_no_driver {
         line(
             "stopped at",
             format!("{title}. Nobody drives the session, so nothing continues"),
@@ -375,7 +375,7 @@ fn coming(state: &State, now: Stamp, is_left: bool) -> String {
         line("runs now", title.clone())
     };
     for (_, later) in steps(state)
-        .skip_while(|(one, _)| one.id != step.id)
+        .skip_while(|(other, _)| other.id != step.id)
         .skip(1)
     {
         if later.confirm != Confirm::None && later.with.is_empty() {
@@ -399,15 +399,15 @@ fn question(state: &State, model: &Step) -> String {
     );
     let title = &model.title;
     // The line "found" already has the headline.
-    let is_said = diagnosis(state).is_some_and(|(step, _)| step.id == model.id);
-    let (Some(decision), false) = (&model.decision, is_said) else {
+    let is_shown = diagnosis(state).is_some_and(|(step, _)| step.id == model.id);
+    let (Some(decision), false) = (&model.decision, is_shown) else {
         let mut offers = Vec::new();
         for input in state.asked_by(model) {
-            let advised = context.advised(input).map(|one| &one.value);
+            let recommended = context.advised(input).map(|choice| &choice.value);
             for choice in context.offered(input) {
                 offers.push(
                     context.shown(choice)
-                        + only_if(advised == Some(&choice.value), " (recommended)"),
+                        + only_if(recommended == Some(&choice.value), " (recommended)"),
                 );
             }
         }
@@ -440,15 +440,15 @@ fn at_risk(
     }: &Status,
     now: Stamp,
 ) -> String {
-    let mut told = Vec::new();
+    let mut risks = Vec::new();
     if !summary.over
         && let Some(predicted) = losses.predicted()
     {
         if let Some(title) = &summary.no_way_back {
             if losses.happened().is_none() && !losses.to_tell.is_empty() {
-                told.push(format!(
+                risks.push(format!(
                     "{}, since \u{201c}{title}\u{201d} was done",
-                    radius::still_to_kill(&predicted.found)
+                    impact::still_to_kill(&predicted.found)
                 ));
             }
         } else if state.ending().is_none()
@@ -458,7 +458,7 @@ fn at_risk(
                 .and_then(|text| text.as_str())
         {
             let headline = headline.trim_end_matches('.');
-            told.push(match state.undecided() {
+            risks.push(match state.undecided() {
                 Some((model, _)) => format!("if \u{201c}{}\u{201d} has happened, {headline}; undo nothing before this is known", model.title),
                 None => format!("with the commit {headline}"),
             });
@@ -466,7 +466,7 @@ fn at_risk(
     }
     for clock in clocks(state) {
         if clock.at_ms > now.utc_ms {
-            told.push(format!(
+            risks.push(format!(
                 "{} in {}",
                 clock.title,
                 duration(ms_between(now.utc_ms, clock.at_ms))
@@ -479,24 +479,24 @@ fn at_risk(
         } else {
             " until this session continues or is aborted"
         };
-        told.push(format!("the stopped services stay stopped{until}"));
+        risks.push(format!("the stopped services stay stopped{until}"));
     }
     if state.ending().is_some() {
-        told.extend(
+        risks.extend(
             remains
                 .stays
                 .iter()
-                .map(|stays| format!("still in place, not undone by Firstlight: {stays}")),
+                .map(|change| format!("still in place, not undone by Firstlight: {change}")),
         );
     }
     match state.changes() {
         0 => {}
-        1 => told.push("1 change stays on the cluster until this session undoes it".to_owned()),
-        count => told.push(format!(
+        1 => risks.push("1 change stays on the cluster until this session undoes it".to_owned()),
+        count => risks.push(format!(
             "{count} changes stay on the cluster until this session undoes them"
         )),
     }
-    told.join("; ")
+    risks.join("; ")
 }
 
 fn take_over(state: &State, driven: bool) -> String {

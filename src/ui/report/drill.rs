@@ -37,24 +37,28 @@ pub(super) fn write(drill: &DrillTold, session: &str, blocks: &mut Vec<Block>) {
     }
     blocks.push(Block::Heading("Outage of each drill"));
     // Nothing is counted in drills on a system of the user.
-    let is_counted = drill.drills.iter().any(|one| one.lost.is_some());
-    let longest = drill.drills.iter().filter_map(|one| one.outage_ms).max();
-    let bars = drill.drills.iter().map(|one| {
-        let outage = match one.outage_ms {
-            _ if one.still_down => "still down at the end".to_owned(),
+    let is_counted = drill.drills.iter().any(|entry| entry.lost.is_some());
+    let longest = drill
+        .drills
+        .iter()
+        .filter_map(|entry| entry.outage_ms)
+        .max();
+    let bars = drill.drills.iter().map(|entry| {
+        let outage = match entry.outage_ms {
+            _ if entry.still_down => "still down at the end".to_owned(),
             Some(0) => "none".to_owned(),
             Some(ms) => duration(ms),
             None => "unknown".to_owned(),
         };
-        let lost = match one.lost {
+        let lost = match entry.lost {
             Some(lost) => format!(", {lost} lost"),
             None if is_counted => ", loss unknown".to_owned(),
             None => String::new(),
         };
-        let this = only_if(one.session == session, " (this drill)");
+        let this = only_if(entry.session == session, " (this drill)");
         Bar {
-            label: format!("{}{this}", one.label),
-            percent: one
+            label: format!("{}{this}", entry.label),
+            percent: entry
                 .outage_ms
                 .and_then(|ms| ms.saturating_mul(100).checked_div(longest?))
                 .unwrap_or(0),

@@ -117,7 +117,7 @@ impl Story {
         self.clock_ms(at.utc_ms)
     }
 
-    /// The same for milliseconds since 1970.
+    /// Like [`Self::clock`], for milliseconds since 1970.
     pub(super) fn clock_ms(&self, at_ms: i64) -> String {
         let at = moment(at_ms);
         let at = at.strip_suffix(" UTC").unwrap_or(&at);

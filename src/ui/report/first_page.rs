@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::{
     Story, appendix, drill,
     entries::{Decided, Doubt},
+    impact,
     page::{Block, Entry, Line, Page, Tone, plain, strong},
-    radius,
     sentence::finding_word,
     status::{Remains, STILL_CHANGED},
 };
@@ -29,8 +29,8 @@ const ENTRY_CHARS_MAX: usize = 400;
 const UNSEEN_MAX: usize = 12;
 
 /// The whole report, with its title.
-pub fn whole(story: &Story) -> (String, Page) {
-    let (mode, meaning) = match (story.practice, story.mode) {
+pub fn whole(report: &Story) -> (String, Page) {
+    let (mode, meaning) = match (report.practice, report.mode) {
         (true, Mode::Recovery) => (
             "PRACTICE",
             " A practice cluster on the operator's machine. No real cluster was touched.",
@@ -49,26 +49,29 @@ pub fn whole(story: &Story) -> (String, Page) {
     if !meaning.is_empty() {
         page.notice(Tone::Plain, strong(format!("{mode}.")).plain(meaning));
     }
-    outcome(story, &mut page);
-    if let Some(drill) = &story.drill {
-        drill::write(drill, &story.session, &mut page.blocks);
+    outcome(report, &mut page);
+    if let Some(drill) = &report.drill {
+        drill::write(drill, &report.session, &mut page.blocks);
     }
     page.heading("Decisions");
-    page.push(Block::Timeline(decisions(story)));
+    page.push(Block::Timeline(decisions(report)));
     page.heading("Lost, and whom to tell");
-    lost(story, &mut page);
+    lost(report, &mut page);
     page.heading("Still changed");
-    still_changed(story, &mut page);
-    page.list(directories(&story.remains));
+    still_changed(report, &mut page);
+    page.list(directories(&report.remains));
     page.heading("Overridden, skipped, unknown");
-    unseen(story, &mut page);
-    appendix::write(story, &mut page);
-    (format!("{mode}: {} ({})", story.title, story.cluster), page)
+    unseen(report, &mut page);
+    appendix::write(report, &mut page);
+    (
+        format!("{mode}: {} ({})", report.title, report.cluster),
+        page,
+    )
 }
 
 /// Adds whether the cluster is up, how the session ended, how long it took and who drove it.
-fn outcome(story: &Story, page: &mut Page) {
-    let summary = &story.summary;
+fn outcome(report: &Story, page: &mut Page) {
+    let summary = &report.summary;
     if let Some(service) = summary.final_service() {
         let tone = match service.checks.serves {
             Serves::Yes => Tone::Good,
@@ -98,96 +101,100 @@ fn outcome(story: &Story, page: &mut Page) {
         );
     }
     if let Some((service, from, to)) = &summary.outage {
-        let until = to.as_ref().unwrap_or(&story.last);
+        let until = to.as_ref().unwrap_or(&report.last);
         let lasted = duration(ms_between(from.utc_ms, until.utc_ms));
-        let (from, until) = (story.clock(from), story.clock(until));
+        let (from, until) = (report.clock(from), report.clock(until));
         page.text(strong("Stopped by this session:").plain(match to {
             Some(_) => format!(" {service}, from {from} to {until} ({lasted})."),
             None if summary.over => format!(" {service}, since {from}. It was still stopped when the session ended, {lasted} later."),
-            None if story.remains.left_stopped.is_none() => format!(" {service}, from {from}. It has been started again."),
+            None if report.remains.left_stopped.is_none() => format!(" {service}, from {from}. It has been started again."),
             None => format!(" {service}, since {from} ({lasted} so far)."),
         }));
     }
-    let waited: u64 = story.steps.iter().filter_map(|step| step.waited_ms).sum();
-    let drivers = story
+    let waited: u64 = report.steps.iter().filter_map(|step| step.waited_ms).sum();
+    let drivers = report
         .presences
         .iter()
-        .map(|one| format!("{} on {}", one.operator, one.machine));
-    let last = summary.ended.as_ref().unwrap_or(&story.last);
+        .map(|presence| format!("{} on {}", presence.operator, presence.machine));
+    let last = summary.ended.as_ref().unwrap_or(&report.last);
     page.text(plain(format!(
         "{} {}to {}: {}, {} of it waiting for decisions. Driven by {}.",
-        moment(story.began.utc_ms),
+        moment(report.began.utc_ms),
         only_if(!summary.over, "so far "),
-        story.clock(last),
-        duration(ms_between(story.began.utc_ms, last.utc_ms)),
+        report.clock(last),
+        duration(ms_between(report.began.utc_ms, last.utc_ms)),
         // Several steps may wait at the same time.
-        duration(waited.min(story.took_ms)),
+        duration(waited.min(report.took_ms)),
         unique(drivers).joined(", then ")
     )));
 }
 
-fn decisions(story: &Story) -> Vec<Entry> {
-    let mut all: Vec<_> = story
+fn decisions(report: &Story) -> Vec<Entry> {
+    let mut entries: Vec<_> = report
         .decisions
         .iter()
-        .map(|one| decision(story, one))
+        .map(|decided| decision(report, decided))
         .collect();
-    if let Some(ended) = &story.summary.ended {
-        let at = story
+    if let Some(ended) = &report.summary.ended {
+        let index = report
             .decisions
-            .partition_point(|one| one.at.utc_ms <= ended.utc_ms);
-        all.insert(
-            at,
+            .partition_point(|decided| decided.at.utc_ms <= ended.utc_ms);
+        entries.insert(
+            index,
             Entry {
-                when: story.clock(ended),
+                when: report.clock(ended),
                 what: strong("The session ended"),
                 ..Entry::default()
             },
         );
     }
-    all
+    entries
 }
 
-fn decision(story: &Story, one: &Decided) -> Entry {
+fn decision(report: &Story, decision: &Decided) -> Entry {
     let answers = only_if(
-        !one.answers.is_empty(),
-        format!(": {}", one.answers.join("; ")),
+        !decision.answers.is_empty(),
+        format!(": {}", decision.answers.join("; ")),
     );
-    let mut what = strong(&one.what).plain(answers);
+    let mut what = strong(&decision.what).plain(answers);
     let mut tone = Tone::Plain;
-    if let Some(typed) = &one.typed {
+    if let Some(typed) = &decision.typed {
         what = what.plain(", typing ").code(typed);
         tone = Tone::Warn;
     }
     let mut lines = Vec::new();
-    for ground in &one.on {
-        let colon = only_if(!ground.about.is_empty(), ": ");
-        lines.push(plain(format!("{}{colon}{}", ground.about, ground.seen)));
+    for fact in &decision.on {
+        let colon = only_if(!fact.about.is_empty(), ": ");
+        lines.push(plain(format!("{}{colon}{}", fact.about, fact.seen)));
     }
-    if let Some(at) = &one.done_at {
+    if let Some(at) = &decision.done_at {
         let others = only_if(
-            one.done != [one.what.as_str()],
-            format!(": {}", one.done.join("; ")),
+            decision.done != [decision.what.as_str()],
+            format!(": {}", decision.done.join("; ")),
         );
-        lines.push(strong(format!("done at {}", story.clock(at))).plain(others));
-    } else if one.typed.is_some() {
+        lines.push(strong(format!("done at {}", report.clock(at))).plain(others));
+    } else if decision.typed.is_some() {
         lines.push(strong("not completed"));
     }
     let mut below = Page::default();
     below.list(lines);
     Entry {
-        when: format!("{} {}", story.clock(&one.at), one.by),
+        when: format!("{} {}", report.clock(&decision.at), decision.by),
         tone,
-        what: what.plain(prefixed(": ", one.because.as_ref())),
+        what: what.plain(prefixed(": ", decision.because.as_ref())),
         below,
         open: true,
     }
 }
 
 /// Adds what was lost. Without a check, this is the prediction, with a note that nobody has checked.
-fn lost(story: &Story, page: &mut Page) {
-    let told = radius::write_lost(story, page);
-    for loss in story.lost.iter().filter(|loss| told != Some(&loss.step)) {
+fn lost(report: &Story, page: &mut Page) {
+    let reported_step = impact::write_lost(report, page);
+    for loss in report
+        .lost
+        .iter()
+        .filter(|loss| reported_step != Some(&loss.step))
+    {
         let what = strong(&loss.kind).plain(format!(" ({}, {})", loss.step, loss.host));
         let Value::Array(list) = &loss.what else {
             page.text(with_value(what.plain(": "), &loss.what));
@@ -197,22 +204,22 @@ fn lost(story: &Story, page: &mut Page) {
         let mut lines: Vec<_> = list
             .iter()
             .take(LOST_MAX)
-            .map(|one| with_value(Line::default(), one))
+            .map(|value| with_value(Line::default(), value))
             .collect();
         if list.len() > LOST_MAX {
             lines.push(plain(format!("and {} more", list.len() - LOST_MAX)));
         }
         page.list(lines);
     }
-    if story.lost.is_empty() && told.is_none() {
-        let is_spared = !story.losses.radius.is_empty() && story.summary.no_way_back.is_none();
+    if report.lost.is_empty() && reported_step.is_none() {
+        let is_spared = !report.losses.radius.is_empty() && report.summary.no_way_back.is_none();
         page.text(plain(format!(
             "{}No step reported a loss{}.",
             only_if(
                 is_spared,
                 "No backup was committed, so no task is killed for one. "
             ),
-            only_if(!story.summary.over, " so far")
+            only_if(!report.summary.over, " so far")
         )));
     }
 }
@@ -227,12 +234,12 @@ fn with_value(line: Line, value: &Value) -> Line {
 }
 
 /// Adds what the next person has to know: changes that are still in place, and repairs that are still to do.
-fn still_changed(story: &Story, page: &mut Page) {
+fn still_changed(report: &Story, page: &mut Page) {
     let Story {
         summary, remains, ..
-    } = story;
+    } = report;
     let before = page.blocks.len();
-    let resume = format!("firstlight resume {}", story.session);
+    let resume = format!("firstlight resume {}", report.session);
     if let Some(title) = &remains.left_stopped {
         let until = if summary.over || summary.abandoned.is_some() {
             ". They stay stopped until someone starts them."
@@ -292,26 +299,26 @@ fn still_changed(story: &Story, page: &mut Page) {
         page.notice(Tone::Bad, what);
         page.push(Block::Ordered(to_undo));
     }
-    for one in &remains.left_out {
-        let when = strong(format!("When {} returns", one.host))
-            .plain(format!(" (excluded: {})", one.reason));
-        if let Some(how) = &one.seen_to {
+    for excluded in &remains.left_out {
+        let when = strong(format!("When {} returns", excluded.host))
+            .plain(format!(" (excluded: {})", excluded.reason));
+        if let Some(how) = &excluded.seen_to {
             page.text(plain(format!(
                 "{} was excluded, and repaired: {how}",
-                one.host
+                excluded.host
             )));
-        } else if one.todo.is_empty() {
+        } else if excluded.todo.is_empty() {
             page.text(when.plain(": nothing has to be done there."));
         } else {
             page.notice(Tone::Bad, when.plain(", do this, in this order:"));
-            page.push(Block::Ordered(one.todo.iter().map(plain).collect()));
+            page.push(Block::Ordered(excluded.todo.iter().map(plain).collect()));
         }
     }
     // Only the person who did work by hand knows how to undo it.
-    let by_hand = story.by_hand.iter().map(|one| {
+    let by_hand = report.by_hand.iter().map(|remark| {
         (
-            (one.step.as_deref(), &one.text),
-            one.host.as_deref().unwrap_or_default(),
+            (remark.step.as_deref(), &remark.text),
+            remark.host.as_deref().unwrap_or_default(),
         )
     });
     for ((step, why), hosts) in grouped(by_hand) {
@@ -354,83 +361,92 @@ fn directories(remains: &Remains) -> Vec<Line> {
 }
 
 /// Adds checks that were overridden or not done, and steps that did not run as written.
-fn unseen(story: &Story, page: &mut Page) {
-    let mut all = Vec::new();
-    for one in &story.remains.left_out {
+fn unseen(report: &Story, page: &mut Page) {
+    let mut lines = Vec::new();
+    for excluded in &report.remains.left_out {
         let what = format!(
             ": {}, since {}: nothing was done or checked there",
-            one.host,
-            story.clock(&one.at)
+            excluded.host,
+            report.clock(&excluded.at)
         );
-        all.push(strong("excluded").plain(what));
+        lines.push(strong("excluded").plain(what));
     }
-    for one in &story.overrides {
+    for overridden in &report.overrides {
         let what = format!(
             ": {}, {} on {}: {}",
-            one.gate, one.step, one.host, one.reason
+            overridden.gate, overridden.step, overridden.host, overridden.reason
         );
-        all.push(
+        lines.push(
             strong("overridden")
                 .plain(what)
-                .plain(format!(" (found: {})", one.seen)),
+                .plain(format!(" (found: {})", overridden.seen)),
         );
     }
-    for one in story.not_done.iter().filter(|one| one.how == "skipped") {
-        all.push(strong(one.how).plain(format!(": {}: {}", one.step, one.why)));
+    for skipped in report
+        .not_done
+        .iter()
+        .filter(|skipped| skipped.how == "skipped")
+    {
+        lines.push(strong(skipped.how).plain(format!(": {}: {}", skipped.step, skipped.why)));
     }
-    all.extend(story.doubts.iter().map(doubt));
-    for one in story.drift.iter().filter(|one| one.open) {
+    lines.extend(report.doubts.iter().map(doubt));
+    for drift in report.drift.iter().filter(|drift| drift.open) {
         let what = format!(
             ": {}, {} on {}: {}: {}",
-            one.gate,
-            one.step,
-            one.host,
-            finding_word(one.finding),
-            one.seen
+            drift.gate,
+            drift.step,
+            drift.host,
+            finding_word(drift.finding),
+            drift.seen
         );
-        all.push(strong("changed since").plain(what));
+        lines.push(strong("changed since").plain(what));
     }
     // Hosts with the same result share a line, with the details of the first one.
-    let open = story.evidence.iter().filter(|one| {
-        one.not_needed.is_none() && one.overridden.is_none() && one.finding != Some(Finding::Holds)
+    let open = report.evidence.iter().filter(|check| {
+        check.not_needed.is_none()
+            && check.overridden.is_none()
+            && check.finding != Some(Finding::Holds)
     });
-    let unseen = grouped(open.map(|one| ((&one.gate, &one.step, one.finding), one)));
-    for ((gate, step, finding), alike) in unseen.iter().take(UNSEEN_MAX) {
+    let groups = grouped(open.map(|check| ((&check.gate, &check.step, check.finding), check)));
+    for ((gate, step, finding), alike) in groups.iter().take(UNSEEN_MAX) {
         let Some(first) = alike.first() else { continue };
-        let hosts = alike.iter().map(|one| &one.host).joined(", ");
+        let hosts = alike.iter().map(|check| &check.host).joined(", ");
         let host = only_if(alike.len() > 1, format!("{}: ", first.host));
         let seen = prefixed(&format!(": {host}"), non_empty(&first.seen));
-        all.push(
+        lines.push(
             strong(finding.map_or("not checked", finding_word))
                 .plain(format!(": {gate}, {step} on {hosts}{seen}")),
         );
     }
-    if unseen.len() > UNSEEN_MAX {
-        all.push(plain(format!(
+    if groups.len() > UNSEEN_MAX {
+        lines.push(plain(format!(
             "and {} more, below",
-            unseen.len() - UNSEEN_MAX
+            groups.len() - UNSEEN_MAX
         )));
     }
-    let unreached = story
+    let unreached = report
         .not_done
         .iter()
-        .filter(|one| one.how == "not reached")
+        .filter(|step| step.how == "not reached")
         .count();
     if unreached > 0 {
-        all.push(strong("not reached").plain(format!(": {unreached} steps")));
+        lines.push(strong("not reached").plain(format!(": {unreached} steps")));
     }
-    if all.is_empty() {
+    if lines.is_empty() {
         page.text(plain(
             "Nothing: every step ran as written, and every check passed.",
         ));
     }
-    page.list(all);
+    page.list(lines);
 }
 
-fn doubt(one: &Doubt) -> Line {
-    let what = format!(": {} on {} ({}): {}", one.what, one.host, one.step, one.why);
+fn doubt(doubt: &Doubt) -> Line {
+    let what = format!(
+        ": {} on {} ({}): {}",
+        doubt.what, doubt.host, doubt.step, doubt.why
+    );
     let line = strong("unknown result").plain(what);
-    let Some(settled) = &one.settled else {
+    let Some(settled) = &doubt.settled else {
         return line.plain("; ").strong("still unknown");
     };
     let how = match settled.happened {

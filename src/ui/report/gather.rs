@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::{
-    decided::{self, is_take_over},
+    decisions::{self, is_take_over},
     entries::{
         Answered, Command, Confirmation, Doubt, Drifted, Evidence, Given, Loss, Moment, NotDone,
         Overridden, Presence, Remark, Settled, StepTime, Story, TimelineEntry,
@@ -80,7 +80,7 @@ fn begin(records: &[Record], state: &State) -> Story {
             .unwrap_or_default(),
         summary,
         drill: None,
-        decisions: decided::gather(records),
+        decisions: decisions::gather(records),
         presences: Vec::new(),
         acknowledged: Vec::new(),
         answers: Vec::new(),
@@ -177,7 +177,7 @@ impl<'a> Gatherer<'a> {
         });
     }
 
-    /// Takes what people have answered, confirmed and noted.
+    /// Records what people have answered, confirmed and noted.
     fn take_words(&mut self, event: &Event) {
         let state = self.state;
         match event {
@@ -261,7 +261,7 @@ impl<'a> Gatherer<'a> {
         }
     }
 
-    /// Takes the events of actions. Returns `None` early if something that they refer to is missing.
+    /// Records the events of actions. Returns `None` early if something that they refer to is missing.
     fn take_attempt(&mut self, event: &Event) -> Option<()> {
         let state = self.state;
         match event {
@@ -351,11 +351,11 @@ impl<'a> Gatherer<'a> {
         &mut self,
         attempt: AttemptId,
         outcome: &'static str,
-        said: &str,
+        message: &str,
     ) -> Option<&mut Command> {
         let command = self.story.commands.get_mut(*self.attempts.get(&attempt)?)?;
         command.outcome = outcome;
-        command.said = said.to_owned();
+        command.said = message.to_owned();
         Some(command)
     }
 
@@ -403,8 +403,8 @@ impl<'a> Gatherer<'a> {
                         not_needed: order.not_needed.clone(),
                         ..Evidence::default()
                     };
-                    if let Some(known) = self.evidence(step, host, gate) {
-                        *known = entry;
+                    if let Some(existing) = self.evidence(step, host, gate) {
+                        *existing = entry;
                     } else {
                         self.gates
                             .insert((step, host, gate), self.story.evidence.len());
@@ -465,8 +465,9 @@ impl<'a> Gatherer<'a> {
                     gate: self.gate_name(step, host, *gate),
                     finding: *finding,
                     seen: seen.clone(),
-                    open: drift.any(|one| {
-                        (&one.step, &one.host, &one.gate, &one.seen) == (step, host, gate, seen)
+                    open: drift.any(|current| {
+                        (&current.step, &current.host, &current.gate, &current.seen)
+                            == (step, host, gate, seen)
                     }),
                 });
             }
@@ -475,39 +476,39 @@ impl<'a> Gatherer<'a> {
     }
 
     fn evidence(&mut self, step: &StepId, host: &HostName, gate: usize) -> Option<&mut Evidence> {
-        let at = *self.gates.get(&(step, host, gate))?;
-        self.story.evidence.get_mut(at)
+        let index = *self.gates.get(&(step, host, gate))?;
+        self.story.evidence.get_mut(index)
     }
 
     fn gate_name(&self, step: &StepId, host: &HostName, gate: usize) -> String {
-        let found = self
+        let evidence = self
             .gates
             .get(&(step, host, gate))
-            .and_then(|at| self.story.evidence.get(*at));
-        found.map_or_else(|| format!("gate {}", gate + 1), |entry| entry.gate.clone())
+            .and_then(|index| self.story.evidence.get(*index));
+        evidence.map_or_else(|| format!("gate {}", gate + 1), |entry| entry.gate.clone())
     }
 
     fn add_losses(&mut self, step: &str, host: &str, gate: Option<usize>, outputs: &Value) {
         for kind in LOST {
-            let Some(what) = outputs.get(kind).filter(|what| is_loss(what)) else {
+            let Some(value) = outputs.get(kind).filter(|value| is_loss(value)) else {
                 continue;
             };
             // Skips the count next to the list itself.
-            if what.is_number() && outputs.get("lost").is_some_and(Value::is_array) {
+            if value.is_number() && outputs.get("lost").is_some_and(Value::is_array) {
                 continue;
             }
             let loss = Loss {
                 step: step.to_owned(),
                 host: host.to_owned(),
                 kind: kind.to_owned(),
-                what: what.clone(),
+                what: value.clone(),
             };
             match self
                 .lost
                 .iter_mut()
-                .find(|(by, known)| *by == gate && is_same_loss(known, &loss))
+                .find(|(found_by, existing)| *found_by == gate && is_same_loss(existing, &loss))
             {
-                Some((_, known)) => *known = loss,
+                Some((_, existing)) => *existing = loss,
                 None => self.lost.push((gate, loss)),
             }
         }
@@ -516,21 +517,21 @@ impl<'a> Gatherer<'a> {
     /// Joins the lists that several gates of a step have found.
     fn join_losses(&mut self) {
         for (_, loss) in self.lost.drain(..) {
-            let Some(known) = self
+            let Some(existing) = self
                 .story
                 .lost
                 .iter_mut()
-                .find(|known| is_same_loss(known, &loss))
+                .find(|existing| is_same_loss(existing, &loss))
             else {
                 self.story.lost.push(loss);
                 continue;
             };
-            match (&mut known.what, loss.what) {
-                (Value::Array(known), Value::Array(mut more)) => {
-                    more.retain(|one| !known.contains(one));
-                    known.extend(more);
+            match (&mut existing.what, loss.what) {
+                (Value::Array(existing), Value::Array(mut more)) => {
+                    more.retain(|id| !existing.contains(id));
+                    existing.extend(more);
                 }
-                (known, newer) => *known = newer,
+                (existing, newer) => *existing = newer,
             }
         }
     }
@@ -581,13 +582,13 @@ impl<'a> Gatherer<'a> {
 }
 
 /// True if two losses are of the same kind and from the same place.
-fn is_same_loss(one: &Loss, other: &Loss) -> bool {
-    one.step == other.step && one.host == other.host && one.kind == other.kind
+fn is_same_loss(loss: &Loss, other: &Loss) -> bool {
+    loss.step == other.step && loss.host == other.host && loss.kind == other.kind
 }
 
 /// False for a value that means no loss.
-fn is_loss(what: &Value) -> bool {
-    match what {
+fn is_loss(value: &Value) -> bool {
+    match value {
         Value::Null => false,
         Value::Bool(is_lost) => *is_lost,
         Value::Number(number) => number.as_f64() != Some(0.0),

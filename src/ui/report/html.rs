@@ -16,8 +16,8 @@ const STYLE: &str = include_str!("report.css");
 const LINES_MAX: usize = 400;
 
 /// The report as HTML.
-pub fn html(story: &Story) -> String {
-    let (title, page) = whole(story);
+pub fn html(report: &Story) -> String {
+    let (title, page) = whole(report);
     let (title, body) = (escaped(&title), blocks(&page));
     // The policy blocks all scripts and downloads, in case a value is not escaped correctly.
     format!(
@@ -30,7 +30,7 @@ pub fn html(story: &Story) -> String {
 }
 
 fn blocks(page: &Page) -> String {
-    page.blocks.iter().map(|one| block(one) + "\n").collect()
+    page.blocks.iter().map(|part| block(part) + "\n").collect()
 }
 
 fn block(block: &Block) -> String {
@@ -94,7 +94,7 @@ fn element(tag: &str, inside: String) -> String {
 
 /// An element for each line.
 fn each(tag: &str, lines: &[Line]) -> String {
-    lines.iter().map(|one| element(tag, line(one))).collect()
+    lines.iter().map(|item| element(tag, line(item))).collect()
 }
 
 fn entry(entry: &Entry) -> String {

@@ -9,15 +9,15 @@ use super::{
 use crate::compose::{Joined, only_if};
 
 /// The report as Markdown.
-pub fn markdown(story: &Story) -> String {
-    let (title, page) = whole(story);
+pub fn markdown(report: &Story) -> String {
+    let (title, page) = whole(report);
     format!("# {}\n{}", inline(&title), blocks(&page, ""))
 }
 
 fn blocks(page: &Page, indent: &str) -> String {
     // No empty lines between the parts of an entry.
     let gap = only_if(indent.is_empty(), "\n");
-    let shown = page.blocks.iter().filter_map(|one| block(one, indent));
+    let shown = page.blocks.iter().filter_map(|part| block(part, indent));
     shown.map(|text| format!("{gap}{text}")).collect()
 }
 
@@ -73,7 +73,7 @@ fn block(block: &Block, indent: &str) -> Option<String> {
 
 /// A vertical bar would end the cell, even inside code.
 fn cell(Line(spans): &Line) -> String {
-    let parts = spans.iter().map(|one| match one {
+    let parts = spans.iter().map(|part| match part {
         Span::Code(text) => code(&text.replace('|', "/")),
         other => span(other),
     });

@@ -1,40 +1,40 @@
 //! The report of a session, for people and programs that were not there.
 //!
-//! [`tell`] collects the contents from the records of a journal. [`markdown`] and [`html`] write the same pages in two
-//! formats, and [`json`] writes everything. Reports also work for unfinished sessions. `status.rs` has the facts that
-//! the first page shares with [`brief`] and with the last page of the wizard.
+//! [`build_report`] collects the contents from the records of a journal. [`markdown`] and [`html`] write the same pages
+//! in two formats, and [`json`] writes everything. Reports also work for unfinished sessions. `status.rs` has the facts
+//! that the first page shares with [`brief`] and with the last page of the wizard.
 //!
 //! Events contain no secrets, so reports contain none either. Texts from hosts are never treated as markup. A report
 //! only states what was found, who confirmed it, and what is unknown; it does not judge.
 
 mod appendix;
 mod brief;
-mod decided;
+mod decisions;
 mod drill;
 mod entries;
 mod first_page;
 mod gather;
 mod html;
+mod impact;
 mod markdown;
 mod markup;
-mod next;
-mod not_known;
 mod page;
-mod radius;
+mod recommendation;
 mod sentence;
 pub(crate) mod status;
+mod unknowns;
 
 pub use brief::{BRIEF_LABEL, brief};
 pub use drill::{DrillDone, DrillTold};
 pub use entries::{Moment, Story};
 pub use gather::tell;
 pub use html::html;
+pub(crate) use impact::by_owner;
 pub use markdown::markdown;
-pub(crate) use radius::by_owner;
 pub use sentence::{Names, sentence, title};
 pub use status::outcome;
 
 /// The report as a JSON object.
-pub fn json(story: &Story) -> serde_json::Value {
-    serde_json::to_value(story).unwrap_or_default()
+pub fn json(report: &Story) -> serde_json::Value {
+    serde_json::to_value(report).unwrap_or_default()
 }

@@ -33,11 +33,11 @@ pub fn sentence(names: &impl Names, event: &Event) -> String {
 
 /// The sentence for an event about a whole step.
 fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
-    let by = names.operator();
+    let operator = names.operator();
     // The words before and after the title of the step.
     let (before, step, after): (&str, _, &str) = match event {
         Event::Ticked { step, item, on } => (
-            &format!("{by} {}ticked {item} of ", only_if(!on, "un")),
+            &format!("{operator} {}ticked {item} of ", only_if(!on, "un")),
             step,
             "",
         ),
@@ -46,23 +46,27 @@ fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
         Event::Confirmed { step, typed, .. } => {
             let typed = typed.as_ref().map(|typed| format!("{typed:?}"));
             (
-                &format!("{by} confirmed "),
+                &format!("{operator} confirmed "),
                 step,
                 &prefixed(", typing ", typed),
             )
         }
         Event::StepStarted { step, .. } => ("", step, " started"),
         Event::StepDone { step } => ("", step, " is done"),
-        Event::StepSkipped { step, reason } => {
-            (&format!("{by} skipped "), step, &format!(": {reason}"))
-        }
-        Event::WentBack { step, reason } => {
-            (&format!("{by} went back to "), step, &format!(": {reason}"))
-        }
+        Event::StepSkipped { step, reason } => (
+            &format!("{operator} skipped "),
+            step,
+            &format!(": {reason}"),
+        ),
+        Event::WentBack { step, reason } => (
+            &format!("{operator} went back to "),
+            step,
+            &format!(": {reason}"),
+        ),
         Event::StepReopened { step, why, .. } => ("", step, &format!(" has to run again: {why}")),
-        Event::UndoSettled { entry, by } => (
+        Event::UndoSettled { entry, by: step } => (
             "permanent since ",
-            by,
+            step,
             &format!(": {}", undo(names.state(), *entry)),
         ),
         Event::EndedEarly { step, outcome } => {
@@ -78,7 +82,7 @@ fn about_step(names: &dyn Names, event: &Event) -> Option<String> {
 
 /// The sentence for an event about a step on one host.
 fn about_row(names: &dyn Names, event: &Event) -> Option<String> {
-    let by = names.operator();
+    let operator = names.operator();
     Some(match event {
         Event::AttemptStarted {
             attempt,
@@ -159,15 +163,17 @@ fn about_row(names: &dyn Names, event: &Event) -> Option<String> {
             ..
         } => {
             format!(
-                "{by} overrode \u{201c}{}\u{201d} of {}: {reason}",
+                "{operator} overrode \u{201c}{}\u{201d} of {}: {reason}",
                 names.gate(step, host, *gate),
                 names.row(step, host)
             )
         }
         Event::RowByHand { step, host, reason } => {
-            format!("{by} did {} by hand: {reason}", names.row(step, host))
+            format!("{operator} did {} by hand: {reason}", names.row(step, host))
         }
-        Event::RowRestarted { step, host } => format!("{by} ran {} again", names.row(step, host)),
+        Event::RowRestarted { step, host } => {
+            format!("{operator} ran {} again", names.row(step, host))
+        }
         Event::RowStopped { step, host, why } => {
             format!("{} cannot continue: {why}", names.row(step, host))
         }

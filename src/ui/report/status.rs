@@ -9,8 +9,8 @@ use serde::Serialize;
 
 use super::{
     Moment,
-    next::{Next, next},
-    radius::{self, HAPPENED, PREDICTED, Radius, ToTell},
+    impact::{self, HAPPENED, PREDICTED, Radius, ToTell},
+    recommendation::{Next, next},
     sentence::title,
 };
 use crate::{
@@ -123,7 +123,7 @@ impl Summary {
         let besides = service
             .as_ref()
             .and_then(|service| service.besides.as_ref());
-        let (ending, watch) = radius::apart_of(&losses.radius, besides.unwrap_or(&outcome));
+        let (ending, watch) = impact::apart_of(&losses.radius, besides.unwrap_or(&outcome));
         let is_down = service.as_ref().is_some_and(|service| !service.is_up());
         let past_return = state.past_return();
         let permanent = past_return
@@ -242,32 +242,33 @@ impl ClusterStatus {
 
 fn findings(state: &State, checks: &Service, diagnosis: &str) -> Vec<String> {
     // The check of all hosts already names the excluded ones.
-    let looks = checks.looks.iter().filter(|look| {
-        look.host
+    let relevant = checks.looks.iter().filter(|check| {
+        check
+            .host
             .as_ref()
-            .is_none_or(|host| look.finding != Finding::Holds && state.is_left_out(host).is_none())
+            .is_none_or(|host| check.finding != Finding::Holds && state.is_left_out(host).is_none())
     });
-    let seen = looks.clone().map(|look| {
+    let seen = relevant.clone().map(|check| {
         // Hosts with the same result share one entry. The details of each are further down.
-        let alike = looks
+        let alike = relevant
             .clone()
-            .filter(|other| other.say == look.say && other.finding == look.finding);
+            .filter(|other| other.say == check.say && other.finding == check.finding);
         let hosts = alike.filter_map(|other| other.host.as_ref());
-        match &look.host {
-            None => look.seen.clone(),
-            Some(host) if hosts.clone().count() < 2 => format!("{host}: {}", look.seen),
-            _ if look.finding == Finding::Unknown => {
-                format!("{}: unknown on {}", look.say, hosts.joined(", "))
+        match &check.host {
+            None => check.seen.clone(),
+            Some(host) if hosts.clone().count() < 2 => format!("{host}: {}", check.seen),
+            _ if check.finding == Finding::Unknown => {
+                format!("{}: unknown on {}", check.say, hosts.joined(", "))
             }
-            _ => format!("{}: NOT on {}", look.say, hosts.joined(", ")),
+            _ => format!("{}: NOT on {}", check.say, hosts.joined(", ")),
         }
     });
     let diagnosis = non_empty(diagnosis).filter(|_| checks.serves != Serves::Yes);
-    let first = diagnosis.map(|found| format!("last diagnosis: {}", found.trim_end_matches('.')));
+    let first = diagnosis.map(|text| format!("last diagnosis: {}", text.trim_end_matches('.')));
     first.into_iter().chain(unique(seen)).collect()
 }
 
-/// What the session leaves behind on the cluster.
+/// The changes and files that the session leaves on the cluster.
 #[derive(Serialize)]
 pub struct Remains {
     /// The changes by this session, oldest first.
@@ -295,14 +296,18 @@ pub struct Remains {
 impl Remains {
     fn of(state: &State) -> Self {
         let open_ends = state.open_ends();
-        let left_out = state.left_out.iter().map(|one| {
-            let end = open_ends.iter().find(|end| end.host == one.host);
+        let left_out = state.left_out.iter().map(|excluded| {
+            let follow_up = open_ends
+                .iter()
+                .find(|follow_up| follow_up.host == excluded.host);
             ExcludedHost {
-                host: one.host.clone(),
-                at: one.at.into(),
-                reason: one.reason.clone(),
-                todo: end.map(|end| end.todo.clone()).unwrap_or_default(),
-                seen_to: one.seen_to.clone(),
+                host: excluded.host.clone(),
+                at: excluded.at.into(),
+                reason: excluded.reason.clone(),
+                todo: follow_up
+                    .map(|follow_up| follow_up.todo.clone())
+                    .unwrap_or_default(),
+                seen_to: excluded.seen_to.clone(),
             }
         });
         let aside = session::aside(state).into_iter();
@@ -317,9 +322,9 @@ impl Remains {
             stays: state.stays().iter().map(ToString::to_string).collect(),
             kept_aside: session::kept_aside(state),
             copied: session::kept_copies(state),
-            swept: radius::swept(state).map(Moment::of_ms),
+            swept: impact::swept(state).map(Moment::of_ms),
             gone_aside: aside
-                .filter_map(|one| Some((one.host, one.path, one.gone?)))
+                .filter_map(|entry| Some((entry.host, entry.path, entry.gone?)))
                 .collect(),
         }
     }
@@ -416,26 +421,26 @@ pub enum StepLoss {
 
 impl Losses {
     pub fn of(state: &State) -> Self {
-        let radius = radius::gather(state);
-        let predicted = radius::last(&radius, PREDICTED).map(|one| &one.found);
+        let radius = impact::gather(state);
+        let predicted = impact::last(&radius, PREDICTED).map(|impact| &impact.found);
         let is_committed = state.past_return().is_some();
         let committed = predicted.filter(|_| is_committed);
         let spared =
-            predicted.filter(|_| !is_committed && state.is_over() && radius::were_warned(state));
+            predicted.filter(|_| !is_committed && state.is_over() && impact::were_warned(state));
         let by_step = state.runbook().all_steps().flat_map(|step| {
             step_losses(state, step)
                 .into_iter()
                 .map(|loss| (step.title.clone(), loss))
         });
         Self {
-            to_tell: match radius::last(&radius, HAPPENED) {
-                Some(happened) => radius::killed(&happened.found, predicted),
-                None => committed.map(radius::expected).unwrap_or_default(),
+            to_tell: match impact::last(&radius, HAPPENED) {
+                Some(happened) => impact::killed(&happened.found, predicted),
+                None => committed.map(impact::expected).unwrap_or_default(),
             },
-            spared: spared.map(radius::expected).unwrap_or_default(),
+            spared: spared.map(impact::expected).unwrap_or_default(),
             to_create: committed
                 .iter()
-                .flat_map(|found| radius::texts(found, "gone"))
+                .flat_map(|found| impact::texts(found, "gone"))
                 .joined(", "),
             by_step: by_step.collect(),
             radius,
@@ -444,12 +449,12 @@ impl Losses {
 
     /// The last prediction.
     pub fn predicted(&self) -> Option<&Radius> {
-        radius::last(&self.radius, PREDICTED)
+        impact::last(&self.radius, PREDICTED)
     }
 
     /// The actual effect, if somebody has checked.
     pub fn happened(&self) -> Option<&Radius> {
-        radius::last(&self.radius, HAPPENED)
+        impact::last(&self.radius, HAPPENED)
     }
 }
 
@@ -458,24 +463,26 @@ fn step_losses(state: &State, step: &Step) -> Vec<StepLoss> {
         .registers()
         .filter_map(|register| state.outputs.get(register));
     let outputs: Vec<_> = outputs.flat_map(|hosts| hosts.values()).collect();
-    let lost = outputs.iter().filter_map(|found| found.get("lost"));
+    let lost = outputs.iter().filter_map(|output| output.get("lost"));
     let described = lost.clone().filter_map(|lost| non_empty(lost.as_str()?));
     let mut losses: Vec<_> = described
-        .map(|words| StepLoss::Described(words.to_owned()))
+        .map(|text| StepLoss::Described(text.to_owned()))
         .collect();
     if lost.clone().any(serde_json::Value::is_array) {
         // Two checks of one step may report the same.
         let ids: BTreeSet<_> = outputs
             .iter()
-            .flat_map(|found| radius::texts(found, "lost"))
+            .flat_map(|output| impact::texts(output, "lost"))
             .collect();
         losses.push(
             match outputs
                 .iter()
-                .find(|found| found.get("lost_text").is_some())
+                .find(|output| output.get("lost_text").is_some())
             {
                 _ if !is_done(state, &step.id) => StepLoss::Unknown,
-                Some(found) if !ids.is_empty() => StepLoss::Described(radius::gone_and_back(found)),
+                Some(output) if !ids.is_empty() => {
+                    StepLoss::Described(impact::gone_and_back(output))
+                }
                 _ => StepLoss::Counted(ids.len()),
             },
         );

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::fixture::{Fixture, opened};
-use crate::{act::Request, answered_before, corrections, text};
+use crate::{answered_before, corrections, handlers::Request, messages};
 use engine::Health;
 use runbook::Mode;
 use session::{Answer, Life, Outcome, Report, State, StepStatus};
@@ -85,12 +85,12 @@ fn current(fixture: &Fixture) -> String {
 fn one_key_takes_what_is_advised() {
     let mut fixture = choice();
     let screen = fixture.screen();
-    for seen in [
+    for expected in [
         "Two of three copies are lost",
         "log  s1, s2, s3  done as asked",
         "2 copy",
     ] {
-        assert!(screen.contains(seen), "{seen}: {screen}");
+        assert!(screen.contains(expected), "{expected}: {screen}");
     }
     assert!(!screen.contains("drill"), "{screen}");
     fixture.enter();
@@ -277,8 +277,8 @@ fn an_abort_is_one_decision() {
     assert_eq!(current(&fixture), "start");
     fixture.char('A');
     let screen = fixture.screen();
-    for said in ["undo ", "west stays down.", "Type \u{201c}abort\u{201d}"] {
-        assert!(screen.contains(said), "{said}: {screen}");
+    for expected in ["undo ", "west stays down.", "Type \u{201c}abort\u{201d}"] {
+        assert!(screen.contains(expected), "{expected}: {screen}");
     }
     fixture.typed("abort");
     fixture.enter();
@@ -337,14 +337,14 @@ fn only_a_key_meant_for_the_decision_counts() {
     let before = fixture.clock;
     fixture.frame();
     fixture.raw(press, before, false);
-    fixture.assert_shows(text::NOT_DRAWN);
+    fixture.assert_shows(messages::NOT_DRAWN);
     fixture.raw(press, fixture.clock + Duration::from_secs(1), true);
-    fixture.assert_shows(text::HELD_DOWN);
+    fixture.assert_shows(messages::HELD_DOWN);
     let mut small = choice();
     small.size = (80, 8);
     small.ui.read = None;
     small.enter();
-    small.assert_shows(text::MORE_BELOW);
+    small.assert_shows(messages::MORE_BELOW);
     for fixture in [&fixture, &small] {
         assert_eq!(
             (current(fixture).as_str(), fixture.state.answers.len()),
@@ -364,12 +364,12 @@ fn a_brief_says_where_it_stands_and_is_copied() {
     let mut fixture = stop();
     fixture.char('B');
     let screen = fixture.screen();
-    for said in [
+    for expected in [
         "Choose the way: copy",
         "Stop every scheduler (asks for a phrase)",
         "firstlight resume",
     ] {
-        assert!(screen.contains(said), "{said}: {screen}");
+        assert!(screen.contains(expected), "{expected}: {screen}");
     }
     fixture.char('y');
     assert!(matches!(fixture.done.last(), Some(Request::Copy(text)) if text.contains("to decide")));

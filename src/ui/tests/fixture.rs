@@ -6,16 +6,14 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent,
 use ratatui::{buffer::Buffer, layout::Rect};
 
 use crate::{
-    act::{self, Pressed, Request, Situation},
     dialog::Preview,
-    rows::{self, Loaded},
+    handlers::{self, Pressed, Request, Situation},
+    mouse,
+    table_viewer::{self, Loaded},
     theme::{Colours, Signs, Theme},
-    touch,
     ui_state::{Facts, UiState},
     view::{Info, Scene, draw},
 };
-use ::text::table::{Column, ColumnKind, Table};
-use ::text::units::Stamp;
 use engine::{Health, LeaderSeen};
 use runbook::{
     Mode,
@@ -26,8 +24,10 @@ use session::{
     ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Given, Opened, Outcome,
     OutputLine, OutputStore, Refusal, Report, State, StepStatus, Stream, decide,
 };
+use text::table::{Column, ColumnKind, Table};
+use text::units::Stamp;
 
-/// A terminal that can do next to nothing.
+/// A terminal without colours and Unicode.
 pub const BARE: Theme = Theme {
     signs: Signs::Ascii,
     colours: Colours::None,
@@ -66,7 +66,7 @@ pub fn opened(mode: Mode, practice: bool) -> Opened {
     }
 }
 
-/// A session with what is shown of it.
+/// A session and its screen.
 pub struct Fixture {
     pub state: State,
     pub now: Stamp,
@@ -119,13 +119,13 @@ impl Fixture {
         Self::new(Mode::Recovery, false)
     }
 
-    /// Time passes.
+    /// Advances the session's clock.
     pub fn wait(&mut self, ms: u64) {
         self.now.utc_ms += ms as i64;
         self.now.mono_ms += ms;
     }
 
-    /// Decides a command and takes what follows from it.
+    /// Decides a command, applies its events and queues its effects.
     pub fn ask(&mut self, command: &Command) -> Result<u64, Refusal> {
         let decision = decide(&self.state, self.now, command)?;
         for event in &decision.events {
@@ -133,14 +133,14 @@ impl Fixture {
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
+                Effect::Attempt(request) | Effect::Reattach(request) => self.orders.push(request),
                 Effect::Check(check) => self.looks.push(check),
             }
         }
         Ok(self.state.seq)
     }
 
-    /// Through the plan to the first step.
+    /// Accepts the consequences and starts the session.
     pub fn begin(&mut self) {
         for item in self.state.runbook().consequences.clone() {
             let shown = item.text.as_str().to_owned();
@@ -153,7 +153,7 @@ impl Fixture {
         self.ask(&Command::Begin).unwrap();
     }
 
-    /// Answers every request with "it is so", until there are no more requests.
+    /// Lets every action succeed and every check pass, until there are no more requests.
     pub fn settle(&mut self) {
         for _ in 0..100 {
             if self.orders.is_empty() && self.looks.is_empty() {
@@ -168,10 +168,10 @@ impl Fixture {
     }
 
     pub fn attempts_end(&mut self, end: impl Fn(&ActionRequest) -> Outcome) {
-        for order in std::mem::take(&mut self.orders) {
+        for request in std::mem::take(&mut self.orders) {
             let command = Command::Finished {
-                attempt: order.attempt,
-                outcome: end(&order),
+                attempt: request.attempt,
+                outcome: end(&request),
             };
             self.ask(&command).unwrap();
         }
@@ -187,21 +187,21 @@ impl Fixture {
         }
     }
 
-    /// To the step with this id, ready.
-    pub fn walk_to(&mut self, wanted: &str) {
+    /// Runs the session until the step with this id is ready.
+    pub fn walk_to(&mut self, target: &str) {
         self.begin();
         for _ in 0..50 {
             self.settle();
             let Some(step) = self.state.current().map(|step| step.id.clone()) else {
                 return;
             };
-            if step.as_str() == wanted {
+            if step.as_str() == target {
                 return;
             }
             self.prepare(&step);
             self.run(&step);
         }
-        panic!("{wanted} is not reached");
+        panic!("{target} is not reached");
     }
 
     pub fn run(&mut self, id: &StepId) {
@@ -267,7 +267,7 @@ impl Fixture {
     }
 
     pub fn paste(&mut self, text: &str) {
-        self.with_ui(|situation, ui| act::paste(situation, ui, text));
+        self.with_ui(|situation, ui| handlers::paste(situation, ui, text));
     }
 
     pub fn status(&self, step: &str) -> StepStatus {
@@ -280,7 +280,7 @@ impl Fixture {
         assert!(screen.contains(text), "{text:?} is not on\n{screen}");
     }
 
-    /// Draws a frame, as the loop does, and tells the screen's state about it.
+    /// Draws a frame, as the loop does, and stores its layout.
     pub fn frame(&mut self) -> Buffer {
         let (buffer, facts) = self.frame_at(self.size);
         self.clock += Duration::from_millis(50);
@@ -344,7 +344,7 @@ impl Fixture {
 
     /// A key as the terminal gave it.
     pub fn raw(&mut self, event: KeyEvent, read: Duration, held: bool) {
-        self.with_ui(|situation, ui| act::key(situation, ui, Pressed { event, read, held }));
+        self.with_ui(|situation, ui| handlers::key(situation, ui, Pressed { event, read, held }));
         self.follow();
     }
 
@@ -372,11 +372,11 @@ impl Fixture {
             modifiers: KeyModifiers::NONE,
         };
         let read = self.clock;
-        self.with_ui(|situation, ui| touch::mouse(situation, ui, event, read));
+        self.with_ui(|situation, ui| mouse::mouse(situation, ui, event, read));
         self.follow();
     }
 
-    /// Tells the wizard about changes of the session only.
+    /// Executes the queued requests, and notifies the wizard if the session has changed.
     fn follow(&mut self) {
         self.perform();
         if self.state.seq != self.told {
@@ -385,20 +385,20 @@ impl Fixture {
     }
 
     fn perform(&mut self) {
-        for one in std::mem::take(&mut self.ui.requests) {
-            if let Request::Ask(number, command) = &one {
+        for request in std::mem::take(&mut self.ui.requests) {
+            if let Request::Ask(number, command) = &request {
                 let answer = self.ask(command);
-                act::answered(&mut self.ui, *number, answer);
+                handlers::answered(&mut self.ui, *number, answer);
             }
-            if let Request::Load(number, kept) = &one {
+            if let Request::Load(number, file) = &request {
                 let table = self
                     .table
                     .clone()
-                    .ok_or_else(|| format!("opening {}: No such file", kept.path));
+                    .ok_or_else(|| format!("opening {}: No such file", file.path));
                 let table = table.map(|table| Arc::new(Loaded::new(table)));
-                self.with_ui(|situation, ui| rows::loaded(situation, ui, *number, table));
+                self.with_ui(|situation, ui| table_viewer::loaded(situation, ui, *number, table));
             }
-            if let Request::Preview(number, _) = &one {
+            if let Request::Preview(number, _) = &request {
                 Preview::arrived(
                     &mut self.ui,
                     *number,
@@ -408,14 +408,14 @@ impl Fixture {
                     ],
                 );
             }
-            self.done.push(one);
+            self.done.push(request);
         }
     }
 
     /// Does the same as the wizard after each change of the session.
     fn changed(&mut self) {
         for _ in 0..10 {
-            self.with_ui(act::changed);
+            self.with_ui(handlers::changed);
             if self.ui.requests.is_empty() {
                 break;
             }

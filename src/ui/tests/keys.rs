@@ -6,11 +6,11 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::{fixture::Fixture, screens::blocked};
 use crate::{
-    act::{self, Request},
     dialog::{DialogKind, Reason},
-    hosts,
-    keymap::{self, Context},
-    text,
+    exclusion,
+    handlers::{self, Request},
+    keymap::{self, KeyContext},
+    messages,
 };
 use session::{Command, Event, Life, Outcome, Report, StepStatus, UndoStatus};
 
@@ -96,14 +96,14 @@ fn the_shown_text_is_recorded() {
 fn keys_read_before_the_dialog_was_drawn_do_not_confirm() {
     let mut fixture = ready("stop");
     fixture.frame();
-    let read = fixture.clock;
-    fixture.raw(press(KeyCode::Char('r')), read, false);
-    fixture.raw(press(KeyCode::Enter), read, false);
+    let read_at = fixture.clock;
+    fixture.raw(press(KeyCode::Char('r')), read_at, false);
+    fixture.raw(press(KeyCode::Enter), read_at, false);
     fixture.frame();
     // Drawn by now, but the key was read before.
-    fixture.raw(press(KeyCode::Enter), read, false);
+    fixture.raw(press(KeyCode::Enter), read_at, false);
     assert_eq!(fixture.status("stop"), StepStatus::Ready);
-    fixture.assert_shows(text::NOT_DRAWN);
+    fixture.assert_shows(messages::NOT_DRAWN);
     fixture.enter();
     assert_eq!(fixture.status("stop"), StepStatus::Active);
 }
@@ -113,8 +113,8 @@ fn a_key_that_is_held_down_does_not_confirm() {
     let mut fixture = ready("stop");
     fixture.char('r');
     fixture.frame();
-    let read = fixture.clock + Duration::from_secs(1);
-    fixture.raw(press(KeyCode::Enter), read, true);
+    let read_at = fixture.clock + Duration::from_secs(1);
+    fixture.raw(press(KeyCode::Enter), read_at, true);
     assert_eq!(fixture.status("stop"), StepStatus::Ready);
 }
 
@@ -122,7 +122,7 @@ fn a_key_that_is_held_down_does_not_confirm() {
 fn the_host_that_the_page_names_is_excluded() {
     // There is no selection, and only s3 does not answer.
     let mut fixture = blocked();
-    let meant = |fixture: &Fixture| hosts::meant(fixture.situation(), &fixture.ui);
+    let meant = |fixture: &Fixture| exclusion::meant(fixture.situation(), &fixture.ui);
     assert_eq!(meant(&fixture), Some(Reason::ExcludeHost("s3".into())));
     fixture.key(KeyCode::Tab);
     assert_eq!(
@@ -139,7 +139,7 @@ fn a_phrase_is_typed_not_pasted() {
     fixture.char('r');
     fixture.frame();
     fixture.paste("initialize west\n");
-    fixture.assert_shows(text::NO_PASTE);
+    fixture.assert_shows(messages::NO_PASTE);
     fixture.enter();
     assert_eq!(fixture.status("initialize"), StepStatus::Ready);
     fixture.assert_shows("is not the phrase");
@@ -147,11 +147,11 @@ fn a_phrase_is_typed_not_pasted() {
     fixture.char('x');
     fixture.key(KeyCode::Backspace);
     fixture.frame();
-    let read = fixture.clock + Duration::from_secs(1);
+    let read_at = fixture.clock + Duration::from_secs(1);
     for char in "initialize west".chars() {
-        fixture.raw(press(KeyCode::Char(char)), read, false);
+        fixture.raw(press(KeyCode::Char(char)), read_at, false);
     }
-    fixture.raw(press(KeyCode::Enter), read, false);
+    fixture.raw(press(KeyCode::Enter), read_at, false);
     assert_eq!(fixture.status("initialize"), StepStatus::Ready);
 }
 
@@ -162,9 +162,9 @@ fn whoever_types_fast_confirms_all_the_same() {
     fixture.frame();
     fixture.typed("initialize we");
     fixture.frame();
-    let read = fixture.clock + Duration::from_secs(1);
+    let read_at = fixture.clock + Duration::from_secs(1);
     for key in [KeyCode::Char('s'), KeyCode::Char('t'), KeyCode::Enter] {
-        fixture.raw(press(key), read, false);
+        fixture.raw(press(key), read_at, false);
     }
     assert_eq!(fixture.status("initialize"), StepStatus::Active);
 }
@@ -213,16 +213,14 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
         !fixture
             .done
             .iter()
-            .any(|done| matches!(done, Request::Ask(act::LEAVE_ASK, _)))
+            .any(|done| matches!(done, Request::Ask(handlers::LEAVE_ASK, _)))
     );
     fixture.attempts_end(|_| Outcome::Done(Report::holds("exit 0")));
     fixture.key(KeyCode::Null);
-    assert!(
-        fixture
-            .done
-            .iter()
-            .any(|done| matches!(done, Request::Ask(act::LEAVE_ASK, Command::Leave { .. })))
-    );
+    assert!(fixture.done.iter().any(|done| matches!(
+        done,
+        Request::Ask(handlers::LEAVE_ASK, Command::Leave { .. })
+    )));
 }
 
 #[test]
@@ -388,18 +386,18 @@ fn output_is_searched_and_followed() {
 #[test]
 fn no_key_means_two_things() {
     let contexts = [
-        Context::Plan,
-        Context::Walk,
-        Context::Over,
-        Context::Output,
-        Context::Read,
-        Context::Choose,
-        Context::Type,
-        Context::Confirm,
+        KeyContext::Plan,
+        KeyContext::Running,
+        KeyContext::Over,
+        KeyContext::Output,
+        KeyContext::Read,
+        KeyContext::Choose,
+        KeyContext::Type,
+        KeyContext::Confirm,
     ];
     for context in contexts {
         let mut seen = Vec::new();
-        for binding in keymap::TABLE
+        for binding in keymap::BINDINGS
             .iter()
             .filter(|binding| binding.contexts.contains(&context))
         {
@@ -420,7 +418,7 @@ fn help_is_the_table() {
     fixture.char('?');
     fixture.size = (160, 200);
     let screen = fixture.screen();
-    for binding in keymap::TABLE {
+    for binding in keymap::BINDINGS {
         let keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
         let line = screen.lines().find(|line| line.contains(binding.help));
         let line = line.unwrap_or_else(|| panic!("{} is not in the help", binding.help));
@@ -461,7 +459,7 @@ fn the_arrows_pass_over_no_text() {
     for step in ["decide", "initialize"] {
         let mut fixture = ready(step);
         fixture.size = (60, 14);
-        let whole: Vec<String> = {
+        let all_lines: Vec<String> = {
             let (buffer, _) = fixture.frame_at((60, 90));
             super::fixture::text_of(&buffer)
                 .lines()
@@ -470,12 +468,12 @@ fn the_arrows_pass_over_no_text() {
                 .collect()
         };
         let mut seen = String::new();
-        for _ in 0..whole.len() + 20 {
+        for _ in 0..all_lines.len() + 20 {
             seen += &fixture.screen();
             fixture.key(KeyCode::Down);
         }
         let said = |line: &&String| line.chars().filter(|char| char.is_alphabetic()).count() > 8;
-        let body = whole
+        let body = all_lines
             .iter()
             .filter(said)
             .filter(|line| !line.contains("? help") && !line.contains("output: "));

@@ -15,23 +15,23 @@ use async_trait::async_trait;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
 use super::fixture::{backups, opened};
-use crate::{TuiEnd, TuiOptions, remote, run, text::NOT_DRAWN};
-use ::text::units::Stamp;
+use crate::{TuiEnd, TuiOptions, messages::NOT_DRAWN, remote, run};
 use engine::journal::{Head, Journal, MemoryDisk};
 use engine::{Engine, Perform, system_clock};
 use runbook::Mode;
 use session::{
     ActionRequest, CheckRequest, Outcome, OutputLine, OutputStore, Report, State, Stream,
 };
+use text::units::Stamp;
 
 /// Gives the child its task.
 const ROLE: &str = "FIRSTLIGHT_TUI_CHILD";
 /// Longest wait for anything.
 const BOUND: Duration = Duration::from_secs(20);
-/// Two presses of a key that are further apart than this are two.
+/// Two presses that are further apart than this do not count as a held key.
 const NOT_HELD: Duration = Duration::from_millis(300);
 
-/// A world in which everything goes well after a moment.
+/// An executor whose actions and checks all succeed after a moment.
 struct Obliging;
 
 #[async_trait]
@@ -162,7 +162,7 @@ impl Pty {
         let child = pair.slave.spawn_command(command).unwrap();
         drop(pair.slave);
         let screen = Arc::new(Mutex::new(vt100::Parser::new(cells(rows), cells(cols), 0)));
-        let (tell, news) = channel();
+        let (notify, news) = channel();
         let mut reader = pair.master.try_clone_reader().unwrap();
         let parser = screen.clone();
         let gone = Arc::new(AtomicBool::new(false));
@@ -171,7 +171,7 @@ impl Pty {
             let mut bytes = [0; 8192];
             while let Ok(read @ 1..) = reader.read(&mut bytes) {
                 parser.lock().unwrap().process(&bytes[..read]);
-                if tell.send(()).is_err() || hung_up.load(Ordering::Acquire) {
+                if notify.send(()).is_err() || hung_up.load(Ordering::Acquire) {
                     return;
                 }
             }
@@ -192,9 +192,9 @@ impl Pty {
         self.screen.lock().unwrap().screen().contents()
     }
 
-    fn wait_for(&self, what: &str, holds: impl Fn(&vt100::Screen) -> bool) {
+    fn wait_for(&self, what: &str, condition: impl Fn(&vt100::Screen) -> bool) {
         let end = Instant::now() + BOUND;
-        while !holds(self.screen.lock().unwrap().screen()) {
+        while !condition(self.screen.lock().unwrap().screen()) {
             let left = end.saturating_duration_since(Instant::now());
             assert!(!left.is_zero(), "{what} was not seen on\n{}", self.text());
             let _ = self.news.recv_timeout(left.min(Duration::from_millis(200)));
@@ -213,14 +213,14 @@ impl Pty {
             .unwrap();
     }
 
-    /// Presses Enter once `asked` is on the screen. The screen may be a moment ahead of the wizard, which then ignores
+    /// Presses Enter once `prompt` is on the screen. The screen may be a moment ahead of the wizard, which then ignores
     /// the key as typed ahead. So press it again if the wizard says so.
-    fn confirm(&mut self, asked: &str) {
-        self.wait_text(asked);
+    fn confirm(&mut self, prompt: &str) {
+        self.wait_text(prompt);
         let refused = |screen: &vt100::Screen| screen.contents().contains(NOT_DRAWN);
         self.send("\r");
         self.wait_for("an answer to Enter", |screen| {
-            refused(screen) || !screen.contents().contains(asked)
+            refused(screen) || !screen.contents().contains(prompt)
         });
         if refused(self.screen.lock().unwrap().screen()) {
             // If the same key comes earlier, it counts as held.
@@ -261,7 +261,7 @@ impl Pty {
         }
     }
 
-    /// The terminal is as it was before.
+    /// Asserts that the terminal is as it was before.
     fn restored(&mut self) {
         self.wait_for("the ordinary screen", |screen| {
             !screen.alternate_screen() && !screen.bracketed_paste() && !screen.hide_cursor()
@@ -360,7 +360,7 @@ fn a_terminal_without_a_size_is_an_ordinary_one() {
 fn nothing_is_suspended_where_no_shell_could_continue_it() {
     let mut pty = Pty::start("walk", 24, 80);
     pty.wait_text("RECOVERY");
-    // This test program leads the terminal's session: nobody is there who knows jobs.
+    // This test program leads the terminal's session: there is no shell with job control.
     pty.send("\u{1a}");
     pty.wait_text("there is no shell that could continue");
     pty.send("q");
@@ -401,7 +401,7 @@ fn the_owner_ends_it() {
 fn a_terminal_that_goes_away_ends_it_at_once() {
     let mut pty = Pty::start("hangup", 24, 80);
     pty.wait_text("RECOVERY");
-    // The reader lets go of the terminal with the next tick of the clock.
+    // The reader closes the terminal with the next tick of the clock.
     pty.gone.store(true, Ordering::Release);
     drop(pty.writer.take());
     drop(pty.master.take());

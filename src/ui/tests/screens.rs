@@ -14,7 +14,7 @@ use session::{Command, Finding, Outcome, Purpose, Report, State};
 
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 40), (40, 10)];
 
-/// A name and what makes it.
+/// A name, and the function that creates the screen.
 type Scene = (&'static str, fn() -> Fixture);
 
 /// Every kind of screen by name.
@@ -75,7 +75,7 @@ fn with(mut fixture: Fixture, keys: &str) -> Fixture {
     fixture
 }
 
-/// One who leads, and who was not there from the beginning.
+/// A leader that was elected after the session began.
 fn leader() -> Fixture {
     let mut fixture = walked("stop");
     let since = fixture.now;

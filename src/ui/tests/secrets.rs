@@ -1,9 +1,9 @@
-//! Secrets that are typed: into their question, wherever else the keys would lead.
+//! Tests that a typed secret goes only into its question, even if its letters are commands elsewhere.
 
 use crossterm::event::KeyCode;
 
 use super::fixture::{Fixture, opened};
-use crate::{act::Request, text};
+use crate::{handlers::Request, messages};
 use runbook::{Mode, model::InputId};
 use session::{Command, Outcome, State};
 
@@ -84,7 +84,7 @@ fn a_secret_can_be_left_for_later() {
     fixture.typed("nopen");
     assert!(fixture.state.notes.is_empty());
     fixture.char('n');
-    assert_eq!(fixture.ui.message.as_deref(), Some(text::NO_NOTES_YET));
+    assert_eq!(fixture.ui.message.as_deref(), Some(messages::NO_NOTES_YET));
     fixture.char('?');
     assert!(fixture.ui.dialog.is_some());
     fixture.key(KeyCode::Esc);

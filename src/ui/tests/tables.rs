@@ -1,18 +1,18 @@
-//! Tables: what their keys do, what is drawn of them, and which answer their marks become.
+//! Tests tables: their keys, their screens, and how marked rows become an answer.
 
 use crossterm::event::KeyCode;
 
 use super::fixture::{BARE, Fixture, staged, text_of};
 use crate::{
-    act::Request,
     dialog::{DialogKind, TakeRows},
-    keymap::Context,
+    handlers::Request,
+    keymap::KeyContext,
+    messages,
     model::Item,
-    rows::{self, KEYS_MAX, Loaded},
-    text,
+    table_viewer::{self, KEYS_MAX, Loaded},
 };
-use ::text::table::{Browse, Column, Table};
 use session::{Answer, Command, Given};
+use text::table::{Browse, Column, Table};
 
 /// At a step, with a table of so many rows to be opened.
 fn at(step: &str, rows: usize) -> Fixture {
@@ -29,7 +29,7 @@ fn open(rows: usize) -> Fixture {
     fixture.enter();
     assert_eq!(
         fixture.ui.context(&fixture.state),
-        Context::Table,
+        KeyContext::Table,
         "{}",
         fixture.screen()
     );
@@ -48,7 +48,7 @@ fn answer_with(fixture: &mut Fixture) {
     fixture.enter();
     assert_eq!(
         fixture.ui.context(&fixture.state),
-        Context::Table,
+        KeyContext::Table,
         "{}",
         fixture.screen()
     );
@@ -115,7 +115,7 @@ fn a_filter_that_is_not_kept_is_the_one_before() {
     fixture.enter();
     fixture.char('/');
     fixture.typed("nothing like it");
-    fixture.assert_shows(text::NONE_SHOWN);
+    fixture.assert_shows(messages::NONE_SHOWN);
     fixture.key(KeyCode::Esc);
     assert_eq!(fixture.ui.table.as_ref().unwrap().browse.typed(), "ads");
     // Text in the filter is never a command.
@@ -123,7 +123,7 @@ fn a_filter_that_is_not_kept_is_the_one_before() {
     fixture.typed(" q t a");
     assert_eq!(
         (fixture.ui.context(&fixture.state), marked(&fixture)),
-        (Context::Filter, 0)
+        (KeyContext::Filter, 0)
     );
 }
 
@@ -169,7 +169,7 @@ fn a_row_is_shown_whole_and_the_next_after_it() {
         matches!(fixture.done.last(), Some(Request::Copy(key)) if key == "1300000000001-ads-prod-1")
     );
     fixture.char('q');
-    assert_eq!(fixture.ui.context(&fixture.state), Context::Table);
+    assert_eq!(fixture.ui.context(&fixture.state), KeyContext::Table);
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn a_file_that_cannot_be_read_says_why_and_where() {
 fn marked_rows_become_the_answer_after_a_question() {
     let mut fixture = answering(200);
     fixture.char('t');
-    fixture.assert_shows(text::NOTHING_MARKED);
+    fixture.assert_shows(messages::NOTHING_MARKED);
     fixture.char(' ');
     fixture.char(' ');
     fixture.char('t');
@@ -211,7 +211,7 @@ fn marked_rows_become_the_answer_after_a_question() {
         "1300000000000-www-data-prod-0,1300000000001-ads-prod-1"
     );
     assert!(fixture.ui.table.is_none());
-    // Opened again, the answer is marked; without a mark, it is taken back.
+    // Opened again, the answer is marked; without a mark, it is withdrawn.
     answer_with(&mut fixture);
     assert_eq!(marked(&fixture), 2);
     fixture.char('u');
@@ -256,7 +256,7 @@ fn closing_keeps_the_marks_until_another_table_is_opened() {
     let mut fixture = answering(50);
     fixture.char('v');
     fixture.char('q');
-    assert_eq!(fixture.ui.context(&fixture.state), Context::Walk);
+    assert_eq!(fixture.ui.context(&fixture.state), KeyContext::Running);
     answer_with(&mut fixture);
     assert_eq!(marked(&fixture), 1);
 }
@@ -276,11 +276,11 @@ fn an_answer_never_says_more_than_was_marked() {
     ] {
         table.push(key, cells, [""; 0]).unwrap();
     }
-    let found = Loaded::new(table);
+    let loaded = Loaded::new(table);
     let answer = |keys: &[&str]| {
-        let mut browse = Browse::of(&found.table);
-        browse.mark_keys(&found.table, &found.index, keys);
-        rows::answer_of(&browse, &found)
+        let mut browse = Browse::of(&loaded.table);
+        browse.mark_keys(&loaded.table, &loaded.index, keys);
+        table_viewer::answer_of(&browse, &loaded)
     };
     // A query cannot have a value with a space, and no answer can have a key with a comma.
     assert_eq!(answer(&["1", "2"]), Ok("1,2".to_owned()));
@@ -354,19 +354,19 @@ fn an_answer_by_text_is_marked_when_the_table_opens() {
         .unwrap();
     answer_with(&mut fixture);
     let table = fixture.ui.table.as_ref().unwrap();
-    let found = table.loaded().unwrap();
+    let loaded = table.loaded().unwrap();
     assert!(table.browse.marked() > 0);
     assert!(
         table
             .browse
             .marked_rows()
-            .all(|row| found.table.cell(row, 0) == "ads" && found.table.cell(row, 4) == "PENDING")
+            .all(|row| loaded.table.cell(row, 0) == "ads" && loaded.table.cell(row, 4) == "PENDING")
     );
 }
 
 #[test]
 fn an_answer_in_another_form_is_marked_or_said_not_to_be() {
-    for (given, marks, said) in [
+    for (given, marks, warns) in [
         ("role=ads,www-data env=prod", true, false),
         ("host=rack1* status=pending", true, false),
         ("instance=0-3", false, true),
@@ -386,7 +386,7 @@ fn an_answer_in_another_form_is_marked_or_said_not_to_be() {
                 marked(&fixture) > 0,
                 screen.contains("do not show all of the earlier answer")
             ),
-            (marks, said),
+            (marks, warns),
             "{given}\n{screen}"
         );
     }
@@ -394,7 +394,7 @@ fn an_answer_in_another_form_is_marked_or_said_not_to_be() {
 
 #[test]
 fn what_differs_by_case_or_holds_a_star_is_named_one_by_one() {
-    for (values, wanted) in [
+    for (values, expected) in [
         (["ads", "Ads"], "1,2"),
         (["ad*", "ad*"], "1,2"),
         (["ads", "ads"], "role=ads"),
@@ -404,12 +404,12 @@ fn what_differs_by_case_or_holds_a_star_is_named_one_by_one() {
             table.push(key, [value], [""; 0]).unwrap();
         }
         table.push("3", ["www"], [""; 0]).unwrap();
-        let found = Loaded::new(table);
-        let mut browse = Browse::of(&found.table);
-        browse.mark_keys(&found.table, &found.index, &["1", "2"]);
+        let loaded = Loaded::new(table);
+        let mut browse = Browse::of(&loaded.table);
+        browse.mark_keys(&loaded.table, &loaded.index, &["1", "2"]);
         assert_eq!(
-            rows::answer_of(&browse, &found).as_deref(),
-            Ok(wanted),
+            table_viewer::answer_of(&browse, &loaded).as_deref(),
+            Ok(expected),
             "{values:?}"
         );
     }

@@ -1,4 +1,4 @@
-//! Small parts: the line under edit, wrapping, cleaning, the clipboard's encoding, the picture.
+//! Tests small parts: the text field, the cleaning of texts, scrolling, and the SVG picture.
 
 use crossterm::event::KeyCode;
 
@@ -60,14 +60,14 @@ fn texts_are_cleaned_and_cut_where_they_are_far_too_long() {
 
 #[test]
 fn what_is_selected_is_scrolled_into_sight() {
-    for (from, height, range, wanted) in [
+    for (from, height, range, expected) in [
         (0, 5, (2, 3), 0),
         (0, 5, (7, 8), 4),
         (9, 5, (2, 3), 2),
         (0, 3, (4, 9), 4),
         (0, 0, (2, 2), 2),
     ] {
-        assert_eq!(scroll_to(from, height, range), wanted, "{range:?}");
+        assert_eq!(scroll_to(from, height, range), expected, "{range:?}");
     }
 }
 

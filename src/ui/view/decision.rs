@@ -1,18 +1,18 @@
 //! The page of a decision: the situation, the findings, and the possible answers with their consequences.
 
-use super::{Scene, offers::offers, page};
+use super::{Scene, offers::offers, step_page};
 use crate::{
     compose::{longest, only_if},
-    correct,
+    correction,
     doc::Doc,
     model::{self, Item},
     pending_decision::{self, PendingDecision},
-    pick,
+    pick_list,
     theme::Role,
 };
-use ::text::words::duration;
 use runbook::model::{Confirm, Danger, Decision, InputKind, LOCAL, StepId};
 use session::{Context, State, StepState};
+use text::words::duration;
 
 /// Width of pages that are recorded, not drawn.
 pub const RECORD_WIDTH: u16 = 120;
@@ -46,17 +46,17 @@ const LESS: [Room; 6] = [
 /// answers stay visible; the page says how to see the rest.
 pub fn page(scene: Scene<'_>, pending: PendingDecision<'_>, empty: &Doc, height: usize) -> Doc {
     let mut page = draft(scene, pending, empty, ENOUGH, ALL);
-    for room in LESS {
+    for limits in LESS {
         if page.len() <= height {
             break;
         }
-        page = draft(scene, pending, empty, room, ENTRIES_LEAST);
+        page = draft(scene, pending, empty, limits, ENTRIES_LEAST);
         if page.len() < height {
             page = draft(
                 scene,
                 pending,
                 empty,
-                room,
+                limits,
                 ENTRIES_LEAST + height - page.len(),
             );
         }
@@ -68,12 +68,12 @@ fn draft(
     scene: Scene<'_>,
     pending: PendingDecision<'_>,
     empty: &Doc,
-    room: Room,
+    limits: Room,
     entries: usize,
 ) -> Doc {
     let (state, PendingDecision { step, model, .. }) = (scene.state(), pending);
     let mut doc = Doc::selecting(empty.theme, empty.width, empty.selected.clone());
-    body(state, pending, &mut doc, room, entries);
+    body(state, pending, &mut doc, limits, entries);
     // While the phrase is being typed, its field says what to do.
     if let Confirm::Phrase(phrase) = &model.confirm
         && !scene.ui.asks_to_run()
@@ -134,10 +134,10 @@ pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
             // A step without actions asks for work by hand: show the instructions.
             if model.actions.is_empty() && !model.checklist.is_empty() {
                 doc.gap();
-                page::by_person(state, doc, model);
+                step_page::by_person(state, doc, model);
             }
         }
-        _ => page::confirm_body(state, id, doc),
+        _ => step_page::confirm_body(state, id, doc),
     })
 }
 
@@ -171,18 +171,18 @@ fn body(
     }
     doc.gap();
     decision_table(state, decision, rows, doc);
-    let widest = longest(decision.evidence.iter().map(|(word, _)| word));
-    for (word, id) in &decision.evidence {
+    let widest = longest(decision.evidence.iter().map(|(label, _)| label));
+    for (label, id) in &decision.evidence {
         if let Some(earlier) = state.step(id) {
-            evidence(doc, format!("  {word:<widest$}  "), earlier, findings);
+            evidence(doc, format!("  {label:<widest$}  "), earlier, findings);
         }
     }
     doc.gap();
-    page::checklist(state, doc, step, model);
+    step_page::checklist(state, doc, step, model);
     if let Some((input, offered)) = pending_decision::asked(state, model) {
         doc.text(Role::Dim, &input.title);
         offers(state, doc, input, &offered, entries);
-        if let Some(earlier) = correct::rests_on(state, decision) {
+        if let Some(earlier) = correction::rests_on(state, decision) {
             let number = format!("{} ", offered.len() + 1);
             doc.item(
                 Item::Correct(earlier.id.clone()),
@@ -193,41 +193,41 @@ fn body(
             );
         }
     }
-    let then = pending_decision::covered_by(state, &model.id);
-    if !then.is_empty() && model.danger > Danger::Reads {
-        doc.labelled("then  ", Role::Dim, &then.join(" \u{b7} "));
+    let covered = pending_decision::covered_by(state, &model.id);
+    if !covered.is_empty() && model.danger > Danger::Reads {
+        doc.labelled("then  ", Role::Dim, &covered.join(" \u{b7} "));
     }
 }
 
 /// Adds the table of the decision with at most this many rows. If all rows are wanted, each of them is followed by
-/// the whole texts that did not fit into its line.
-pub fn decision_table(state: &State, decision: &Decision, most: usize, doc: &mut Doc) {
+/// the complete texts that did not fit into its line.
+pub fn decision_table(state: &State, decision: &Decision, max_rows: usize, doc: &mut Doc) {
     let Some(table) = &decision.table else { return };
     let entries = Context::here(state).list(&table.from, &table.list);
     if entries.is_empty() {
         return;
     }
-    let laid = pick::lay_out(doc.theme, &entries, &table.show, doc.room(2));
-    doc.fact(&laid.heading, "");
-    for ((line, fit), cut) in laid.lines.iter().zip(&laid.cut).take(most) {
-        doc.text(pick::role(*fit), line);
-        for (name, text) in cut.iter().filter(|_| most == ALL) {
+    let layout = pick_list::lay_out(doc.theme, &entries, &table.show, doc.room(2));
+    doc.fact(&layout.heading, "");
+    for ((line, is_usable), cut) in layout.lines.iter().zip(&layout.cut).take(max_rows) {
+        doc.text(pick_list::role(*is_usable), line);
+        for (name, text) in cut.iter().filter(|_| max_rows == ALL) {
             doc.fact(&format!("    {name}  "), text);
         }
     }
-    if entries.len() > most {
+    if entries.len() > max_rows {
         doc.text(
             Role::Dim,
-            &format!("  and {} more: e shows all", entries.len() - most),
+            &format!("  and {} more: e shows all", entries.len() - max_rows),
         );
     }
     doc.gap();
 }
 
 /// Adds the findings of an earlier step. Hosts with the same findings share a line.
-fn evidence(doc: &mut Doc, mut label: String, step: &StepState, most: usize) {
+fn evidence(doc: &mut Doc, mut label: String, step: &StepState, max_rows: usize) {
     let reports = model::reports(step);
-    for (report, hosts) in reports.iter().take(most) {
+    for (report, hosts) in reports.iter().take(max_rows) {
         let named = hosts.iter().any(|host| host.as_str() != LOCAL);
         doc.fact(
             &label,
@@ -235,8 +235,8 @@ fn evidence(doc: &mut Doc, mut label: String, step: &StepState, most: usize) {
         );
         label = " ".repeat(label.chars().count());
     }
-    if reports.len() > most || reports.is_empty() && !step.rows.is_empty() {
-        match most {
+    if reports.len() > max_rows || reports.is_empty() && !step.rows.is_empty() {
+        match max_rows {
             0 => doc.labelled(&label, Role::Dim, "e shows it"),
             _ => doc.text(Role::Dim, "  and more: e shows all"),
         }

@@ -1,4 +1,4 @@
-//! The line below the top line: which host leads, and how much of the cluster is up. It is missing on low screens and
+//! The line below the top line: which host leads, and how much of the cluster is up. It is missing on short screens and
 //! in runbooks that do not watch the leader.
 
 use ratatui::layout::Rect;
@@ -10,35 +10,35 @@ use crate::{
     compose::only_if,
     theme::Role,
 };
-use ::text::words::{clock, count};
 use engine::{LeaderSeen, LeaderTone};
+use text::words::{clock, count};
 
 /// Older findings may be out of date. This is three times the interval between two checks.
 const OLD_MS: u64 = 6_000;
 /// If a state is older than the first check, its duration is shown only after this time.
 const LASTS_MS: u64 = 60_000;
-/// With less room for words, the times are left out.
+/// With less space for the status, the times are omitted.
 const WORDS_LEAST: usize = 24;
 const LABEL: &str = " leader  ";
 
-pub fn draw(scene: Scene<'_>, seen: &LeaderSeen, area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw(scene: Scene<'_>, leader: &LeaderSeen, area: Rect, canvas: &mut Canvas<'_>) {
     let (state, theme, now) = (scene.state(), scene.theme, scene.situation.now);
-    let room = usize::from(area.width).saturating_sub(LABEL.len() + 1);
-    let counted = seen.beside.as_ref().map(|words| theme.clean(words));
+    let space = usize::from(area.width).saturating_sub(LABEL.len() + 1);
+    let cluster = leader.beside.as_ref().map(|status| theme.clean(status));
     // A warning if some hosts answer and others do not.
-    let down = seen
+    let down_role = leader
         .beside
         .as_ref()
-        .is_some_and(|words| words.contains("DOWN"))
+        .is_some_and(|status| status.contains("DOWN"))
         .then_some(Role::Bad);
-    let age = now.since(seen.confirmed);
-    let (role, sign) = match seen.tone {
+    let age = now.since(leader.confirmed);
+    let (role, sign) = match leader.tone {
         LeaderTone::Unwatched => {
-            let counted = theme.cut(&counted.unwrap_or_default(), room);
+            let cluster = theme.cut(&cluster.unwrap_or_default(), space);
             canvas.write(
                 area,
-                down.unwrap_or(Role::Plain),
-                &format!(" cluster {counted}"),
+                down_role.unwrap_or(Role::Plain),
+                &format!(" cluster {cluster}"),
             );
             return;
         }
@@ -54,39 +54,42 @@ pub fn draw(scene: Scene<'_>, seen: &LeaderSeen, area: Rect, canvas: &mut Canvas
         }
         LeaderTone::Waits | LeaderTone::Elected => (Role::Warn, "! "),
     };
-    let words = theme.clean_line(&format!("{sign}{}", seen.words));
+    let status = theme.clean_line(&format!("{sign}{}", leader.words));
     // How long the state lasts. After the first check, this is still unknown.
-    let lasts = now.since(seen.since);
-    let mut lasting = (!seen.longer || lasts >= LASTS_MS)
-        .then(|| format!("for {}{}", only_if(seen.longer, "over "), clock(lasts)));
+    let elapsed = now.since(leader.since);
+    let mut elapsed_text = (!leader.longer || elapsed >= LASTS_MS)
+        .then(|| format!("for {}{}", only_if(leader.longer, "over "), clock(elapsed)));
     // The right side of the line, the most important part first.
-    let mut times = Vec::from_iter(counted);
-    if seen.tone == LeaderTone::Unknown {
-        times.extend(lasting.take());
-        times.extend(
-            seen.before
+    let mut details = Vec::from_iter(cluster);
+    if leader.tone == LeaderTone::Unknown {
+        details.extend(elapsed_text.take());
+        details.extend(
+            leader
+                .before
                 .iter()
-                .map(|words| format!("before: {}", theme.clean(words))),
+                .map(|status| format!("before: {}", theme.clean(status))),
         );
     } else {
-        times.push(format!("checked {}s ago", age / 1_000));
-        times.extend((seen.elections > 0).then(|| count(seen.elections.into(), "leader change")));
+        details.push(format!("checked {}s ago", age / 1_000));
+        details.extend(
+            (leader.elections > 0).then(|| count(leader.elections.into(), "leader change")),
+        );
     }
-    while times.join("  ").width() > room.saturating_sub(GAP + WORDS_LEAST.min(words.width())) {
-        times.pop();
+    while details.join("  ").width() > space.saturating_sub(GAP + WORDS_LEAST.min(status.width())) {
+        details.pop();
     }
-    let times = times.join("  ");
-    let words_room = room.saturating_sub(only_if(!times.is_empty(), times.width() + GAP));
-    let words = lasting
-        .map(|lasting| format!("{words} {lasting}"))
-        .filter(|both| both.width() <= words_room)
-        .unwrap_or_else(|| theme.cut(&words, words_room));
+    let details = details.join("  ");
+    let status_space = space.saturating_sub(only_if(!details.is_empty(), details.width() + GAP));
+    let status = elapsed_text
+        .map(|elapsed_text| format!("{status} {elapsed_text}"))
+        .filter(|both| both.width() <= status_space)
+        .unwrap_or_else(|| theme.cut(&status, status_space));
     let rest = canvas.write(area, Role::Dim, LABEL);
-    let rest = canvas.write(rest, role, &words);
+    let rest = canvas.write(rest, role, &status);
     let role = if age > OLD_MS {
         Role::Warn
     } else {
-        down.unwrap_or(Role::Dim)
+        down_role.unwrap_or(Role::Dim)
     };
-    canvas.write(last_columns(rest, times.width() + 1), role, &times);
+    canvas.write(last_columns(rest, details.width() + 1), role, &details);
 }

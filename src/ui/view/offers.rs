@@ -7,7 +7,7 @@ use crate::{
     compose::only_if,
     doc::{Doc, centred},
     pending_decision::{self, Offer},
-    pick,
+    pick_list,
     theme::Role,
 };
 use runbook::model::{Input, InputKind};
@@ -19,21 +19,21 @@ const DETAILS_MAX: usize = 3;
 const VALUE_WIDEST: usize = 24;
 
 /// The answers as text of this width, with at most this many entries.
-pub fn offers_text(state: &State, input: &Input, width: u16, most: usize) -> String {
+pub fn offers_text(state: &State, input: &Input, width: u16, max_entries: usize) -> String {
     Doc::record(width, |doc| {
         offers(
             state,
             doc,
             input,
             &pending_decision::offers(state, input),
-            most,
+            max_entries,
         );
     })
 }
 
-pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], most: usize) {
+pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], max_entries: usize) {
     if let InputKind::Pick { show, .. } = &input.kind {
-        return listed(state, doc, input, show, offered, most);
+        return listed(state, doc, input, show, offered, max_entries);
     }
     let widest = offered
         .iter()
@@ -43,7 +43,7 @@ pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], mo
         .min(VALUE_WIDEST);
     for (number, offer) in (1..).zip(offered) {
         let shown = &offer.shown;
-        let advised = only_if(offer.advised, "  (recommended)");
+        let recommended = only_if(offer.advised, "  (recommended)");
         let means = offer.means.as_ref().map_or("", |means| means.trim_end());
         let role = if offer.advised {
             Role::Strong
@@ -53,59 +53,62 @@ pub fn offers(state: &State, doc: &mut Doc, input: &Input, offered: &[Offer], mo
         let (label, text) = match widest.checked_sub(shown.width()) {
             Some(blanks) => (
                 format!("{number} {shown}{:blanks$}  ", ""),
-                format!("{means}{advised}"),
+                format!("{means}{recommended}"),
             ),
             // A longer answer has its meaning below it.
-            None => (format!("{number} "), format!("{shown}  {means}{advised}")),
+            None => (
+                format!("{number} "),
+                format!("{shown}  {means}{recommended}"),
+            ),
         };
         doc.item(offer.item(input), role, &label, role, text.trim_end());
     }
 }
 
-/// Adds the entries of a list of found things, with details of the selected one.
+/// Adds the entries of a list from a step's outputs, with details of the selected one.
 fn listed(
     state: &State,
     doc: &mut Doc,
     input: &Input,
     show: &[String],
     offered: &[Offer],
-    most: usize,
+    max_entries: usize,
 ) {
     let entries = Context::here(state).choices(input);
-    let laid = pick::lay_out(doc.theme, &entries, show, doc.room(5));
+    let layout = pick_list::lay_out(doc.theme, &entries, show, doc.room(5));
     let selected = offered
         .iter()
         .position(|offer| doc.selected == Some(offer.item(input)));
-    let from = centred(selected.unwrap_or(0), most, offered.len());
-    doc.labelled("   ", Role::Dim, &laid.heading);
-    for (at, (offer, (line, fit))) in offered
+    let from = centred(selected.unwrap_or(0), max_entries, offered.len());
+    doc.labelled("   ", Role::Dim, &layout.heading);
+    for (index, (offer, (line, is_usable))) in offered
         .iter()
-        .zip(&laid.lines)
+        .zip(&layout.lines)
         .enumerate()
         .skip(from)
-        .take(most)
+        .take(max_entries)
     {
         doc.item(
             offer.item(input),
             Role::Dim,
-            &format!("{:<3}", at + 1),
-            pick::role(*fit),
+            &format!("{:<3}", index + 1),
+            pick_list::role(*is_usable),
             line,
         );
     }
-    if offered.len() > most {
+    if offered.len() > max_entries {
         doc.text(
             Role::Dim,
             &format!(
                 "   entries {} to {} of {}",
                 from + 1,
-                from + most,
+                from + max_entries,
                 offered.len()
             ),
         );
     }
-    if let Some(entry) = selected.and_then(|at| entries.get(at)) {
-        for (line, role) in pick::details(entry, show, &laid.short)
+    if let Some(entry) = selected.and_then(|index| entries.get(index)) {
+        for (line, role) in pick_list::details(entry, show, &layout.short)
             .iter()
             .take(DETAILS_MAX)
         {

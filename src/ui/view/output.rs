@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::Scene;
-use crate::{canvas::Canvas, search, theme::Role, ui_state::OutputUi};
+use crate::{canvas::Canvas, output_search, theme::Role, ui_state::OutputUi};
 use session::{KeptLine, Stream};
 
 /// Longer host names are cut.
@@ -28,7 +28,7 @@ pub fn draw_strip(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     });
 }
 
-pub fn draw_whole(scene: Scene<'_>, shown: OutputUi, area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw_whole(scene: Scene<'_>, view: OutputUi, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
@@ -41,7 +41,7 @@ pub fn draw_whole(scene: Scene<'_>, shown: OutputUi, area: Rect, canvas: &mut Ca
     let (count, dropped) = situation.output.len();
     let height = usize::from(area.height) - 1;
     let last = count.saturating_sub(height);
-    let (top, follows) = match shown.top {
+    let (top, hint) = match view.top {
         Some(top) => (
             last.min(top.saturating_sub(dropped) as usize),
             "f follows the newest line",
@@ -51,7 +51,7 @@ pub fn draw_whole(scene: Scene<'_>, shown: OutputUi, area: Rect, canvas: &mut Ca
     canvas.facts.output_height = height;
     canvas.facts.output_top = dropped + top as u64;
     let mut title = vec![format!(
-        " output, lines {}-{} of {count}; {follows}",
+        " output, lines {}-{} of {count}; {hint}",
         top + 1,
         count.min(top + height)
     )];
@@ -66,8 +66,8 @@ pub fn draw_whole(scene: Scene<'_>, shown: OutputUi, area: Rect, canvas: &mut Ca
     let query = ui.query.to_lowercase();
     situation.output.with(|lines| {
         for (line, row) in lines.from(top.min(lines.len())).zip(area.rows()) {
-            let over = draw_line(line, &query, shown.left, row, canvas);
-            canvas.facts.output_left_max = canvas.facts.output_left_max.max(over);
+            let overflow = draw_line(line, &query, view.left, row, canvas);
+            canvas.facts.output_left_max = canvas.facts.output_left_max.max(overflow);
         }
     });
 }
@@ -87,13 +87,13 @@ fn draw_line(
         Stream::Note => ("-", Role::Dim),
     };
     let label = format!(" {} {mark} ", theme.fit(line.host.as_str(), HOST_COLUMNS));
-    let room = usize::from(area.width).saturating_sub(label.width());
-    let whole = theme.clean_line(line.text);
-    let mut text = theme.cut(without(&whole, left), room);
-    if left > 0 && !whole.is_empty() {
+    let space = usize::from(area.width).saturating_sub(label.width());
+    let full_text = theme.clean_line(line.text);
+    let mut text = theme.cut(without(&full_text, left), space);
+    if left > 0 && !full_text.is_empty() {
         text = format!("{}{}", theme.ellipsis(), without(&text, 1));
     }
-    let role = if search::matches(line, query) {
+    let role = if output_search::matches(line, query) {
         Role::Selected
     } else {
         role
@@ -101,21 +101,21 @@ fn draw_line(
     let rest = canvas.write(area, Role::Dim, &label);
     canvas.write(
         Rect {
-            width: rest.width.min(room as u16),
+            width: rest.width.min(space as u16),
             ..rest
         },
         role,
         &text,
     );
-    whole.width().saturating_sub(room)
+    full_text.width().saturating_sub(space)
 }
 
 /// Removes the first columns of a text.
 fn without(text: &str, columns: usize) -> &str {
-    let mut gone = 0;
+    let mut removed = 0;
     text.trim_start_matches(|char: char| {
-        let goes = gone < columns;
-        gone += char.width().unwrap_or(0);
-        goes
+        let is_removed = removed < columns;
+        removed += char.width().unwrap_or(0);
+        is_removed
     })
 }

@@ -19,10 +19,10 @@ const GAP: usize = 3;
 
 /// How far a phase is.
 pub enum Progress {
-    /// So many of its steps are over.
+    /// With the number of its closed steps.
     Open(usize),
     NotNeeded,
-    /// The session ended after so many of its steps were done.
+    /// The session ended early. With the number of its completed steps.
     CutOff(usize),
     Done,
 }
@@ -53,22 +53,22 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let shown = scene.shown_step().map(|(step, _)| &step.id);
     let mut parts = Vec::new();
     for (phase, steps, progress) in phases(scene.state()) {
-        let (title, all) = (theme.clean_line(&phase.title), steps.len());
+        let (title, total) = (theme.clean_line(&phase.title), steps.len());
         parts.push(match progress {
-            _ if let Some(at) = steps.iter().position(|step| Some(&step.id) == shown) => (
-                format!("{} {}/{all} {title}", theme.cursor(), at + 1),
+            _ if let Some(index) = steps.iter().position(|step| Some(&step.id) == shown) => (
+                format!("{} {}/{total} {title}", theme.cursor(), index + 1),
                 Role::Strong,
             ),
             Progress::Open(_) => (title, Role::Dim),
             Progress::NotNeeded => (format!("- {title}"), Role::Dim),
-            Progress::CutOff(done) => (format!("{done}/{all} {title}"), Role::Plain),
+            Progress::CutOff(done) => (format!("{done}/{total} {title}"), Role::Plain),
             Progress::Done => (
                 format!("{} {title}", theme.finding(Finding::Holds).0),
                 Role::Good,
             ),
         });
     }
-    // If there is not enough room, completed phases are left out first.
+    // If there is not enough space, completed phases are omitted first.
     while parts
         .iter()
         .map(|(text, _)| text.width() + GAP)

@@ -1,11 +1,11 @@
 //! The first page: what the runbook does, its consequences, its questions and all steps.
 
-use super::{Scene, page};
+use super::{Scene, step_page};
 use crate::{
     compose::{only_if, prefixed},
     doc::Doc,
+    messages,
     model::Item,
-    text,
     theme::Role,
 };
 use runbook::model::Danger;
@@ -17,7 +17,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     doc.text(Role::Strong, &runbook.title);
     doc.text(Role::Plain, runbook.summary.trim_end());
     doc.gap();
-    let mode = text::mode_sentence(state.session.opened.mode, state.inventory().practice);
+    let mode = messages::mode_sentence(state.session.opened.mode, state.inventory().practice);
     doc.labelled(
         "mode     ",
         Role::Strong,
@@ -43,17 +43,17 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     }
     doc.gap();
     doc.decisive = doc.len();
-    let mut asked = runbook
+    let mut inputs = runbook
         .inputs
         .iter()
         .filter(|input| state.is_asked(input))
         .peekable();
-    if asked.peek().is_some() {
+    if inputs.peek().is_some() {
         doc.text(Role::Dim, "questions (Tab selects one, Enter answers it)");
     }
-    for input in asked {
+    for input in inputs {
         let is_selected = doc.selected == Some(Item::Ask(input.id.clone()));
-        page::question(state, doc, input, is_selected);
+        step_page::question(state, doc, input, is_selected);
     }
     doc.gap();
     doc.text(
@@ -63,7 +63,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     for (number, phase) in (1..).zip(&runbook.phases) {
         let always = only_if(phase.always, "  (always runs, also after an abort)");
         doc.text(Role::Strong, &format!("{number} {}{always}", phase.title));
-        for (place, step) in (1..).zip(&phase.steps) {
+        for (step_number, step) in (1..).zip(&phase.steps) {
             let role = if step.danger > Danger::Changes {
                 Role::Bad
             } else {
@@ -71,7 +71,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
             };
             let sometimes = only_if(step.when.is_some(), ", only if needed");
             doc.labelled(
-                &format!("  {number}.{place} "),
+                &format!("  {number}.{step_number} "),
                 role,
                 &format!("{}  [{}{sometimes}]", step.title, step.danger_label()),
             );

@@ -1,22 +1,22 @@
 //! The page between two decisions: which steps are done, which one is running, and what comes next.
 
-use super::{Scene, left_out};
+use super::{Scene, excluded_hosts};
 use crate::{
     compose::only_if,
     doc::{Doc, centred},
     model,
     theme::Role,
 };
-use ::text::{units::Stamp, words::duration};
 use engine::LeaderTone;
 use runbook::model::{Confirm, Step};
 use session::{Context, StepCondition, StepState, StepStatus, row_gates, step_condition};
+use text::{units::Stamp, words::duration};
 use unicode_width::UnicodeWidthStr as _;
 
-/// The signs of the spinner.
+/// The frames of the spinner.
 const TURNS: [char; 4] = ['◐', '◓', '◑', '◒'];
 const TURNS_ASCII: [char; 4] = ['|', '/', '-', '\\'];
-/// Time between two signs, in milliseconds.
+/// Time between two frames, in milliseconds.
 const TURN_MS: i64 = 250;
 /// How many coming steps are listed.
 const AHEAD: usize = 2;
@@ -26,10 +26,10 @@ const SLOW_MS: u64 = 3_000;
 pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     let state = scene.state();
     let steps: Vec<_> = model::steps(state).collect();
-    let Some(at) = steps.iter().position(|(step, _)| !step.is_closed()) else {
+    let Some(index) = steps.iter().position(|(step, _)| !step.is_closed()) else {
         return;
     };
-    let (so_far, later) = steps.split_at(at + 1);
+    let (so_far, later) = steps.split_at(index + 1);
     // The steps from the last decision to the next one.
     let mut shown = so_far.to_vec();
     shown.retain(|(step, _)| step.status != StepStatus::Locked && !model::is_not_needed(step));
@@ -40,33 +40,34 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
             .unwrap_or(0),
     );
     let current = shown.len().saturating_sub(1);
-    let mut say = "Please wait".to_owned();
+    let mut text = "Please wait".to_owned();
     for &(step, model) in later {
         // A step may still come if that is not known yet.
-        let comes = Context::here(state).comes(model.when.as_ref());
-        if asks(model) && comes != Some(false) {
-            if comes.is_some() {
-                say = format!("Next decision: {}", model.title);
+        let will_run = Context::here(state).comes(model.when.as_ref());
+        if asks(model) && will_run != Some(false) {
+            if will_run.is_some() {
+                text = format!("Next decision: {}", model.title);
             }
             break;
         }
-        if !model::is_not_needed(step) && (step.status != StepStatus::Locked || comes == Some(true))
+        if !model::is_not_needed(step)
+            && (step.status != StepStatus::Locked || will_run == Some(true))
         {
             shown.push((step, model));
         }
     }
-    if !left_out::repairs(state, doc, true)
-        && let Some(say) = state.says_who_runs_again()
+    if !excluded_hosts::repairs(state, doc, true)
+        && let Some(text) = state.says_who_runs_again()
     {
-        doc.text(Role::Bad, &say);
+        doc.text(Role::Bad, &text);
         doc.gap();
     }
     if let Some((phase, _)) = state.current().and_then(|step| state.step_model(&step.id)) {
         doc.text(Role::Strong, &phase.title);
         doc.gap();
     }
-    let room = height.saturating_sub(6 + doc.len()).max(3);
-    let first = centred(current, room, shown.len());
+    let space = height.saturating_sub(6 + doc.len()).max(3);
+    let first = centred(current, space, shown.len());
     if first > 0 {
         doc.text(Role::Dim, &format!("{first} earlier steps are done"));
     }
@@ -75,13 +76,13 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
         .into_iter()
         .take(current + 1 + AHEAD)
         .skip(first)
-        .take(room)
+        .take(space)
     {
         line(scene, doc, step, model);
         if state.has_its_turn(&step.id)
-            && let Some(say) = waited_for(step, model, scene.situation.now)
+            && let Some(text) = waited_for(step, model, scene.situation.now)
         {
-            doc.labelled("    ", Role::Dim, &say);
+            doc.labelled("    ", Role::Dim, &text);
         }
     }
     doc.gap();
@@ -89,14 +90,14 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     let leads = scene
         .situation
         .leader
-        .is_some_and(|seen| seen.tone == LeaderTone::Leads);
+        .is_some_and(|leader| leader.tone == LeaderTone::Leads);
     if leads && matches!(state.down(), Some((_, false))) {
         doc.text(
             Role::Good,
             &format!("{} is up again: users can work", state.inventory().cluster),
         );
     }
-    doc.text(Role::Dim, &say);
+    doc.text(Role::Dim, &text);
 }
 
 fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
@@ -105,8 +106,8 @@ fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     let (mut sign, _, mut role) = theme.condition(condition);
     let (mut right, mut text_role) = (String::new(), Role::Plain);
     if let StepCondition::Running | StepCondition::Verifying | StepCondition::Ready = condition {
-        let turn = now.utc_ms.div_euclid(TURN_MS).rem_euclid(4) as usize;
-        sign = *theme.sign(TURNS, TURNS_ASCII).get(turn).unwrap_or(&'*');
+        let frame = now.utc_ms.div_euclid(TURN_MS).rem_euclid(4) as usize;
+        sign = *theme.sign(TURNS, TURNS_ASCII).get(frame).unwrap_or(&'*');
         (role, text_role) = (Role::Busy, Role::Strong);
         let done = step
             .rows
@@ -120,9 +121,9 @@ fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
             right = format!("{right}  {:>6}", model::whole_seconds(now.since(since)));
         }
     }
-    let room = doc.room(right.width() + 5);
-    let title = theme.fit(&model.title, room);
-    let blanks = " ".repeat(room.saturating_sub(title.width()));
+    let space = doc.room(right.width() + 5);
+    let title = theme.fit(&model.title, space);
+    let blanks = " ".repeat(space.saturating_sub(title.width()));
     doc.marked(
         role,
         &format!("{sign} "),
@@ -135,13 +136,13 @@ fn line(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
 pub fn waited_for(step: &StepState, model: &Step, now: Stamp) -> Option<String> {
     step.started.filter(|since| now.since(*since) >= SLOW_MS)?;
     step.rows.iter().find_map(|row| {
-        let at = row_gates(model, row, now)
+        let index = row_gates(model, row, now)
             .iter()
             .position(|view| !view.open)?;
         Some(format!(
             "waits for: {} (at most {})",
-            row.gates.get(at)?.order.say,
-            duration(model.gates.get(at)?.within_ms)
+            row.gates.get(index)?.order.say,
+            duration(model.gates.get(index)?.within_ms)
         ))
     })
 }

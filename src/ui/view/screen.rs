@@ -3,16 +3,17 @@
 use ratatui::{buffer::Buffer, layout::Rect};
 
 use super::{
-    bottom, decision, leader, now, output, over, page, phases, plan, progress, table, top, tree,
+    decision, key_hints, leader, notices, output, phases, plan, progress, step_list, step_page,
+    summary, table, top_line,
 };
 use crate::{
-    act::Situation,
     canvas::{Canvas, below, beside_marks, last_columns, right_of, split_bottom, split_top},
     dialog,
     doc::{Doc, scroll_to},
+    handlers::Situation,
     model::Item,
     pending_decision::{self, PendingDecision},
-    select,
+    selection,
     theme::{Role, Theme},
     ui_state::{Facts, PLAN, UiState},
 };
@@ -21,11 +22,11 @@ use session::{Life, State, StepState};
 
 /// From this width on, the list of steps is next to the page. Narrower screens show one line with the phases.
 const TREE_FROM_WIDTH: u16 = 110;
-/// Lower screens do not show that line.
+/// Shorter screens do not show that line.
 const PHASES_FROM_HEIGHT: u16 = 14;
-/// Lower screens have no room for the line about the leader.
+/// Shorter screens have no space for the line about the leader.
 const LEADER_FROM_HEIGHT: u16 = 14;
-/// Lower screens do not show output below the page.
+/// Shorter screens do not show output below the page.
 const OUTPUT_FROM_HEIGHT: u16 = 16;
 /// From this height on, there is an empty line above the headline of a decision.
 const ALONE_FROM_HEIGHT: u16 = 20;
@@ -74,7 +75,7 @@ impl<'a> Scene<'a> {
     }
 
     pub fn selected(self) -> Option<Item> {
-        select::selected(self.situation, self.ui)
+        selection::selected(self.situation, self.ui)
     }
 
     pub fn page(self) -> Page<'a> {
@@ -87,7 +88,7 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Draws a frame. Returns its sizes and places, which the next key needs.
+/// Draws a frame. Returns its layout, which the next key needs.
 pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> Facts {
     let mut canvas = Canvas {
         theme: scene.theme,
@@ -97,19 +98,19 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> Facts {
     if area.is_empty() {
         return canvas.facts;
     }
-    top::draw(scene, area, &mut canvas);
+    top_line::draw(scene, area, &mut canvas);
     let mut rest = below(area, 1);
     if area.height >= LEADER_FROM_HEIGHT
-        && let Some(seen) = scene.situation.leader
+        && let Some(leader) = scene.situation.leader
     {
-        leader::draw(scene, seen, rest, &mut canvas);
+        leader::draw(scene, leader, rest, &mut canvas);
         rest = below(rest, 1);
     }
     let (body, bottom) = split_bottom(rest, u16::from(rest.height > 1));
     if let Some(open) = scene.ui.open_table() {
         table::draw(scene, open, body, &mut canvas);
-    } else if let Some(shown) = scene.ui.output {
-        output::draw_whole(scene, shown, body, &mut canvas);
+    } else if let Some(view) = scene.ui.output {
+        output::draw_whole(scene, view, body, &mut canvas);
     } else {
         draw_body(scene, body, &mut canvas);
     }
@@ -118,7 +119,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, buf: &mut Buffer) -> Facts {
         canvas.facts.spots.clear();
         dialog::draw(scene, open, body, &mut canvas);
     }
-    bottom::draw(scene, bottom, &mut canvas);
+    key_hints::draw(scene, bottom, &mut canvas);
     canvas.facts
 }
 
@@ -142,7 +143,7 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     if has_begun && is_wide {
         // The list of steps, its border, and an empty column.
         let width = (upper.width / 3).min(42);
-        tree::draw(
+        step_list::draw(
             scene,
             Rect {
                 width: width - 1,
@@ -159,54 +160,54 @@ fn draw_body(scene: Scene<'_>, mut body: Rect, canvas: &mut Canvas<'_>) {
     output::draw_strip(scene, lower, canvas);
 }
 
-fn draw_page(scene: Scene<'_>, page: Page<'_>, whole: Rect, canvas: &mut Canvas<'_>) {
-    let width = beside_marks(whole);
-    let notices = now::notices(scene, page, width);
-    let room = whole.height / if whole.height > 8 { 3 } else { 2 };
-    let (area, notices_area) = split_bottom(whole, room.min(notices.len() as u16));
+fn draw_page(scene: Scene<'_>, page: Page<'_>, full_area: Rect, canvas: &mut Canvas<'_>) {
+    let width = beside_marks(full_area);
+    let notices = notices::notices(scene, page, width);
+    let max_height = full_area.height / if full_area.height > 8 { 3 } else { 2 };
+    let (area, notices_area) = split_bottom(full_area, max_height.min(notices.len() as u16));
     let area = match page {
         Page::Plan => area,
         Page::Step => {
-            let head = page::head(scene, width);
+            let head = step_page::head(scene, width);
             let gap = u16::from(area.height >= 14);
             let (head_area, rest) = split_top(area, (head.len() as u16).min(area.height / 3) + gap);
             head.draw(head_area, canvas.buf, 0);
             rest
         }
         // Separate the headline of a question from the lines above it.
-        _ => below(area, u16::from(whole.height >= ALONE_FROM_HEIGHT)),
+        _ => below(area, u16::from(full_area.height >= ALONE_FROM_HEIGHT)),
     };
     let height = usize::from(area.height);
     let mut doc = Doc::selecting(scene.theme, width, scene.selected());
-    let mut asked = None;
+    let mut question = None;
     match page {
         Page::Plan => {
-            asked = Some(PLAN);
+            question = Some(PLAN);
             plan::page(scene, &mut doc);
         }
         Page::Decision(pending) => {
-            asked = pending.asked(scene.state());
+            question = pending.asked(scene.state());
             doc = decision::page(scene, pending, &doc, height);
         }
         Page::Progress => progress::page(scene, &mut doc, height),
-        Page::Step => page::page(scene, &mut doc),
-        Page::Over => over::page(scene, &mut doc),
+        Page::Step => step_page::page(scene, &mut doc),
+        Page::Over => summary::page(scene, &mut doc),
     }
-    let from = match doc.selected_lines {
+    let scroll = match doc.selected_lines {
         Some(range) if scene.ui.follow_selected => scroll_to(scene.ui.scroll, height, range),
         _ => scene.ui.scroll,
     };
-    let from = canvas.scrolled(&doc, area, from);
+    let scroll = canvas.scrolled(&doc, area, scroll);
     canvas.scrolled(&notices, notices_area, 0);
-    let seen = from..from + height;
-    let facts = &mut canvas.facts;
-    facts.page_height = height;
-    facts.page_scroll = from;
-    facts.page_lines = doc.len();
-    facts.page_end = (area.x, area.y + height.min(doc.len() - from) as u16);
-    facts.asks = asked.filter(|_| seen.end >= doc.decisive);
-    facts.selected_seen = doc
+    let visible = scroll..scroll + height;
+    let layout = &mut canvas.facts;
+    layout.page_height = height;
+    layout.page_scroll = scroll;
+    layout.page_lines = doc.len();
+    layout.page_end = (area.x, area.y + height.min(doc.len() - scroll) as u16);
+    layout.asks = question.filter(|_| visible.end >= doc.decisive);
+    layout.selected_seen = doc
         .selected_lines
-        .is_some_and(|(first, _)| seen.contains(&first));
-    facts.places = doc.items;
+        .is_some_and(|(first, _)| visible.contains(&first));
+    layout.places = doc.items;
 }

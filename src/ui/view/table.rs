@@ -10,12 +10,12 @@ use crate::{
     },
     compose::{longest, non_empty, only_if},
     doc::{Doc, scroll_to},
-    rows::{Load, Loaded, TableUi},
-    text,
+    messages,
+    mouse::Touched,
+    table_viewer::{Load, Loaded, TableUi},
     theme::{Role, Theme},
-    touch::Touched,
 };
-use ::text::{
+use text::{
     table::{Browse, ColumnKind, ListEntry, Table},
     words,
 };
@@ -27,20 +27,20 @@ const NARROWEST: usize = 10;
 /// Text columns start with at most this width.
 const WIDEST: usize = 48;
 
-pub fn draw(scene: Scene<'_>, open: &TableUi, area: Rect, canvas: &mut Canvas<'_>) {
+pub fn draw(scene: Scene<'_>, viewer: &TableUi, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
-    let (role, why) = match &open.load {
+    let (role, why) = match &viewer.load {
         Load::Ready(loaded) => {
             let view = View {
                 theme: scene.theme,
                 message: scene.ui.message.as_deref(),
-                open,
-                browse: &open.browse,
+                open: viewer,
+                browse: &viewer.browse,
                 table: &loaded.table,
             };
-            return match open.row {
+            return match viewer.row {
                 Some(row) => view.draw_row(row, area, canvas),
                 None => view.draw_list(loaded, area, canvas),
             };
@@ -48,9 +48,9 @@ pub fn draw(scene: Scene<'_>, open: &TableUi, area: Rect, canvas: &mut Canvas<'_
         Load::Waiting(_) => (Role::Busy, "reading the table…"),
         Load::Failed(why) => (Role::Bad, why.as_str()),
     };
-    let inner = canvas.rule(area, &format!(" {} ", scene.theme.clean(&open.kept.name)));
+    let inner = canvas.rule(area, &format!(" {} ", scene.theme.clean(&viewer.kept.name)));
     let mut doc = Doc::new(scene.theme, area.width);
-    doc.fact("file  ", &open.kept.path);
+    doc.fact("file  ", &viewer.kept.path);
     doc.text(role, why);
     doc.draw(inner, canvas.buf, 0);
 }
@@ -92,45 +92,45 @@ fn width_of(columns: &[Column]) -> usize {
 
 /// The visible columns, and how many more are hidden on the right. `left` are hidden after the first one.
 fn columns(loaded: &Loaded, left: usize, width: u16) -> (Vec<Column>, usize) {
-    let mut room = usize::from(width).saturating_sub(MARGIN);
-    let mut seen = Vec::new();
-    for (at, (column, &whole)) in loaded
+    let mut space = usize::from(width).saturating_sub(MARGIN);
+    let mut visible = Vec::new();
+    for (index, (column, &natural_width)) in loaded
         .table
         .columns()
         .iter()
         .zip(&loaded.widths)
         .enumerate()
     {
-        if at == 0 || at > left {
-            seen.push(Column {
-                at,
-                width: whole.clamp(1, WIDEST),
-                whole,
+        if index == 0 || index > left {
+            visible.push(Column {
+                at: index,
+                width: natural_width.clamp(1, WIDEST),
+                whole: natural_width,
                 is_text: column.kind == ColumnKind::Text,
             });
         }
     }
     // Make the widest columns narrower first, down to a useful minimum.
-    while width_of(&seen) > room
-        && let Some(widest) = seen
+    while width_of(&visible) > space
+        && let Some(widest) = visible
             .iter_mut()
             .filter(|column| column.is_text && column.width > NARROWEST)
             .max_by_key(|column| column.width)
     {
         widest.width -= 1;
     }
-    // Keep room for the mark of hidden columns.
-    if width_of(&seen) > room {
-        room = room.saturating_sub(GAP);
+    // Keep space for the mark of hidden columns.
+    if width_of(&visible) > space {
+        space = space.saturating_sub(GAP);
     }
     let mut hidden = 0;
-    while seen.len() > 1 && width_of(&seen) > room {
-        seen.pop();
+    while visible.len() > 1 && width_of(&visible) > space {
+        visible.pop();
         hidden += 1;
     }
-    // Give the remaining room back to the narrowed columns.
-    let mut spare = room.saturating_sub(width_of(&seen));
-    for column in &mut seen {
+    // Give the remaining space back to the narrowed columns.
+    let mut spare = space.saturating_sub(width_of(&visible));
+    for column in &mut visible {
         let more = column
             .whole
             .min(WIDEST * 2)
@@ -139,60 +139,61 @@ fn columns(loaded: &Loaded, left: usize, width: u16) -> (Vec<Column>, usize) {
         column.width += more;
         spare -= more;
     }
-    (seen, hidden)
+    (visible, hidden)
 }
 
 impl<'a> View<'a> {
     fn draw_list(self, loaded: &Loaded, area: Rect, canvas: &mut Canvas<'_>) {
         let Self {
             theme,
-            open,
+            open: viewer,
             browse,
             ..
         } = self;
         let mut rest = canvas.rule(area, &self.title());
-        if open.typing.is_some() || !browse.typed().is_empty() {
+        if viewer.typing.is_some() || !browse.typed().is_empty() {
             self.draw_filter(rest, canvas);
             rest = below(rest, 1);
         }
         if rest.height > 3 {
-            let (role, foot) = match self.message {
+            let (role, footer) = match self.message {
                 Some(message) => (Role::Strong, message),
-                None if open.typing.is_some() => (
+                None if viewer.typing.is_some() => (
                     Role::Dim,
                     "word, column:text, column=exact or !word; Enter keeps the filter, Esc drops it",
                 ),
-                None if open.answers.is_some() => (
+                None if viewer.answers.is_some() => (
                     Role::Dim,
                     "space marks a row; t answers the question with the marked rows, and asks first",
                 ),
-                None => (Role::Dim, &*format!("file {}", open.kept.path)),
+                None => (Role::Dim, &*format!("file {}", viewer.kept.path)),
             };
             let line;
             (rest, line) = split_bottom(rest, 1);
             canvas.write(
                 line,
                 role,
-                &format!(" {}", theme.fit(foot, usize::from(line.width - 1))),
+                &format!(" {}", theme.fit(footer, usize::from(line.width - 1))),
             );
         }
-        let (columns, hidden) = columns(loaded, open.left, rest.width);
+        let (columns, hidden) = columns(loaded, viewer.left, rest.width);
         if rest.height > 1 {
             self.draw_heading(&columns, hidden, rest, canvas);
             rest = below(rest, 1);
         }
-        let (height, cursor, places) = (usize::from(rest.height), browse.cursor(), browse.places());
+        let (height, cursor, entry_count) =
+            (usize::from(rest.height), browse.cursor(), browse.places());
         let top = scroll_to(
-            open.top.min(places.saturating_sub(height)),
+            viewer.top.min(entry_count.saturating_sub(height)),
             height.max(1),
             (cursor, cursor),
         )
-        .min(places);
+        .min(entry_count);
         canvas.facts.table_height = height;
         canvas.facts.table_top = top;
-        for (place, line) in (top..places).zip(rest.rows()) {
-            canvas.spot(line, Touched::Place(place));
-            let Some((mark, text)) = self.line(&columns, place) else {
+        for (position, line) in (top..entry_count).zip(rest.rows()) {
+            canvas.spot(line, Touched::Place(position));
+            let Some((mark, text)) = self.line(&columns, position) else {
                 continue;
             };
             let role = if mark == ' ' {
@@ -200,7 +201,11 @@ impl<'a> View<'a> {
             } else {
                 Role::Strong
             };
-            let pointer = if place == cursor { theme.cursor() } else { ' ' };
+            let pointer = if position == cursor {
+                theme.cursor()
+            } else {
+                ' '
+            };
             canvas.write(
                 line,
                 role,
@@ -209,15 +214,15 @@ impl<'a> View<'a> {
                     line.width.into(),
                 ),
             );
-            if place == cursor {
+            if position == cursor {
                 canvas.buf.set_style(line, theme.style(Role::Selected));
             }
         }
-        if places == 0 {
+        if entry_count == 0 {
             let none = if self.table.is_empty() {
                 "the table is empty"
             } else {
-                text::NONE_SHOWN
+                messages::NONE_SHOWN
             };
             canvas.write(right_of(rest, 1), Role::Warn, none);
         }
@@ -270,10 +275,10 @@ impl<'a> View<'a> {
             None => (self.browse.typed().to_owned(), ""),
         };
         let before = self.theme.clean_line(before).width();
-        let room = usize::from(area.width)
+        let space = usize::from(area.width)
             .saturating_sub(LABEL.len() + 1)
             .max(1);
-        let skip = before.saturating_sub(room);
+        let skip = before.saturating_sub(space);
         let tail: String = self.theme.clean_line(&shown).chars().skip(skip).collect();
         let rest = canvas.write(area, Role::Strong, LABEL);
         canvas.write(rest, Role::Plain, &tail);
@@ -326,14 +331,14 @@ impl<'a> View<'a> {
     }
 
     /// The mark and the text of a row or a group.
-    fn line(self, columns: &[Column], place: usize) -> Option<(char, String)> {
+    fn line(self, columns: &[Column], position: usize) -> Option<(char, String)> {
         let Self {
             theme,
             browse,
             table,
             ..
         } = self;
-        Some(match browse.place(place)? {
+        Some(match browse.place(position)? {
             ListEntry::Row(row) => {
                 let cells = columns.iter().map(|column| {
                     column.aligned(theme.fit(&table.shown(row, column.at), column.width)) + "  "
@@ -343,8 +348,8 @@ impl<'a> View<'a> {
                     cells.collect(),
                 )
             }
-            ListEntry::Group(at) => {
-                let group = browse.groups().get(at)?;
+            ListEntry::Group(index) => {
+                let group = browse.groups().get(index)?;
                 let value = theme.clean_line(&table.shown(group.row, browse.group()?));
                 let marked = only_if(group.marked > 0, count(group.marked));
                 let mark = match group.marked {
@@ -382,10 +387,10 @@ impl<'a> View<'a> {
         let inner = canvas.rule(area, &title);
         let mut doc = Doc::new(theme, beside_marks(area));
         let width = longest(table.columns().iter().map(|column| &column.title)).min(24);
-        for (at, column) in table.columns().iter().enumerate() {
+        for (index, column) in table.columns().iter().enumerate() {
             doc.fact(
                 &format!(" {:<width$}  ", column.title),
-                &table.shown(row, at),
+                &table.shown(row, index),
             );
         }
         doc.gap();

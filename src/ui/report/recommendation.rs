@@ -25,9 +25,9 @@ pub struct Next {
 
 /// Returns the recommendation. Another session does not help if it would only recommend the same again.
 pub fn next(state: &State) -> Next {
-    let again = start_again(state);
-    let (say, commands) = match ended_as_recommended(state) {
-        None => ("start another session".to_owned(), vec![again.clone()]),
+    let restart = start_again(state);
+    let (advice, commands) = match ended_as_recommended(state) {
+        None => ("start another session".to_owned(), vec![restart.clone()]),
         Some(model) => by_hand(state, model).unwrap_or_else(|| {
             let doctor = format!(
                 "firstlight doctor {}",
@@ -39,9 +39,9 @@ pub fn next(state: &State) -> Next {
             )
         }),
     };
-    let has_place = state.inventory().practice && commands.contains(&again);
+    let has_place = state.inventory().practice && commands.contains(&restart);
     Next {
-        say,
+        say: advice,
         commands,
         place: has_place.then(|| practice_place(state)),
     }
@@ -102,17 +102,17 @@ fn start_again(state: &State) -> String {
     )
 }
 
-/// Says where to type that command for a practice cluster.
+/// Explains where to type that command for a practice cluster.
 fn practice_place(state: &State) -> String {
     // Only the simulated cluster has a speed, and only it can be used from another terminal.
     if state.inventory().cluster_var("speed").is_none() {
         return "practice: this cluster stops with the session. To try again, repeat your `firstlight practice` or `drill` command".to_owned();
     }
     // The cluster of a scenario is in a directory with its name.
-    let above = Path::new(&state.session.opened.inventory_name)
+    let parents = Path::new(&state.session.opened.inventory_name)
         .ancestors()
         .skip(1);
-    let mut names = above.filter_map(|path| path.file_name()?.to_str());
+    let mut names = parents.filter_map(|path| path.file_name()?.to_str());
     let scenario = names.next().filter(|_| names.next() == Some("practice"));
     format!(
         "practice: type it in another terminal while this cluster is up, or start over with firstlight practice{}",
@@ -120,7 +120,7 @@ fn practice_place(state: &State) -> String {
     )
 }
 
-/// A word as a shell takes it.
+/// Quotes a word for a shell.
 fn typed(word: &str) -> String {
     quote(word).unwrap_or_else(|| word.to_owned())
 }

@@ -1,4 +1,4 @@
-//! Corrects a finding on which a decision rests. The engineer answers a question of an earlier step; the session goes
+//! Corrects a finding that a decision depends on. The engineer answers a question of an earlier step; the session goes
 //! back to that step and then returns to the decision automatically.
 
 use super::{
@@ -33,7 +33,7 @@ pub fn answered_before<'a>(state: &'a State, id: &InputId) -> Option<&'a Step> {
     step.filter(|step| can_run_again(state, step))
 }
 
-/// The answer of the evidence to a question: the output of the same name.
+/// The answer that the step detected itself: its output with the same name as the question.
 fn found<'a>(state: &'a State, step: &Step, input: &Input) -> Option<&'a str> {
     let local = HostName::from(LOCAL);
     let answers = step.registers().filter_map(|register| {
@@ -64,17 +64,17 @@ pub fn has_findings(state: &State, id: &StepId) -> bool {
     })
 }
 
-/// The questions of a step, each with its present answer.
+/// The questions of a step, each with its current answer.
 pub fn questions<'a>(state: &'a State, step: &'a Step) -> Vec<(&'a Input, String)> {
-    let asked = state
+    let questions = state
         .asked_by(step)
         .filter(|input| has_offers(input))
         .map(|input| {
-            let found = found(state, step, input).map(|seen| format!("found: {seen}"));
-            let said = said(state, input).map(|said| format!("your answer: {said}"));
-            (input, found.iter().chain(&said).joined(", "))
+            let found = found(state, step, input).map(|finding| format!("found: {finding}"));
+            let given = said(state, input).map(|given| format!("your answer: {given}"));
+            (input, found.iter().chain(&given).joined(", "))
         });
-    asked.collect()
+    questions.collect()
 }
 
 /// The commands that change an answer: go back to its step, then answer. Empty if that is not possible.
@@ -119,11 +119,11 @@ pub fn take(state: &State, ui: &mut UiState, step: &StepId, input: &InputId, val
 
 /// Opens the list of questions, at the first answer that differs from the evidence.
 pub fn open(state: &State, ui: &mut UiState, step: StepId) {
-    let differs = state.model(&step).and_then(|model| {
+    let first_differing = state.model(&step).and_then(|model| {
         let questions = questions(state, model);
         questions.iter().position(|(input, _)| {
-            said(state, input).is_some_and(|said| found(state, model, input) != Some(&said))
+            said(state, input).is_some_and(|given| found(state, model, input) != Some(&given))
         })
     });
-    Choices::Correct(step).open(ui, differs);
+    Choices::Correct(step).open(ui, first_differing);
 }

@@ -5,7 +5,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::theme::Colours;
 
-/// The question. It ends with BEL, which more terminals know than `ESC \`.
+/// The query. It ends with BEL, which more terminals know than `ESC \`.
 pub(super) const QUERY: &str = "\u{1b}]11;?\u{7}";
 /// An answer such as `11;rgb:ffff/ffff/ffff` is shorter than this.
 const ANSWER_MAX: usize = 40;
@@ -25,7 +25,7 @@ pub(super) enum Heard {
 #[derive(Debug, Default)]
 pub(super) struct AnswerFilter {
     answer: Option<String>,
-    /// A slow line can deliver the `ESC` alone.
+    /// A slow connection can deliver the `ESC` alone.
     after_esc: bool,
     is_answered: bool,
 }
@@ -67,7 +67,7 @@ impl AnswerFilter {
 /// True if an answer can continue with this letter.
 fn continues(answer: &str, letter: char) -> bool {
     match "11;".chars().nth(answer.len()) {
-        Some(wanted) => letter == wanted,
+        Some(expected) => letter == expected,
         None => {
             answer.len() < ANSWER_MAX && (letter.is_ascii_hexdigit() || "rg:/".contains(letter))
         }
@@ -81,8 +81,8 @@ fn colours(answer: &str) -> Option<Colours> {
     let mut brightness = 0.0;
     for weight in [0.299, 0.587, 0.114] {
         let part = parts.next()?;
-        let most = 16_f64.powi(part.len() as i32) - 1.0;
-        brightness += weight * f64::from(u16::from_str_radix(part, 16).ok()?) / most;
+        let max = 16_f64.powi(part.len() as i32) - 1.0;
+        brightness += weight * f64::from(u16::from_str_radix(part, 16).ok()?) / max;
     }
     Some(if brightness > 0.5 {
         Colours::Light
@@ -97,7 +97,7 @@ mod tests {
 
     /// Returns the letters that count as keys, and the answer. `^` is Esc alone.
     fn heard(letters: &str) -> (String, Option<Colours>) {
-        let (mut filter, mut keys, mut found) = (AnswerFilter::default(), String::new(), None);
+        let (mut filter, mut keys, mut answer) = (AnswerFilter::default(), String::new(), None);
         for letter in letters.chars() {
             let code = match letter {
                 '^' => KeyCode::Esc,
@@ -106,10 +106,10 @@ mod tests {
             match filter.take(KeyEvent::from(code)) {
                 Heard::Key => keys.push(letter),
                 Heard::Part => {}
-                Heard::Answer(colours) => found = Some(colours),
+                Heard::Answer(colours) => answer = Some(colours),
             }
         }
-        (keys, found)
+        (keys, answer)
     }
 
     #[test]

@@ -6,9 +6,9 @@ use ratatui::layout::Position;
 use std::time::Duration;
 
 use super::{
-    act::{self, Pressed, Situation},
+    handlers::{self, Pressed, Situation},
     model::Item,
-    on_step,
+    step_keys,
     ui_state::UiState,
 };
 use runbook::model::StepId;
@@ -30,7 +30,7 @@ pub enum Touched {
 }
 
 /// Handles an event of the mouse.
-pub fn mouse(situation: Situation<'_>, ui: &mut UiState, event: MouseEvent, read: Duration) {
+pub fn mouse(situation: Situation<'_>, ui: &mut UiState, event: MouseEvent, read_at: Duration) {
     let key = match event.kind {
         MouseEventKind::Down(MouseButton::Left) => {
             click(situation, ui, Position::new(event.column, event.row))
@@ -40,12 +40,12 @@ pub fn mouse(situation: Situation<'_>, ui: &mut UiState, event: MouseEvent, read
         _ => None,
     };
     if let Some(event) = key {
-        act::key(
+        handlers::key(
             situation,
             ui,
             Pressed {
                 event,
-                read,
+                read: read_at,
                 held: false,
             },
         );
@@ -54,8 +54,8 @@ pub fn mouse(situation: Situation<'_>, ui: &mut UiState, event: MouseEvent, read
 
 /// Handles a click, or returns the key that it stands for.
 fn click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Option<KeyEvent> {
-    let (_, what) = ui.facts.spots.iter().rfind(|(area, _)| area.contains(at))?;
-    match what.clone() {
+    let (_, target) = ui.facts.spots.iter().rfind(|(area, _)| area.contains(at))?;
+    match target.clone() {
         Touched::Key(event) => return Some(event),
         Touched::Item(Item::Entry(at)) => {
             let dialog = ui.dialog.as_mut()?;
@@ -66,10 +66,10 @@ fn click(situation: Situation<'_>, ui: &mut UiState, at: Position) -> Option<Key
             ui.message = None;
             ui.select(Some(item));
             if let Some(Item::Check(_) | Item::Consequence(_)) = ui.selected {
-                on_step::acknowledge(situation, ui);
+                step_keys::acknowledge(situation, ui);
             }
         }
-        Touched::Step(step) => act::look_at_step(situation.state, ui, &step),
+        Touched::Step(step) => handlers::look_at_step(situation.state, ui, &step),
         Touched::Place(at) => ui.table.as_mut()?.browse.move_to(at),
     }
     None

@@ -19,7 +19,7 @@ use text::{units::Stamp, words::duration};
 /// Lists the decisions. This rebuilds the state event by event, because a text may have had other values when the
 /// decision was made.
 pub fn gather(records: &[Record]) -> Vec<Decided> {
-    let mut all = Vec::new();
+    let mut decisions = Vec::new();
     let [
         Record {
             at,
@@ -29,39 +29,39 @@ pub fn gather(records: &[Record]) -> Vec<Decided> {
         rest @ ..,
     ] = records
     else {
-        return all;
+        return decisions;
     };
     let Ok(mut state) = State::open((**opened).clone(), *at) else {
-        return all;
+        return decisions;
     };
-    let mut by = &opened.operator;
-    let mut driven = *at;
+    let mut driver = &opened.operator;
+    let mut last_driven = *at;
     for Record { at, event, .. } in rest {
         if let Event::Resumed { operator, .. } | Event::InventoryTaken { operator, .. } = event {
-            by = operator;
+            driver = operator;
         }
-        if let Some(one) = decided(&state, event, at.since(driven)) {
-            all.push(Decided {
+        if let Some(decision) = decided(&state, event, at.since(last_driven)) {
+            decisions.push(Decided {
                 at: (*at).into(),
-                by: by.clone(),
-                ..one
+                by: driver.clone(),
+                ..decision
             });
         }
         if !is_take_over(event) {
-            driven = *at;
+            last_driven = *at;
         }
         if let Event::StepDone { step } = event
             && let Some(model) = state.model(step)
             && model.danger > Danger::Reads
         {
-            add_done(&mut all, &model.title, *at);
+            add_done(&mut decisions, &model.title, *at);
         }
         // The caller has already applied the same events successfully.
         if state.apply(*at, event).is_err() {
             break;
         }
     }
-    all
+    decisions
 }
 
 /// True for the note that another person took the session over. It comes before that person drives the session.
@@ -69,20 +69,24 @@ pub(super) fn is_take_over(event: &Event) -> bool {
     matches!(event, Event::Noted { text } if text.starts_with(TAKEN_OVER))
 }
 
-/// Begins entries that tell what happened between two decisions.
+/// The beginnings of entries that describe what happened between two decisions.
 const RESUMED: &str = "Resumed the session";
 const FOUND_OUT: &str = "Found out that";
 
 /// Adds a completed step to the last decision. If a step's own phrase was typed before a resume, it belongs to that.
-fn add_done(all: &mut [Decided], title: &String, at: Stamp) {
-    let before = all
-        .iter_mut()
-        .rfind(|one| !one.what.starts_with(RESUMED) && !one.what.starts_with(FOUND_OUT));
+fn add_done(decisions: &mut [Decided], title: &String, at: Stamp) {
+    let before = decisions.iter_mut().rfind(|decision| {
+        !decision.what.starts_with(RESUMED) && !decision.what.starts_with(FOUND_OUT)
+    });
     let cause = match before {
-        Some(one) if one.typed.is_some() && one.done_at.is_none() && one.what == *title => {
-            Some(one)
+        Some(decision)
+            if decision.typed.is_some()
+                && decision.done_at.is_none()
+                && decision.what == *title =>
+        {
+            Some(decision)
         }
-        _ => all.last_mut(),
+        _ => decisions.last_mut(),
     };
     let Some(cause) = cause else { return };
     if !cause.done.contains(title) {
@@ -93,15 +97,15 @@ fn add_done(all: &mut [Decided], title: &String, at: Stamp) {
 
 /// The decision behind an event, without its time and its author. Nobody drove the session for `away_ms` before it.
 fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
-    let mut one = Decided::default();
+    let mut decision = Decided::default();
     let (what, because): (String, &str) = match event {
         Event::Began => {
-            let asked = state
+            let answered = state
                 .runbook()
                 .inputs
                 .iter()
                 .filter(|input| state.answers.contains_key(&input.id));
-            one.answers = asked
+            decision.answers = answered
                 .filter_map(|input| titled_answer(state, input))
                 .collect();
             (format!("Started: {}", state.runbook().title), "")
@@ -127,16 +131,16 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
             seen,
         } => {
             let gate = state.row(step, host).and_then(|row| row.gates.get(*gate));
-            let say = gate.map_or("a gate", |gate| &gate.order.say);
+            let description = gate.map_or("a gate", |gate| &gate.order.say);
             return Some(Decided {
                 what: format!(
-                    "Overrode the check \u{201c}{say}\u{201d}, {}{}",
+                    "Overrode the check \u{201c}{description}\u{201d}, {}{}",
                     title(state, step),
                     on_host(host)
                 ),
                 because: Some(reason.clone()),
                 on: vec![ground("found", seen.clone())],
-                ..one
+                ..decision
             });
         }
         Event::RowByHand { step, host, reason } => (
@@ -173,7 +177,7 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
             reason,
         ),
         Event::UndoByHand { entry, reason } => {
-            let entry = state.undo.iter().find(|known| &known.id == entry)?;
+            let entry = state.undo.iter().find(|other| &other.id == entry)?;
             let undo = describe_on(&entry.kind, state.inventory(), &entry.host);
             (
                 format!(
@@ -197,7 +201,7 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
     Some(Decided {
         what,
         because: non_empty(because).map(str::to_owned),
-        ..one
+        ..decision
     })
 }
 
@@ -205,26 +209,26 @@ fn decided(state: &State, event: &Event, away_ms: u64) -> Option<Decided> {
 /// decide.
 fn confirmed(state: &State, id: &StepId, typed: Option<String>) -> Option<Decided> {
     let (step, model) = model::step(state, id)?;
-    let asked: Vec<_> = state.asked_by(model).collect();
+    let inputs: Vec<_> = state.asked_by(model).collect();
     if !model.with.is_empty()
         || model.decision.is_none()
-            && asked.is_empty()
+            && inputs.is_empty()
             && model.checklist.is_empty()
             && typed.is_none()
     {
         return None;
     }
     // A single question needs no title, because the step is about it.
-    let words = if asked.len() == 1 {
+    let describe = if inputs.len() == 1 {
         answer
     } else {
         titled_answer
     };
     Some(Decided {
         what: model.title.clone(),
-        answers: asked
+        answers: inputs
             .iter()
-            .filter_map(|input| words(state, input))
+            .filter_map(|input| describe(state, input))
             .collect(),
         typed,
         on: grounds(state, model, step),
@@ -277,7 +281,7 @@ fn ground(about: &str, seen: String) -> Ground {
 /// Returns the contents of the screen on which a step was confirmed.
 fn grounds(state: &State, model: &Step, step: &StepState) -> Vec<Ground> {
     let context = Context::here(state);
-    let mut all = Vec::new();
+    let mut facts = Vec::new();
     if let Some(decision) = &model.decision {
         let texts = [
             // Some headlines only repeat the step's title.
@@ -285,23 +289,23 @@ fn grounds(state: &State, model: &Step, step: &StepState) -> Vec<Ground> {
             decision.means.as_ref().map(|means| context.show(means)),
             context.known(decision.costs.as_ref()),
         ];
-        all.extend(texts.into_iter().flatten().map(|text| ground("", text)));
-        for (word, id) in &decision.evidence {
+        facts.extend(texts.into_iter().flatten().map(|text| ground("", text)));
+        for (label, id) in &decision.evidence {
             for (report, hosts) in state.step(id).map(model::reports).unwrap_or_default() {
                 let seen = match hosts.as_slice() {
                     [host] if host.as_str() == LOCAL => report.clone(),
                     _ => format!("{}: {report}", hosts.iter().joined(", ")),
                 };
-                all.push(ground(word, seen));
+                facts.push(ground(label, seen));
             }
         }
     } else {
-        all.push(ground("", context.show(&model.why)));
+        facts.push(ground("", context.show(&model.why)));
     }
     for item in &model.checklist {
         if step.ticked.contains(&item.id) {
-            all.push(ground("ticked", context.show(&item.text)));
+            facts.push(ground("ticked", context.show(&item.text)));
         }
     }
-    all
+    facts
 }

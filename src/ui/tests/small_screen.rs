@@ -6,14 +6,14 @@ use crossterm::event::KeyCode;
 use serde_json::{Value, json};
 
 use super::fixture::{Fixture, opened};
-use crate::text;
+use crate::messages;
 use engine::{LeaderSeen, LeaderTone};
 use runbook::{Mode, model::LOCAL};
 use session::{Answer, Closing, Life, Row, RowStatus, State, StepStatus};
 
 const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 
-/// The runbook for schedulers where a step waits for an answer, with what earlier ones have found on each host.
+/// The restore runbook at a step that waits for an answer, with these outputs of earlier steps.
 fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
     let mut fixture = Fixture::recovery();
     let mut opened = opened(Mode::Recovery, false);
@@ -22,16 +22,16 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         State::open(opened, fixture.now).unwrap_or_else(|problems| panic!("{problems}"));
     state.life = Life::Walking;
     let place = state.position(&step.into()).unwrap();
-    for (at, known) in state.steps.iter_mut().enumerate().take(place + 1) {
-        let known = Arc::make_mut(known);
-        known.status = if at == place {
+    for (at, step_state) in state.steps.iter_mut().enumerate().take(place + 1) {
+        let step_state = Arc::make_mut(step_state);
+        step_state.status = if at == place {
             StepStatus::Ready
         } else {
             StepStatus::Closed(Closing::Done)
         };
-        known.ready = Some(fixture.now);
-        if known.id.as_str() == "early-backups" {
-            known.rows = HOSTS
+        step_state.ready = Some(fixture.now);
+        if step_state.id.as_str() == "early-backups" {
+            step_state.rows = HOSTS
                 .map(|host| row(host, &format!("48 backups, 47 fit, the newest {host} old")))
                 .into();
         }
@@ -75,9 +75,9 @@ fn row(host: &str, report: &str) -> Row {
 }
 
 #[track_caller]
-fn shows(fixture: &mut Fixture, wanted: &[&str]) {
+fn shows(fixture: &mut Fixture, expected: &[&str]) {
     let screen = fixture.screen();
-    for words in wanted {
+    for words in expected {
         assert!(screen.contains(words), "{words:?} is not on\n{screen}");
     }
 }
@@ -147,7 +147,7 @@ fn the_newest_of_48_backups_on_each_of_three_hosts() {
     shows(&mut fixture, &["▸ 1 "]);
     fixture.enter();
     let screen = fixture.screen();
-    assert!(!screen.contains(text::MORE_BELOW), "{screen}");
+    assert!(!screen.contains(messages::MORE_BELOW), "{screen}");
     let chosen = fixture.state.answers.get(&"backup".into());
     assert!(
         matches!(chosen, Some(Answer::Picked { value, .. }) if value == "/backups/s1/0"),

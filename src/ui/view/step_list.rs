@@ -14,8 +14,8 @@ use crate::{
     canvas::{Canvas, last_columns},
     doc::centred,
     model,
+    mouse::Touched,
     theme::Role,
-    touch::Touched,
 };
 use session::{StepCondition, step_condition};
 
@@ -26,12 +26,12 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     // The step of each line, its left and its right text, and their role.
     let mut lines = Vec::new();
     for (number, (phase, steps, progress)) in (1..).zip(phases(state)) {
-        let all = steps.len();
+        let total = steps.len();
         let count = match progress {
-            Progress::Open(closed) => format!("{closed}/{all} done"),
+            Progress::Open(closed) => format!("{closed}/{total} done"),
             Progress::NotNeeded => "not needed".to_owned(),
-            Progress::CutOff(done) => format!("{done}/{all}, ended"),
-            Progress::Done => format!("{all}/{all} done"),
+            Progress::CutOff(done) => format!("{done}/{total}, ended"),
+            Progress::Done => format!("{total}/{total} done"),
         };
         lines.push((None, theme.clean_line(&phase.title), count, Role::Strong));
         if !all_fit
@@ -41,43 +41,49 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         {
             continue;
         }
-        for (place, step) in (1..).zip(steps) {
+        for (step_number, step) in (1..).zip(steps) {
             let condition = step_condition(state, step, scene.situation.now);
             let (symbol, word, role) = theme.condition(condition);
             // Usual conditions need no word: the symbol shows them.
             let word = match condition {
                 StepCondition::Locked => "",
-                _ if state.overrides.iter().any(|over| over.step == step.id) => "override",
+                _ if state
+                    .overrides
+                    .iter()
+                    .any(|overridden| overridden.step == step.id) =>
+                {
+                    "override"
+                }
                 StepCondition::Done => "",
                 _ => word,
             };
             let title = theme.clean_line(model::title(state, &step.id));
             lines.push((
                 Some(&step.id),
-                format!(" {symbol} {number}.{place} {title}"),
+                format!(" {symbol} {number}.{step_number} {title}"),
                 word.to_owned(),
                 role,
             ));
         }
     }
-    let at = lines
+    let index = lines
         .iter()
         .position(|(step, ..)| *step == shown)
         .unwrap_or(0);
-    let from = centred(at, height, lines.len());
+    let from = centred(index, height, lines.len());
     for ((step, left, right, role), line) in lines.into_iter().skip(from).zip(area.rows()) {
-        let mut room = usize::from(area.width);
-        if !right.is_empty() && right.width() + 8 <= room {
-            room -= right.width() + 1;
+        let mut space = usize::from(area.width);
+        if !right.is_empty() && right.width() + 8 <= space {
+            space -= right.width() + 1;
             canvas.write(last_columns(line, right.width()), role, &right);
         }
         canvas.write(
             Rect {
-                width: room as u16,
+                width: space as u16,
                 ..line
             },
             role,
-            &theme.cut(&left, room),
+            &theme.cut(&left, space),
         );
         if let Some(id) = step {
             canvas.spot(line, Touched::Step(id.clone()));

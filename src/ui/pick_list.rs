@@ -1,4 +1,4 @@
-//! Lays out a list of found things, such as backups, as a table for a given width, and describes the selected entry.
+//! Lays out a list from a step's outputs, such as backups, as a table for a given width, and describes the selected entry.
 
 use serde_json::Value;
 use unicode_width::UnicodeWidthStr;
@@ -8,13 +8,13 @@ use super::{
     compose::{Joined, only_if},
     theme::{Role, Theme},
 };
-use ::text::cut_front;
-use ::text::table::{ColumnKind, shown_as};
 use session::is_fit;
+use text::cut_front;
+use text::table::{ColumnKind, shown_as};
 
 /// Columns with long texts are not made narrower than this.
 const NARROWEST: usize = 12;
-/// Members that help no reader.
+/// Members that are not shown.
 const SILENT: [&str; 5] = ["rank", "timestamp_ms", "sha256", "path", "framework_id"];
 /// The member that lists why an entry is unusable or suspicious.
 const PROBLEMS: &str = "problems";
@@ -41,56 +41,56 @@ pub struct ListLayout {
     pub lines: Vec<(String, bool)>,
     /// Members that are shortened or missing in the lines.
     pub short: Vec<String>,
-    /// For each entry, the members that its own line shortens or leaves out: their names, and their whole texts.
+    /// For each entry, the members that its own line shortens or omits: their names, and their complete texts.
     pub cut: Vec<Vec<(String, String)>>,
 }
 
 /// Lays out entries in at most `width` columns. Long texts are shortened first. If that is not enough, the last columns
-/// are left out; the details of the selected entry still have them.
+/// are dropped; the details of the selected entry still have them.
 pub fn lay_out(theme: Theme, entries: &[Value], show: &[String], width: usize) -> ListLayout {
     let mut columns = show
         .iter()
         .map(|name| Column::of(theme, entries, name))
         .collect();
     // Two columns are for the mark of unusable entries.
-    let room = width.saturating_sub(2);
-    fit_to(&mut columns, room);
-    let heads = columns
+    let space = width.saturating_sub(2);
+    fit_to(&mut columns, space);
+    let headings = columns
         .iter()
         .map(|column| column.filled(theme, &column.head));
-    let mut laid = ListLayout {
-        heading: format!("  {}", theme.cut(heads.joined("  ").trim_end(), room)),
+    let mut layout = ListLayout {
+        heading: format!("  {}", theme.cut(headings.joined("  ").trim_end(), space)),
         lines: Vec::new(),
         short: Vec::new(),
         cut: vec![Vec::new(); entries.len()],
     };
-    for (at, entry) in entries.iter().enumerate() {
+    for (index, entry) in entries.iter().enumerate() {
         let cells = columns
             .iter()
-            .filter_map(|column| Some(column.filled(theme, column.cells.get(at)?)));
+            .filter_map(|column| Some(column.filled(theme, column.cells.get(index)?)));
         let mark = if is_fit(entry) {
             "  "
         } else {
             theme.sign("✗ ", "x ")
         };
-        laid.lines.push((
-            format!("{mark}{}", theme.cut(cells.joined("  ").trim_end(), room)),
+        layout.lines.push((
+            format!("{mark}{}", theme.cut(cells.joined("  ").trim_end(), space)),
             is_fit(entry),
         ));
     }
     for name in show {
         let column = columns.iter().find(|column| column.name == *name);
         if column.is_none_or(|column| column.width < column.natural) {
-            laid.short.push(name.clone());
+            layout.short.push(name.clone());
         }
-        for (entry, cut) in entries.iter().zip(&mut laid.cut) {
+        for (entry, cut) in entries.iter().zip(&mut layout.cut) {
             let text = theme.clean_line(&whole_cell(entry, name));
             if text.width() > column.map_or(0, |column| column.width) {
                 cut.push((label(name), text));
             }
         }
     }
-    laid
+    layout
 }
 
 /// The role of an entry's line.
@@ -157,19 +157,19 @@ fn width_of(columns: &[Column]) -> usize {
     width_with_gaps(columns.iter().map(|column| column.width))
 }
 
-fn fit_to(columns: &mut Vec<Column>, room: usize) {
+fn fit_to(columns: &mut Vec<Column>, space: usize) {
     let mut total_width = width_of(columns);
-    // What all texts share tells nothing: remove that first.
+    // The common prefix carries no information: remove it first.
     for column in columns.iter_mut().filter(|column| column.common > 1) {
-        let over = total_width.saturating_sub(room);
-        let less = over
+        let excess = total_width.saturating_sub(space);
+        let reduction = excess
             .min(column.common - 1)
             .min(column.width.saturating_sub(column.head.width()));
-        total_width -= less;
-        column.width -= less;
-        column.alike |= less > 0;
+        total_width -= reduction;
+        column.width -= reduction;
+        column.alike |= reduction > 0;
     }
-    while width_of(columns) > room {
+    while width_of(columns) > space {
         let long = columns
             .iter_mut()
             .filter(|column| column.width > NARROWEST && !column.right);
@@ -177,14 +177,14 @@ fn fit_to(columns: &mut Vec<Column>, room: usize) {
             widest.width -= 1;
             continue;
         }
-        let Some(left_out) = columns
+        let Some(dropped) = columns
             .iter()
             .skip(1)
             .rposition(|column| column.natural > NARROWEST)
         else {
             return;
         };
-        columns.remove(left_out + 1);
+        columns.remove(dropped + 1);
         for column in columns.iter_mut() {
             column.width = column.natural;
         }
@@ -197,8 +197,8 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
     let problems = entry.get(PROBLEMS).and_then(Value::as_array);
     let role = if is_fit(entry) { Role::Warn } else { Role::Bad };
     for problem in problems.into_iter().flatten() {
-        let word = only_if(!is_fit(entry), "not usable: ");
-        lines.push((format!("{word}{}", text_of(problem)), role));
+        let prefix = only_if(!is_fit(entry), "not usable: ");
+        lines.push((format!("{prefix}{}", text_of(problem)), role));
     }
     let Some(members) = entry.as_object() else {
         return lines;
@@ -215,17 +215,17 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
     }
     let mut others: Vec<String> = Vec::new();
     for (name, value) in members {
-        let silent = SILENT.contains(&name.as_str()) || name == PROBLEMS || value.is_object();
+        let is_hidden = SILENT.contains(&name.as_str()) || name == PROBLEMS || value.is_object();
         let text = cell(entry, name);
-        if silent || show.contains(name) || text.is_empty() {
+        if is_hidden || show.contains(name) || text.is_empty() {
             continue;
         }
-        let said = format!("{} {text}", label(name));
+        let detail = format!("{} {text}", label(name));
         // Long texts get their own line; short ones share lines.
-        if said.chars().count() > 40 {
-            lines.push((said, Role::Plain));
+        if detail.chars().count() > 40 {
+            lines.push((detail, Role::Plain));
         } else {
-            others.push(said);
+            others.push(detail);
         }
     }
     if !others.is_empty() {
@@ -236,8 +236,8 @@ pub fn details(entry: &Value, show: &[String], short: &[String]) -> Vec<(String,
 
 /// The name of a member for people.
 fn label(name: &str) -> String {
-    let known = LABELS.iter().find(|(member, _)| *member == name);
-    known.map_or_else(|| name.replace('_', " "), |(_, label)| (*label).to_owned())
+    let entry = LABELS.iter().find(|(member, _)| *member == name);
+    entry.map_or_else(|| name.replace('_', " "), |(_, label)| (*label).to_owned())
 }
 
 /// Replaces the signs in a list such as `+4 -1 tasks, ~1 hosts` by words.
@@ -249,7 +249,7 @@ fn change_in_words(part: &str) -> String {
     let mut counts = Vec::new();
     let mut rest = part;
     while let Some((word, after)) = rest.split_once(' ') {
-        let how = match word.chars().next() {
+        let change = match word.chars().next() {
             Some('+') => "more",
             Some('-') => "fewer",
             Some('~') => "changed",
@@ -259,7 +259,7 @@ fn change_in_words(part: &str) -> String {
         if !number.starts_with(|first: char| first.is_ascii_digit()) {
             break;
         }
-        counts.push(format!("{number} {how}"));
+        counts.push(format!("{number} {change}"));
         rest = after;
     }
     if counts.is_empty() {
@@ -308,10 +308,10 @@ fn begins_alike(texts: &[String]) -> bool {
     let Some((first, others)) = texts.split_first() else {
         return false;
     };
-    let begin: String = first.chars().take(NARROWEST).collect();
+    let prefix: String = first.chars().take(NARROWEST).collect();
     first.width() > NARROWEST
         && !others.is_empty()
-        && others.iter().all(|text| text.starts_with(&begin))
+        && others.iter().all(|text| text.starts_with(&prefix))
 }
 
 /// Returns the width of the directory that all texts begin with, such as the role and the environment of jobs.
@@ -319,8 +319,8 @@ fn common_directory(texts: &[String]) -> usize {
     let Some((first, others)) = texts.split_first().filter(|(_, others)| !others.is_empty()) else {
         return 0;
     };
-    let ends = first.match_indices('/').map(|(at, _)| &first[..=at]);
-    let shared = ends.take_while(|begin| others.iter().all(|text| text.starts_with(begin)));
+    let prefixes = first.match_indices('/').map(|(at, _)| &first[..=at]);
+    let shared = prefixes.take_while(|prefix| others.iter().all(|text| text.starts_with(prefix)));
     shared.last().map_or(0, UnicodeWidthStr::width)
 }
 
@@ -353,18 +353,21 @@ mod tests {
         let show = ["name", "age", "bytes", "tasks", "fit", "impact", "changes"].map(str::to_owned);
         let entries = [entry(18, "yes"), entry(17, "no")];
         for width in [160, 78, 60, 38] {
-            let laid = lay_out(theme, &entries, &show, width);
-            let lines = laid
+            let layout = lay_out(theme, &entries, &show, width);
+            let lines = layout
                 .lines
                 .iter()
                 .map(|(line, _)| line)
-                .chain([&laid.heading]);
-            assert!(lines.clone().all(|line| line.width() <= width), "{laid:#?}");
-            let said: Vec<String> = details(&entries[1], &show, &laid.short)
+                .chain([&layout.heading]);
+            assert!(
+                lines.clone().all(|line| line.width() <= width),
+                "{layout:#?}"
+            );
+            let texts: Vec<String> = details(&entries[1], &show, &layout.short)
                 .into_iter()
                 .map(|(text, _)| text)
                 .collect();
-            let all = format!("{}\n{}", laid.lines[1].0, said.join("\n"));
+            let all = format!("{}\n{}", layout.lines[1].0, texts.join("\n"));
             for word in [
                 "-17-00",
                 "98.0 MB",
@@ -374,14 +377,14 @@ mod tests {
             ] {
                 assert!(all.contains(word), "{word} is not in\n{all}");
             }
-            assert!(laid.lines[1].0.starts_with("x ") && !laid.lines[1].1 && laid.lines[0].1);
+            assert!(layout.lines[1].0.starts_with("x ") && !layout.lines[1].1 && layout.lines[0].1);
         }
         assert_eq!(lay_out(theme, &entries, &show, 200).short, [""; 0]);
     }
 
     #[test]
     fn changes_are_said_in_words() {
-        for (given, said) in [
+        for (given, expected) in [
             (
                 "+4 tasks, +2 -1 updates, ~1 hosts since the previous one",
                 "tasks: 4 more, updates: 2 more and 1 fewer, hosts: 1 changed, since the previous one",
@@ -396,7 +399,7 @@ mod tests {
             ),
             ("", ""),
         ] {
-            assert_eq!(changes_in_words(given), said);
+            assert_eq!(changes_in_words(given), expected);
         }
     }
 
@@ -410,21 +413,21 @@ mod tests {
         let long = "first.responders.of.payments@mail.example.com";
         let entries = [entry("ledger", "a@example.com"), entry("api", long)];
         let show = ["job", "owners"].map(str::to_owned);
-        let laid = lay_out(theme, &entries, &show, 60);
+        let layout = lay_out(theme, &entries, &show, 60);
         assert!(
-            laid.lines[0].0.contains("/ledger") && laid.lines[1].0.contains(long),
-            "{laid:#?}"
+            layout.lines[0].0.contains("/ledger") && layout.lines[1].0.contains(long),
+            "{layout:#?}"
         );
-        // Nothing can save it here, but its whole text is known.
-        let laid = lay_out(theme, &entries, &show, 40);
-        assert!(!laid.lines[1].0.contains(long));
+        // It does not fit at this width, but its complete text is available.
+        let layout = lay_out(theme, &entries, &show, 40);
+        assert!(!layout.lines[1].0.contains(long));
         assert!(
-            laid.cut[1].contains(&("owners".to_owned(), long.to_owned())),
-            "{laid:#?}"
+            layout.cut[1].contains(&("owners".to_owned(), long.to_owned())),
+            "{layout:#?}"
         );
         assert!(
-            laid.cut[0].iter().all(|(name, _)| name == "job"),
-            "{laid:#?}"
+            layout.cut[0].iter().all(|(name, _)| name == "job"),
+            "{layout:#?}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Events for the main loop of the wizard: keys, new states of the session, answers by the engine. They come through
+//! Events for the main loop of the wizard: keys, new states of the session, replies by the engine. They come through
 //! one bounded channel. Changes of the state only set a flag, because a newer state replaces the older one.
 
 use std::{
@@ -14,7 +14,7 @@ use std::{
 
 use crossterm::event::{KeyEvent, MouseEvent};
 
-use super::{rows::Loaded, theme::Colours};
+use super::{table_viewer::Loaded, theme::Colours};
 use session::Refusal;
 
 /// The size of the channel. People do not type this many keys ahead, and a paste is a single event.
@@ -28,11 +28,11 @@ pub(super) enum Wake {
     /// A click or the wheel, and when.
     Mouse(MouseEvent, Duration),
     Paste(String),
-    /// The terminal has told its background.
+    /// The terminal has reported its background colour.
     Background(Colours),
     /// The terminal has another size.
     Resize,
-    /// The engine's answer to a command.
+    /// The engine's reply to a command.
     Answered(u64, Result<u64, Refusal>),
     /// A table, or why it cannot be read.
     Loaded(u64, Result<Arc<Loaded>, String>),
@@ -91,7 +91,7 @@ impl Remote {
         self.raise(&self.flags.changed);
     }
 
-    /// Reports that the process was stopped and continues (SIGCONT): the wizard takes the terminal again and redraws
+    /// Reports that the process was stopped and continues (SIGCONT): the wizard sets the terminal up again and redraws
     /// it.
     pub fn continued(&self) {
         self.raise(&self.flags.continued);

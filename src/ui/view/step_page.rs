@@ -2,19 +2,19 @@
 
 use super::Scene;
 use crate::{
-    back::failed_choice,
     compose::{longest, only_if, prefixed},
     doc::Doc,
-    evidence_files, hosts,
+    evidence_files, exclusion,
+    go_back::failed_choice,
     model::{self, FEW, Item, ago},
     theme::Role,
 };
-use ::text::words::duration;
 use runbook::model::{Confirm, Danger, HostName, Input, LOCAL, Step, StepId, Undo};
 use session::{
     Answer, Closing, Context, Finding, Row, RowStatus, State, StepCondition, StepState, StepStatus,
     gate_view, step_condition,
 };
+use text::words::duration;
 
 pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     let state = scene.state();
@@ -85,7 +85,7 @@ pub fn confirm_body(state: &State, id: &StepId, doc: &mut Doc) {
         &format!("{} {}", model::number(state, id), model.title),
     );
     doc.labelled("danger  ", danger_role(model.danger), model.danger_label());
-    // The page of a decision has said it already.
+    // The page of a decision already shows it.
     if model.decision.is_none()
         && let Some(away) = state.says_who_is_away(model)
     {
@@ -219,12 +219,16 @@ fn remarks(state: &State, doc: &mut Doc, step: &StepState) {
     if let Some(why) = &step.reopened {
         doc.warning("again   ", why);
     }
-    for over in state.overrides.iter().filter(|over| over.step == step.id) {
+    for overridden in state
+        .overrides
+        .iter()
+        .filter(|overridden| overridden.step == step.id)
+    {
         doc.warning(
             "override ",
             &format!(
                 "{} on {}: {} (found: {})",
-                over.gate, over.host, over.reason, over.seen
+                overridden.gate, overridden.host, overridden.reason, overridden.seen
             ),
         );
     }
@@ -290,13 +294,16 @@ fn commands(state: &State, doc: &mut Doc, step: &StepState, model: &Step) {
     if model.actions.is_empty() {
         return by_person(state, doc, model);
     }
-    let all = model::commands(state, step, model);
-    let hosts: usize = all.iter().map(|(_, hosts)| hosts.len()).sum();
+    let groups = model::commands(state, step, model);
+    let hosts: usize = groups.iter().map(|(_, hosts)| hosts.len()).sum();
     let many = only_if(hosts > FEW, format!(" on {hosts} hosts"));
     doc.text(Role::Dim, &format!("{}{many}", commands_heading(step)));
-    for (lines, on) in &all {
-        let each = only_if(on.len() == hosts && hosts > 1, "each of ");
-        doc.text(Role::Dim, &format!("  on {each}{}", model::names(on)));
+    for (lines, group_hosts) in &groups {
+        let each = only_if(group_hosts.len() == hosts && hosts > 1, "each of ");
+        doc.text(
+            Role::Dim,
+            &format!("  on {each}{}", model::names(group_hosts)),
+        );
         if lines.is_empty() {
             doc.text(
                 Role::Dim,
@@ -353,20 +360,20 @@ pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> 
         RowStatus::Waiting => (StepCondition::Locked, format!("waiting{report}")),
         RowStatus::Running { since, .. } => {
             let actions = model.actions.len();
-            let of = only_if(
+            let position = only_if(
                 actions > 1,
                 format!(" action {} of {actions}", row.next + 1),
             );
             (
                 StepCondition::Running,
-                format!("running{of} for {}", duration(now.since(*since))),
+                format!("running{position} for {}", duration(now.since(*since))),
             )
         }
         RowStatus::Stopped { why, again } => {
-            let then = match again {
+            let hint = match again {
                 true => "Firstlight runs it again",
                 false if step.asks_again() => "r asks for its phrase, then runs it again",
-                false if hosts::seems_dead(row) && state.keeps_in(&row.host).is_none() => {
+                false if exclusion::seems_dead(row) && state.keeps_in(&row.host).is_none() => {
                     "R runs it again, x excludes this host"
                 }
                 false if failed_choice(state, step, model).is_some() => {
@@ -377,7 +384,7 @@ pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> 
                 }
                 false => "R runs it again",
             };
-            (StepCondition::Failed, format!("FAILED: {why}; {then}"))
+            (StepCondition::Failed, format!("FAILED: {why}; {hint}"))
         }
         RowStatus::InDoubt { why, .. } => (
             StepCondition::InDoubt,
@@ -385,8 +392,11 @@ pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> 
         ),
         RowStatus::Verifying { .. } => {
             let views = session::row_gates(model, row, now);
-            let open = views.iter().filter(|view| view.open).count();
-            let passed = format!("{open} of {} checks passed{by_hand}{report}", views.len());
+            let passed_count = views.iter().filter(|view| view.open).count();
+            let passed = format!(
+                "{passed_count} of {} checks passed{by_hand}{report}",
+                views.len()
+            );
             if views.iter().any(|view| view.overdue && !view.open) {
                 (StepCondition::Blocked, format!("BLOCKED, {passed}"))
             } else {
@@ -412,43 +422,47 @@ pub fn row_text(scene: Scene<'_>, step: &StepState, model: &Step, row: &Row) -> 
 
 fn gates(scene: Scene<'_>, doc: &mut Doc, model: &Step, row: &Row) {
     let (theme, now) = (scene.theme, scene.situation.now);
-    let done = matches!(row.status, RowStatus::Done { .. });
-    let chosen = scene.ui.chosen_host() == Some(&row.host);
+    let is_done = matches!(row.status, RowStatus::Done { .. });
+    let is_selected = scene.ui.chosen_host() == Some(&row.host);
     let since = model::checks_since(row).unwrap_or(now);
-    for (at, (gate, result)) in model.gates.iter().zip(&row.gates).enumerate() {
-        let seen = result.seen.as_ref();
+    for (index, (gate, result)) in model.gates.iter().zip(&row.gates).enumerate() {
+        let observation = result.seen.as_ref();
         let (overridden, not_needed) = (
             result.overridden.is_some(),
             result.order.not_needed.is_some(),
         );
         // A completed host takes one line until it is selected.
-        let well = seen.is_none_or(|seen| seen.finding == Finding::Holds);
-        if done && well && !chosen && !overridden {
+        let is_healthy =
+            observation.is_none_or(|observation| observation.finding == Finding::Holds);
+        if is_done && is_healthy && !is_selected && !overridden {
             continue;
         }
         let view = gate_view(gate, result, since, now);
-        let open = view.open || done && seen.is_some();
-        let (mark, role) = match seen {
+        let has_passed = view.open || is_done && observation.is_some();
+        let (mark, role) = match observation {
             _ if overridden => ('!', Role::Warn),
             _ if not_needed => ('-', Role::Dim),
-            Some(seen) if open || !well => theme.finding(seen.finding),
+            Some(observation) if has_passed || !is_healthy => theme.finding(observation.finding),
             Some(_) => (theme.sign('○', 'o'), Role::Busy),
             None => (theme.sign('○', 'o'), Role::Dim),
         };
-        let reason = if done && !overridden && !not_needed {
-            seen.map_or("not checked", |seen| &seen.text)
+        let reason = if is_done && !overridden && !not_needed {
+            observation.map_or("not checked", |observation| &observation.text)
         } else {
             &view.reason
         };
-        let age = prefixed(" (checked ", seen.map(|seen| ago(now, seen.last) + ")"));
-        let say = format!("{}: {reason}{age}", result.order.say);
-        let text_role = if open { Role::Plain } else { role };
+        let age = prefixed(
+            " (checked ",
+            observation.map(|observation| ago(now, observation.last) + ")"),
+        );
+        let text = format!("{}: {reason}{age}", result.order.say);
+        let text_role = if has_passed { Role::Plain } else { role };
         doc.item(
-            Item::Gate(row.host.clone(), at),
+            Item::Gate(row.host.clone(), index),
             role,
             &format!("    {mark} "),
             text_role,
-            &say,
+            &text,
         );
     }
 }
@@ -465,7 +479,7 @@ fn wanted_checks(state: &State, doc: &mut Doc, model: &Step) {
         doc.fact(
             "  - ",
             &match &gate.say {
-                Some(say) => context.show(say),
+                Some(description) => context.show(description),
                 None => runbook::plan::describe(&model::shown_kind(&context, &gate.kind)),
             },
         );

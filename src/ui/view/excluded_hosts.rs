@@ -4,28 +4,32 @@ use crate::{doc::Doc, theme::Role};
 use session::State;
 
 /// Adds the work on the hosts that answer again, or on those that do not. Returns whether there is any.
-pub fn repairs(state: &State, doc: &mut Doc, are_back: bool) -> bool {
+pub fn repairs(state: &State, doc: &mut Doc, have_returned: bool) -> bool {
     let before = doc.len();
-    for end in state.open_ends() {
-        let host = &end.host;
-        let back = state.is_left_out(host).filter(|one| one.answers_again());
-        if back.is_some() != are_back {
+    for follow_up in state.open_ends() {
+        let host = &follow_up.host;
+        let returned = state
+            .is_left_out(host)
+            .filter(|excluded| excluded.answers_again());
+        if returned.is_some() != have_returned {
             continue;
         }
         doc.text(
             Role::Bad,
-            &match back.and_then(|one| one.back.as_ref()) {
-                Some((_, seen)) => format!("{host} IS BACK: {seen}. Do this now, then press x:"),
+            &match returned.and_then(|excluded| excluded.back.as_ref()) {
+                Some((_, finding)) => {
+                    format!("{host} IS BACK: {finding}. Do this now, then press x:")
+                }
                 None => format!(
                     "WHEN {host} RETURNS (excluded: {}), do this, then press x:",
-                    end.reason
+                    follow_up.reason
                 ),
             },
         );
-        for (number, todo) in (1..).zip(&end.todo) {
+        for (number, todo) in (1..).zip(&follow_up.todo) {
             doc.marked(Role::Bad, &format!("  {number} "), Role::Plain, todo);
         }
-        if !are_back && let Some(directory) = state.inventory().practice_directory() {
+        if !have_returned && let Some(directory) = state.inventory().practice_directory() {
             doc.text(Role::Dim, "  Practice: switch it on from another terminal:");
             doc.text(
                 Role::Plain,

@@ -1,10 +1,10 @@
 //! Goes back to an earlier step. The session decides whether that is possible.
 
 use super::{
-    act::Situation,
-    correct,
+    correction,
     dialog::{Reason, ask_reason},
-    model, on_step,
+    handlers::Situation,
+    model, step_keys,
     ui_state::UiState,
 };
 use runbook::model::{Input, InputKind, Step, StepId};
@@ -13,11 +13,11 @@ use session::{RowStatus, State, StepState, asked_before, no_way_back};
 /// The step to go back to: the earlier step on the screen, otherwise the last one with a question, because most people
 /// want to change an answer.
 fn behind(state: &State, ui: &UiState) -> Option<StepId> {
-    let (shown, _) = ui.shown_step(state)?;
-    if shown.is_closed() {
-        return Some(shown.id.clone());
+    let (step, _) = ui.shown_step(state)?;
+    if step.is_closed() {
+        return Some(step.id.clone());
     }
-    asked_before(state, &shown.id)
+    asked_before(state, &step.id)
 }
 
 /// The choice of the current step, if the step failed with it. Another answer may be better than another try.
@@ -48,7 +48,7 @@ pub fn is_useful(state: &State, ui: &UiState) -> bool {
 pub fn go_back(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
     if let Some(input) = chosen_wrongly(state, ui) {
-        return on_step::open_answer(situation, ui, &input.id);
+        return step_keys::open_answer(situation, ui, &input.id);
     }
     let Some(step) = behind(state, ui) else {
         return ui.say("this is the first decision; show an earlier step with [ and press b there to restart from it");
@@ -56,8 +56,8 @@ pub fn go_back(situation: Situation<'_>, ui: &mut UiState) {
     match no_way_back(state, &step) {
         Some(why) => ui.say(&format!("cannot go back: {why}")),
         // The page of such a step would show none of its findings.
-        None if ui.viewing.is_none() && correct::has_findings(state, &step) => {
-            correct::open(state, ui, step);
+        None if ui.viewing.is_none() && correction::has_findings(state, &step) => {
+            correction::open(state, ui, step);
         }
         None => ask_reason(situation, ui, Reason::GoBack(step)),
     }

@@ -1,10 +1,11 @@
-//! Words for the fates of tasks. The saved tables have short names instead, because programs read them, too.
+//! Labels for what a restore does to each task. The saved tables have short names instead, because programs read them,
+//! too.
 
-use ::text::table::Table;
+use text::table::Table;
 
 /// The column with the names.
 const COLUMN: &str = "fate";
-/// Each name, and what happens to the task. Longer words would be cut at 80 columns; the details of a row say the rest.
+/// Each name, and what happens to the task. Longer labels would be cut at 80 columns; the details of a row have the rest.
 const FATES: [(&str, &str); 19] = [
     ("killed", "KILLED"),
     ("ended-in-backup", "KILLED"),
@@ -27,23 +28,23 @@ const FATES: [(&str, &str); 19] = [
     ("history", "already ended"),
 ];
 
-/// Replaces the names, so that a filter finds the words on the screen. Other tables stay as they are.
+/// Replaces the names, so that a filter finds the labels on the screen. Other tables stay as they are.
 pub(super) fn in_words(table: Table) -> Table {
     let Some(column) = table.column(COLUMN) else {
         return table;
     };
-    let Ok(mut changed) = Table::new(table.title(), table.columns().to_vec()) else {
+    let Ok(mut relabelled) = Table::new(table.title(), table.columns().to_vec()) else {
         return table;
     };
     for row in 0..table.len() {
         let name = table.cell(row, column);
-        let words = FATES.iter().find(|(known, _)| *known == name);
-        let words = words.map_or(name, |(_, words)| *words);
-        let cells = (0..table.columns().len()).map(|at| {
-            if at == column {
-                words
+        let label = FATES.iter().find(|(fate, _)| *fate == name);
+        let label = label.map_or(name, |(_, label)| *label);
+        let cells = (0..table.columns().len()).map(|index| {
+            if index == column {
+                label
             } else {
-                table.cell(row, at)
+                table.cell(row, index)
             }
         });
         let detail = table.detail(row).map(|line| {
@@ -51,20 +52,20 @@ pub(super) fn in_words(table: Table) -> Table {
                 .strip_prefix(name)
                 .and_then(|line| line.strip_prefix(": "))
             {
-                Some(means) => format!("{words}: {means}"),
+                Some(meaning) => format!("{label}: {meaning}"),
                 None => line.to_owned(),
             }
         });
-        if changed.push(table.key(row), cells, detail).is_err() {
+        if relabelled.push(table.key(row), cells, detail).is_err() {
             return table;
         }
     }
-    changed
+    relabelled
 }
 
 #[cfg(test)]
 mod tests {
-    use ::text::table::Column;
+    use text::table::Column;
 
     use super::*;
 

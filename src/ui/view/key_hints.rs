@@ -8,12 +8,12 @@ use crate::{
     available_keys::is_useful,
     canvas::{Canvas, GAP, right_of},
     dialog::{Dialog, DialogKind, Form},
-    hosts,
-    keymap::{self, Binding, Context, Intent},
+    exclusion,
+    keymap::{self, Binding, Intent, KeyContext},
     model::Item,
-    on_step, pending_decision,
+    mouse::Touched,
+    pending_decision, step_keys,
     theme::Role,
-    touch::Touched,
 };
 
 pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
@@ -24,7 +24,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         form: scene.ui.dialog.as_ref().map_or(Form::READ, Dialog::form),
     };
     // These keys are always at the end of the line.
-    let close = (keys.context == Context::Table).then_some(Intent::Close);
+    let close = (keys.context == KeyContext::Table).then_some(Intent::Close);
     let last: Vec<_> = [Intent::Help, Intent::Leave]
         .into_iter()
         .chain(close)
@@ -32,12 +32,12 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         .map(|binding| (keys.hint(binding), binding))
         .collect();
     let last_width = last.iter().map(|(hint, _)| hint.width() + GAP).sum();
-    let mut room = usize::from(area.width).saturating_sub(last_width);
+    let mut space = usize::from(area.width).saturating_sub(last_width);
     let mut hints = Vec::new();
     for binding in keymap::bindings(keys.context).filter(|binding| keys.is_shown(binding.intent)) {
         let hint = keys.hint(binding);
-        if let Some(left) = room.checked_sub(hint.width() + GAP) {
-            room = left;
+        if let Some(remaining) = space.checked_sub(hint.width() + GAP) {
+            space = remaining;
             hints.push((hint, binding));
         }
     }
@@ -62,7 +62,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
 /// Everything that decides which keys the line shows.
 struct Keys<'a> {
     scene: Scene<'a>,
-    context: Context,
+    context: KeyContext,
     selected: Option<Item>,
     /// The form of the open dialog.
     form: Form,
@@ -75,7 +75,7 @@ impl Keys<'_> {
         let dialog = ui.dialog_kind();
         match intent {
             Intent::Redraw
-            | Intent::Mouse
+            | Intent::ToggleMouse
             | Intent::Suspend
             | Intent::Interrupt
             | Intent::Top
@@ -85,27 +85,27 @@ impl Keys<'_> {
             | Intent::NextItem
             | Intent::PreviousItem
             | Intent::PreviousRow
-            | Intent::Number
+            | Intent::SelectNumber
             | Intent::Help
             | Intent::Leave => false,
             // On the page of a step, Enter opens the evidence.
             Intent::Evidence if scene.decision().is_none() => false,
-            Intent::Run if on_step::act_runs(situation, ui) => false,
+            Intent::Run if step_keys::act_runs(situation, ui) => false,
             _ if context.is_page() => is_useful(situation, ui, self.selected.as_ref(), intent),
-            Intent::Close => context != Context::Table,
+            Intent::Close => context != KeyContext::Table,
             Intent::ColumnsRight => {
-                context == Context::Output
+                context == KeyContext::Output
                     && ui.output.unwrap_or_default().left < ui.facts.output_left_max
             }
             Intent::ColumnsLeft => {
-                context == Context::Output && ui.output.unwrap_or_default().left > 0
+                context == KeyContext::Output && ui.output.unwrap_or_default().left > 0
             }
             Intent::NextMatch | Intent::PreviousMatch => !ui.query.is_empty(),
             Intent::DidByHand => matches!(dialog, Some(DialogKind::Manual(_))),
             Intent::Copy => {
                 dialog.is_none_or(|dialog| dialog.content().text_to_copy(situation).is_some())
             }
-            Intent::Take => ui.open_table().is_some_and(|table| table.answers.is_some()),
+            Intent::UseAsAnswer => ui.open_table().is_some_and(|table| table.answers.is_some()),
             Intent::NextField => self.form.has_fields,
             Intent::Submit => self.form.can_submit,
             _ => true,
@@ -117,26 +117,26 @@ impl Keys<'_> {
         let Self { scene, context, .. } = *self;
         let Scene { situation, ui, .. } = scene;
         let label = match binding.intent {
-            Intent::ExcludeHost if let Some(label) = hosts::label(situation, ui) => {
+            Intent::ExcludeHost if let Some(label) = exclusion::label(situation, ui) => {
                 return format!("{} {label}", binding.key_name());
             }
-            Intent::Acknowledge if context == Context::Plan => "accept",
-            Intent::Act if matches!(self.selected, Some(Item::Ask(_))) => "answer",
-            Intent::Run | Intent::Act if context == Context::Plan => "start",
-            Intent::Act if let Some(pending) = scene.decision() => {
+            Intent::Acknowledge if context == KeyContext::Plan => "accept",
+            Intent::Activate if matches!(self.selected, Some(Item::Ask(_))) => "answer",
+            Intent::Run | Intent::Activate if context == KeyContext::Plan => "start",
+            Intent::Activate if let Some(pending) = scene.decision() => {
                 match pending_decision::first_asked(situation.state, pending.model) {
                     Some(_) => "choose",
                     None if pending.runs() => "run",
                     None => "continue",
                 }
             }
-            Intent::Act if on_step::act_runs(situation, ui) => "run",
-            Intent::Hold if situation.state.held => "continue",
+            Intent::Activate if step_keys::act_runs(situation, ui) => "run",
+            Intent::Pause if situation.state.held => "continue",
             // A question may have come up while the engineer was reading.
-            Intent::Close if context == Context::Read && scene.decision().is_some() => {
+            Intent::Close if context == KeyContext::Read && scene.decision().is_some() => {
                 "back to the question"
             }
-            Intent::Close if matches!(context, Context::Type | Context::Confirm) => "cancel",
+            Intent::Close if matches!(context, KeyContext::Type | KeyContext::Confirm) => "cancel",
             Intent::Submit if ui.dialog.is_some() => self.form.submit_label,
             Intent::Retry
                 if scene

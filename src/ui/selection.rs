@@ -2,8 +2,8 @@
 //! selected.
 
 use super::{
-    act::Situation,
-    correct,
+    correction,
+    handlers::Situation,
     keymap::Intent,
     model::{self, Item},
     pending_decision::{self, PendingDecision},
@@ -21,9 +21,9 @@ fn items(situation: Situation<'_>, ui: &UiState) -> Vec<Item> {
             .consequences
             .iter()
             .map(|item| Item::Consequence(item.id.clone()));
-        let asked = runbook.inputs.iter().filter(|input| state.is_asked(input));
+        let inputs = runbook.inputs.iter().filter(|input| state.is_asked(input));
         return consequences
-            .chain(asked.map(|input| Item::Ask(input.id.clone())))
+            .chain(inputs.map(|input| Item::Ask(input.id.clone())))
             .collect();
     }
     // The last page has nothing to select.
@@ -33,14 +33,14 @@ fn items(situation: Situation<'_>, ui: &UiState) -> Vec<Item> {
     else {
         return Vec::new();
     };
-    let mut asks: Vec<_> = state
+    let mut questions: Vec<_> = state
         .checklist(model)
         .map(|item| Item::Check(item.id.clone()))
         .collect();
     if let Some(pending) = pending_decision::pending_decision(situation, ui) {
-        return [asks, answers(state, pending)].concat();
+        return [questions, answers(state, pending)].concat();
     }
-    asks.extend(
+    questions.extend(
         state
             .asked_by(model)
             .map(|input| Item::Ask(input.id.clone())),
@@ -52,11 +52,11 @@ fn items(situation: Situation<'_>, ui: &UiState) -> Vec<Item> {
         rows.extend((0..gates).map(|gate| Item::Gate(host.clone(), gate)));
     }
     if model::rows_first(step) {
-        rows.extend(asks);
+        rows.extend(questions);
         rows
     } else {
-        asks.extend(rows);
-        asks
+        questions.extend(rows);
+        questions
     }
 }
 
@@ -66,7 +66,7 @@ pub fn answers(state: &State, pending: PendingDecision<'_>) -> Vec<Item> {
         return Vec::new();
     };
     let correct =
-        correct::rests_on(state, pending.decision).map(|step| Item::Correct(step.id.clone()));
+        correction::rests_on(state, pending.decision).map(|step| Item::Correct(step.id.clone()));
     offers
         .iter()
         .map(|offer| offer.item(input))
@@ -80,7 +80,7 @@ pub fn selected(situation: Situation<'_>, ui: &UiState) -> Option<Item> {
     if let Some(chosen) = ui.selected.as_ref().filter(|item| items.contains(item)) {
         return Some(chosen.clone());
     }
-    // Typed letters go into a selected secret. So skip secrets that the engineer has left for later.
+    // Typed letters go into a selected secret, so skip secrets that the engineer has left for later.
     let open = items.iter().find(|item| {
         is_open(situation, ui, item)
             && !matches!(item, Item::Ask(id) if ui.secrets_passed.contains(id))
@@ -123,30 +123,30 @@ fn is_open(situation: Situation<'_>, ui: &UiState, item: &Item) -> bool {
 }
 
 /// Selects the next or the previous item.
-pub fn select(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
+pub fn select(situation: Situation<'_>, ui: &mut UiState, intent: Intent) {
     let items = items(situation, ui);
-    let now = selected(situation, ui);
-    match meant {
-        Intent::NextRow | Intent::PreviousRow => turn_row(ui, items, now.as_ref(), meant),
-        _ => step_by_line(ui, &items, now.as_ref(), meant == Intent::NextItem),
+    let current = selected(situation, ui);
+    match intent {
+        Intent::NextRow | Intent::PreviousRow => turn_row(ui, items, current.as_ref(), intent),
+        _ => step_by_line(ui, &items, current.as_ref(), intent == Intent::NextItem),
     }
 }
 
 /// Selects the next host or question, and the first one after the last.
-fn turn_row(ui: &mut UiState, mut items: Vec<Item>, now: Option<&Item>, meant: Intent) {
+fn turn_row(ui: &mut UiState, mut items: Vec<Item>, current: Option<&Item>, intent: Intent) {
     items.retain(|item| !matches!(item, Item::Gate(..) | Item::Consequence(_)));
-    let host = now.and_then(Item::host);
-    let at = items.iter().position(|item| Some(item) == now);
-    let at = at.or_else(|| {
+    let host = current.and_then(Item::host);
+    let index = items.iter().position(|item| Some(item) == current);
+    let index = index.or_else(|| {
         items
             .iter()
             .position(|item| item.host().is_some() && item.host() == host)
     });
     let last = items.len().saturating_sub(1);
-    let next = match at {
+    let next = match index {
         None => 0,
-        Some(at) if meant == Intent::NextRow => (at + 1) % items.len(),
-        Some(at) => at.checked_sub(1).unwrap_or(last),
+        Some(index) if intent == Intent::NextRow => (index + 1) % items.len(),
+        Some(index) => index.checked_sub(1).unwrap_or(last),
     };
     ui.select(items.get(next).cloned());
 }
@@ -154,45 +154,45 @@ fn turn_row(ui: &mut UiState, mut items: Vec<Item>, now: Option<&Item>, meant: I
 /// The first and last line of an item.
 fn lines_of(ui: &UiState, item: &Item) -> Option<(usize, usize)> {
     let mut places = ui.facts.places.iter();
-    let (from, to, _) = places.find(|(_, _, known)| known == item)?;
+    let (from, to, _) = places.find(|(_, _, candidate)| candidate == item)?;
     Some((*from, *to))
 }
 
 /// Selects the next item if it is visible. Otherwise scrolls by a line, so that no text is skipped unread.
-fn step_by_line(ui: &mut UiState, items: &[Item], now: Option<&Item>, down: bool) {
+fn step_by_line(ui: &mut UiState, items: &[Item], current: Option<&Item>, down: bool) {
     let height = ui.facts.page_height;
     let start_max = ui.facts.page_lines.saturating_sub(height);
     let start = ui.scroll.min(start_max);
     let end = start + height;
-    let at = now.and_then(|now| items.iter().position(|item| item == now));
+    let index = current.and_then(|current| items.iter().position(|item| item == current));
     // Scroll to the end of a long selected item first.
-    let selected = now.and_then(|now| lines_of(ui, now));
-    let reaches_out = selected.is_some_and(|(from, to)| {
+    let selected = current.and_then(|current| lines_of(ui, current));
+    let is_cut_off = selected.is_some_and(|(from, to)| {
         if down {
             from < end && to >= end
         } else {
             to >= start && from < start
         }
     });
-    let next = match at {
-        Some(at) if down => items
+    let next = match index {
+        Some(index) if down => items
             .iter()
-            .skip(at + 1)
+            .skip(index + 1)
             .find(|item| lines_of(ui, item).is_none_or(|(from, _)| from >= start)),
-        Some(at) => items
+        Some(index) => items
             .iter()
-            .take(at)
+            .take(index)
             .rfind(|item| lines_of(ui, item).is_none_or(|(_, to)| to < end)),
         None => items.first(),
     };
-    if !reaches_out
+    if !is_cut_off
         && next.is_some_and(|item| {
             lines_of(ui, item).is_none_or(|(from, to)| from < end && to >= start)
         })
     {
         return ui.select(next.cloned());
     }
-    ui.selected = now.cloned();
+    ui.selected = current.cloned();
     ui.scroll = if down {
         start_max.min(start + 1)
     } else {
@@ -202,39 +202,39 @@ fn step_by_line(ui: &mut UiState, items: &[Item], now: Option<&Item>, down: bool
 }
 
 /// Scrolls the page. If the page shows part of a long list of answers, this moves through the list.
-pub fn scroll(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
+pub fn scroll(situation: Situation<'_>, ui: &mut UiState, intent: Intent) {
     if ui.facts.page_lines <= ui.facts.page_height
-        && let Some(answer) = turn_list(situation, ui, meant)
+        && let Some(answer) = turn_list(situation, ui, intent)
     {
         return ui.select(Some(answer));
     }
     ui.follow_selected = false;
-    ui.scroll = meant
+    ui.scroll = intent
         .moved(ui.scroll, ui.facts.page_height.saturating_sub(1))
         .unwrap_or(0);
 }
 
 /// The answer one screen further in a list that does not fit.
-fn turn_list(situation: Situation<'_>, ui: &UiState, meant: Intent) -> Option<Item> {
+fn turn_list(situation: Situation<'_>, ui: &UiState, intent: Intent) -> Option<Item> {
     let mut answers = items(situation, ui);
     answers.retain(|item| matches!(item, Item::Offer(..)));
-    let shown = ui
+    let visible = ui
         .facts
         .places
         .iter()
         .filter(|(_, _, item)| matches!(item, Item::Offer(..)))
         .count();
-    let now = selected(situation, ui)?;
-    let at = answers
+    let current = selected(situation, ui)?;
+    let index = answers
         .iter()
-        .position(|item| *item == now)
-        .filter(|_| shown < answers.len())?;
+        .position(|item| *item == current)
+        .filter(|_| visible < answers.len())?;
     let last = answers.len() - 1;
-    let to = match meant {
-        Intent::PageDown => (at + shown).min(last),
-        Intent::PageUp => at.saturating_sub(shown),
+    let target = match intent {
+        Intent::PageDown => (index + visible).min(last),
+        Intent::PageUp => index.saturating_sub(visible),
         Intent::Bottom => last,
         _ => 0,
     };
-    answers.into_iter().nth(to)
+    answers.into_iter().nth(target)
 }

@@ -6,27 +6,27 @@ use std::time::Duration;
 use crossterm::event::{KeyEvent, KeyEventKind};
 
 use super::{
-    back,
     compose::prefixed,
     dialog::{self, Choices, DialogKind, Reason},
     evidence_files::SavedFile,
-    hosts,
-    keymap::{self, Context, Intent},
+    exclusion, go_back,
+    keymap::{self, Intent, KeyContext},
+    messages,
     model::{self, Item},
-    on_step, pending_decision, report, rows, search, secret,
-    select::{scroll, select, selected},
-    text,
+    output_search, pending_decision, report, secret,
+    selection::{scroll, select, selected},
+    step_keys, table_viewer,
     ui_state::{OutputUi, PLAN, UiState},
 };
-use ::text::units::Stamp;
 use engine::{Health, LeaderSeen};
 use runbook::model::{InputId, StepId};
 use session::{Command, OutputStore, Refusal, State};
+use text::units::Stamp;
 
-/// The request whose answer ends the wizard.
+/// The id of the request whose reply ends the wizard.
 pub const LEAVE_ASK: u64 = u64::MAX;
 
-/// Everything that is known when a key comes.
+/// The read-only inputs of a key handler or a frame.
 #[derive(Clone, Copy)]
 pub struct Situation<'a> {
     pub state: &'a State,
@@ -46,17 +46,17 @@ impl Situation<'_> {
     }
 }
 
-/// Something that the loop of the wizard has to do.
+/// A side effect for the main loop to execute.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Request {
-    /// Send a command to the engine. The answer comes back with this number.
+    /// Send a command to the engine. The reply has this request id.
     Ask(u64, Command),
     /// Store a secret, then tell the engine that it was entered.
     Secret(InputId, String),
     Copy(String),
-    /// Read a table. The result comes back with this number.
+    /// Read a table. The result has this request id.
     Load(u64, SavedFile),
-    /// Make the preview of a step. The result comes back with this number.
+    /// Make the preview of a step. The result has this request id.
     Preview(u64, StepId),
     /// Read the inventory again.
     Reread(u64),
@@ -77,6 +77,7 @@ pub struct Pressed {
     pub held: bool,
 }
 
+/// Handles a key.
 pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
     if pressed.event.kind == KeyEventKind::Release {
         return;
@@ -93,21 +94,25 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
             );
         }
         Some(Intent::Suspend) => ui.requests.push(Request::Suspend),
-        meant if ui.dialog.is_some() => {
-            dialog::key(situation, ui, pressed, meant);
+        key_intent if ui.dialog.is_some() => {
+            dialog::key(situation, ui, pressed, key_intent);
             // Confirmed steps have waited until the dialog is closed.
             if ui.requests.is_empty() {
                 pending_decision::run_confirmed(situation, ui);
             }
         }
-        meant if ui.open_table().is_some() => rows::key(situation, ui, pressed, meant),
+        key_intent if ui.open_table().is_some() => {
+            table_viewer::key(situation, ui, pressed, key_intent);
+        }
         _ if context.is_page() && secret::key(situation, ui, pressed) => {}
         None => {
             ui.message =
-                keymap::elsewhere(pressed.event).map(|binding| text::not_here(binding.label));
+                keymap::elsewhere(pressed.event).map(|binding| messages::not_here(binding.label));
         }
-        Some(Intent::Number) => pending_decision::select_number(situation, ui, pressed.event.code),
-        Some(Intent::Run | Intent::Act)
+        Some(Intent::SelectNumber) => {
+            pending_decision::select_number(situation, ui, pressed.event.code);
+        }
+        Some(Intent::Run | Intent::Activate)
             if let Some(pending) = pending_decision::pending_decision(situation, ui) =>
         {
             if pending_decision::was_read(ui, pending.asked(situation.state), pressed) {
@@ -115,8 +120,8 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
             }
         }
         // Accepts the consequences and starts the session, unless a question is selected.
-        Some(Intent::Act)
-            if context == Context::Plan
+        Some(Intent::Activate)
+            if context == KeyContext::Plan
                 && !matches!(selected(situation, ui), Some(Item::Ask(_))) =>
         {
             if pending_decision::was_read(ui, Some(PLAN), pressed) {
@@ -125,7 +130,7 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed) {
                     .for_each(|command| ui.ask(command));
             }
         }
-        Some(meant) => intent(situation, ui, meant),
+        Some(key_intent) => intent(situation, ui, key_intent),
     }
 }
 
@@ -137,7 +142,7 @@ pub fn paste(situation: Situation<'_>, ui: &mut UiState, pasted: &str) {
     }
     if let Some(dialog) = &mut ui.dialog {
         if dialog.form().refuses_paste {
-            ui.refuse(text::NO_PASTE);
+            ui.refuse(messages::NO_PASTE);
         } else if let Some(editor) = dialog.kind.content_mut().editor() {
             editor.paste(pasted);
             dialog.revision += 1;
@@ -147,12 +152,13 @@ pub fn paste(situation: Situation<'_>, ui: &mut UiState, pasted: &str) {
     }
 }
 
-/// Handles the engine's answer to a command.
-pub fn answered(ui: &mut UiState, ask: u64, answer: Result<u64, Refusal>) {
-    ui.agreed.is_taken(ask, answer.is_ok());
+/// Handles the engine's reply to a command.
+pub fn answered(ui: &mut UiState, request_id: u64, answer: Result<u64, Refusal>) {
+    ui.agreed.is_taken(request_id, answer.is_ok());
     match (
         answer,
-        ui.dialog.take_if(|dialog| dialog.waiting == Some(ask)),
+        ui.dialog
+            .take_if(|dialog| dialog.waiting == Some(request_id)),
     ) {
         (Ok(_), Some(dialog)) => dialog.kind.content().accepted(ui),
         (Ok(_), None) => {}
@@ -171,34 +177,34 @@ pub fn answered(ui: &mut UiState, ask: u64, answer: Result<u64, Refusal>) {
 pub fn changed(situation: Situation<'_>, ui: &mut UiState) {
     let state = situation.state;
     // Show a new step from its first line.
-    let turn = state.current().map(|step| step.id.clone());
-    if ui.turn != turn {
-        ui.turn = turn;
+    let current_step = state.current().map(|step| step.id.clone());
+    if ui.turn != current_step {
+        ui.turn = current_step;
         // A refusal on the last step does not apply to the new one.
-        ui.message.take_if(|message| message != text::RESUMED);
+        ui.message.take_if(|message| message != messages::RESUMED);
         if ui.viewing.is_none() {
             look_at(ui, None);
         }
     }
-    let drift = state.drift_that_counts().count();
-    ui.drift_shown = ui.drift_shown.min(drift);
-    if drift > ui.drift_shown && ui.dialog.is_none() && model::is_walking(state) {
-        ui.drift_shown = drift;
+    let drift_count = state.drift_that_counts().count();
+    ui.drift_shown = ui.drift_shown.min(drift_count);
+    if drift_count > ui.drift_shown && ui.dialog.is_none() && model::is_walking(state) {
+        ui.drift_shown = drift_count;
         ui.open(dialog::Drift);
     }
     if !model::has_drifted(state) && matches!(ui.dialog_kind(), Some(DialogKind::Drift(_))) {
         ui.dialog = None;
     }
     secret::ask_for_lost(situation, ui);
-    let looks_back = !state.rechecking.is_empty();
-    if ui.looked_back && !looks_back && ui.says(text::RESUMED) {
-        let again = state.current().is_some_and(|step| step.reopened.is_some());
+    let is_rechecking = !state.rechecking.is_empty();
+    if ui.looked_back && !is_rechecking && ui.says(messages::RESUMED) {
+        let is_reopened = state.current().is_some_and(|step| step.reopened.is_some());
         let down = prefixed(". ", state.says_down());
-        ui.message = (drift == 0 && !again)
+        ui.message = (drift_count == 0 && !is_reopened)
             .then(|| format!("resumed: the results of earlier steps are unchanged{down}"));
     }
-    ui.looked_back = looks_back;
-    if ui.says(text::CHOOSE) && !pending_decision::is_undecided(situation, ui) {
+    ui.looked_back = is_rechecking;
+    if ui.says(messages::CHOOSE) && !pending_decision::is_undecided(situation, ui) {
         ui.message = None;
     }
     if ui.leaving && !state.is_busy() {
@@ -209,19 +215,19 @@ pub fn changed(situation: Situation<'_>, ui: &mut UiState) {
 }
 
 /// Executes a command of the keymap while no dialog is open.
-pub fn intent(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
-    if search::intent(situation, ui, meant) {
+pub fn intent(situation: Situation<'_>, ui: &mut UiState, intent: Intent) {
+    if output_search::intent(situation, ui, intent) {
         return;
     }
     let state = situation.state;
-    match meant {
-        Intent::NextItem | Intent::PreviousItem | Intent::NextRow | Intent::PreviousRow => select(situation, ui, meant),
-        Intent::PageDown | Intent::PageUp | Intent::Top | Intent::Bottom => scroll(situation, ui, meant),
+    match intent {
+        Intent::NextItem | Intent::PreviousItem | Intent::NextRow | Intent::PreviousRow => select(situation, ui, intent),
+        Intent::PageDown | Intent::PageUp | Intent::Top | Intent::Bottom => scroll(situation, ui, intent),
         Intent::NextStep => step_by(state, ui, 1),
         Intent::PreviousStep => step_by(state, ui, -1),
         // Otherwise Esc keeps the selection.
         Intent::CurrentStep if ui.viewing.is_some() || ui.long => look_at(ui, None),
-        Intent::Explain => explain(situation, ui),
+        Intent::ToggleDetails => explain(situation, ui),
         Intent::Output | Intent::Search if situation.output.is_empty() => ui.say("no action has written any output yet"),
         Intent::Output => ui.output = Some(OutputUi::default()),
         Intent::Search => {
@@ -231,41 +237,41 @@ pub fn intent(situation: Situation<'_>, ui: &mut UiState, meant: Intent) {
         Intent::Palette => ui.open(dialog::Palette::new(situation, ui)),
         Intent::Help => ui.open(dialog::Help),
         Intent::Brief => ui.open(dialog::Brief(report::brief(state, situation.now, true))),
-        Intent::Note if secret::may_be_typed(state) => ui.say(text::NO_NOTES_YET),
+        Intent::Note if secret::may_be_typed(state) => ui.say(messages::NO_NOTES_YET),
         Intent::Note => dialog::ask_reason(situation, ui, Reason::Note),
         Intent::Evidence => evidence(situation, ui),
         Intent::Preview => dialog::Preview::ask(state, ui),
-        Intent::NewInventory => dialog::NewInventory::ask(ui),
-        Intent::OpenTable => rows::open_any(state, ui),
-        Intent::UndoList if state.undo.is_empty() && text::not_listed(state).is_empty() => ui.say(text::NOTHING_CHANGED),
+        Intent::ReloadInventory => dialog::NewInventory::ask(ui),
+        Intent::OpenTable => table_viewer::open_any(state, ui),
+        Intent::UndoList if state.undo.is_empty() && messages::not_listed(state).is_empty() => ui.say(messages::NOTHING_CHANGED),
         Intent::UndoList => Choices::Changes.open(ui, None),
         Intent::Drift if model::has_drifted(state) => ui.open(dialog::Drift),
         Intent::Drift => ui.say("no result of an earlier step has changed"),
         Intent::Copy => copy_commands(state, ui),
         Intent::Leave if state.is_over() => ui.requests.push(Request::End),
         Intent::Leave => ui.open(dialog::Leave),
-        Intent::Run => on_step::run(situation, ui),
-        Intent::Act => on_step::act(situation, ui),
-        Intent::Acknowledge => on_step::acknowledge(situation, ui),
-        Intent::Override => on_step::choose_failed_check(situation, ui),
-        Intent::ByHand => on_step::by_hand(state, ui),
-        Intent::Retry => on_step::retry(situation, ui),
-        Intent::ResolveDoubt => on_step::settle(state, ui),
+        Intent::Run => step_keys::run(situation, ui),
+        Intent::Activate => step_keys::act(situation, ui),
+        Intent::Acknowledge => step_keys::acknowledge(situation, ui),
+        Intent::Override => step_keys::choose_failed_check(situation, ui),
+        Intent::ByHand => step_keys::by_hand(state, ui),
+        Intent::Retry => step_keys::retry(situation, ui),
+        Intent::ResolveDoubt => step_keys::settle(state, ui),
         Intent::Skip => {
-            if let Some((step, _)) = on_step::current(state, ui) {
+            if let Some((step, _)) = step_keys::current(state, ui) {
                 dialog::ask_reason(situation, ui, Reason::Skip(step.id.clone()));
             }
         }
-        Intent::GoBack => back::go_back(situation, ui),
-        Intent::ExcludeHost => match hosts::meant(situation, ui) {
-            Some(about) => dialog::ask_reason(situation, ui, about),
+        Intent::GoBack => go_back::go_back(situation, ui),
+        Intent::ExcludeHost => match exclusion::meant(situation, ui) {
+            Some(reason) => dialog::ask_reason(situation, ui, reason),
             None => ui.say("no host is selected that you could exclude, and no excluded host is waiting for repair"),
         },
-        Intent::Hold if state.held => ui.ask(Command::Continue),
-        Intent::Hold => ui.ask(Command::Pause),
+        Intent::Pause if state.held => ui.ask(Command::Continue),
+        Intent::Pause => ui.ask(Command::Pause),
         Intent::Abandon if state.ending().is_some() => ui.say("the session is already ending: it undoes its changes, and asks before it starts anything"),
         Intent::Abandon => ui.open(dialog::Abandon::default()),
-        Intent::Mouse => {
+        Intent::ToggleMouse => {
             ui.requests.push(Request::Mouse(ui.mouse_left));
             ui.mouse_left = !ui.mouse_left;
             ui.say(if ui.mouse_left {
@@ -284,7 +290,7 @@ pub fn leave_when_idle(situation: Situation<'_>, ui: &mut UiState) {
     ui.leaving = situation.state.is_busy();
     if ui.leaving {
         ui.dialog = None;
-        ui.say(text::LEAVING);
+        ui.say(messages::LEAVING);
         ui.ask(Command::Pause);
     } else if situation.state.is_over() || !situation.is_writing() {
         ui.requests.push(Request::End);
@@ -295,11 +301,11 @@ pub fn leave_when_idle(situation: Situation<'_>, ui: &mut UiState) {
     }
 }
 
-fn interrupt(situation: Situation<'_>, ui: &mut UiState, read: Duration) {
+fn interrupt(situation: Situation<'_>, ui: &mut UiState, read_at: Duration) {
     match &ui.dialog {
-        _ if ui.leaving => ui.say(text::LEAVING),
+        _ if ui.leaving => ui.say(messages::LEAVING),
         Some(dialog) if matches!(dialog.kind, DialogKind::Leave(_)) => {
-            if dialog.answers_frame(read) {
+            if dialog.answers_frame(read_at) {
                 leave_when_idle(situation, ui);
             }
         }
@@ -312,8 +318,8 @@ fn interrupt(situation: Situation<'_>, ui: &mut UiState, read: Duration) {
 
 /// Switches between the page of a step and its decision or the progress.
 fn explain(situation: Situation<'_>, ui: &mut UiState) {
-    let long = !ui.long;
-    if long
+    let shows_details = !ui.long;
+    if shows_details
         && ui.viewing.is_none()
         && pending_decision::pending_decision(situation, ui).is_none()
         && !pending_decision::shows_progress(situation, ui)
@@ -321,11 +327,11 @@ fn explain(situation: Situation<'_>, ui: &mut UiState) {
         return ui.say("these are the step's details; PgDn shows more");
     }
     look_at(ui, None);
-    ui.long = long;
+    ui.long = shows_details;
 }
 
-fn step_by(state: &State, ui: &mut UiState, by: isize) {
-    let Some(mut at) = ui
+fn step_by(state: &State, ui: &mut UiState, offset: isize) {
+    let Some(mut index) = ui
         .shown_step(state)
         .and_then(|(step, _)| state.position(&step.id))
     else {
@@ -333,9 +339,9 @@ fn step_by(state: &State, ui: &mut UiState, by: isize) {
     };
     // The last page comes after the last step.
     if state.is_over() && ui.viewing.is_none() {
-        at = state.steps.len();
+        index = state.steps.len();
     }
-    match state.steps.get(at.saturating_add_signed(by)) {
+    match state.steps.get(index.saturating_add_signed(offset)) {
         Some(step) => look_at_step(state, ui, &step.id),
         None if state.is_over() => look_at(ui, None),
         None => {}
@@ -360,10 +366,10 @@ pub fn evidence(situation: Situation<'_>, ui: &mut UiState) {
         return;
     };
     let pending = pending_decision::pending_decision(situation, ui);
-    let chosen = selected(situation, ui).filter(|item| item.host().is_some());
-    let item = match chosen.or_else(|| Some(Item::Row(step.rows.first()?.host.clone()))) {
+    let host_item = selected(situation, ui).filter(|item| item.host().is_some());
+    let item = match host_item.or_else(|| Some(Item::Row(step.rows.first()?.host.clone()))) {
         _ if pending.is_some_and(|pending| pending.has_evidence()) => None,
-        None if pending.is_some() => return ui.say(text::ALL_SHOWN),
+        None if pending.is_some() => return ui.say(messages::ALL_SHOWN),
         None => return ui.say("nothing is selected: select something with Tab or the arrows"),
         item => item,
     };

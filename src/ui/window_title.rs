@@ -1,13 +1,13 @@
 //! The title of the terminal's window. It shows from outside whether the session needs attention.
 
-use super::{act::Situation, model, pending_decision, text, ui_state::UiState};
+use super::{handlers::Situation, messages, model, pending_decision, ui_state::UiState};
 
 /// The cluster comes first, because a narrow tab shows only the beginning.
 pub fn title(situation: Situation<'_>, ui: &UiState) -> String {
     let state = situation.state;
     let opened = &state.session.opened;
     let cluster = &state.inventory().cluster;
-    let mode = text::mode(opened.mode, opened.inventory.practice);
+    let mode = messages::mode(opened.mode, opened.inventory.practice);
     let status = match model::current(state).or_else(|| model::steps(state).last()) {
         _ if state.is_over() => state
             .service()

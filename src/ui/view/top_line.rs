@@ -7,14 +7,14 @@ use super::Scene;
 use crate::{
     canvas::{Canvas, GAP, last_columns, right_of, width_with_gaps},
     compose::only_if,
-    model, text,
+    messages, model,
     theme::Role,
 };
-use ::text::words::clock;
 use runbook::Mode;
 use session::{Clock, clocks};
+use text::words::clock;
 
-/// With little room, the title of a clock is cut to this width.
+/// With little space, the title of a clock is cut to this width.
 const TITLE_SHORT: usize = 16;
 /// An event is near if there is hardly time for another step.
 const NEAR_MS: u64 = 5 * 60 * 1_000;
@@ -27,16 +27,16 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     } else {
         Role::Recovery
     };
-    let mut mode = text::mode(opened.mode, practice).to_owned()
+    let mut mode = messages::mode(opened.mode, practice).to_owned()
         + only_if(!scene.situation.is_writing(), "  READ ONLY");
     if width > mode.len() + 2 {
         mode = format!(" {mode} ");
     }
     let mut rest = area;
-    if let room @ 6.. = width.saturating_sub(mode.len()) {
+    if let space @ 6.. = width.saturating_sub(mode.len()) {
         let cluster = scene
             .theme
-            .fit(&opened.inventory.cluster, (room - 2).min(24));
+            .fit(&opened.inventory.cluster, (space - 2).min(24));
         rest = canvas.write(rest, Role::Strong, &format!(" {cluster} "));
     }
     // Cut without a mark: on a very narrow screen, only the mark would remain.
@@ -55,11 +55,11 @@ fn width_of(parts: &[Part]) -> usize {
 }
 
 /// As many clocks as fit. Titles are shortened first, and the time until the next event is removed last.
-fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
+fn parts(scene: Scene<'_>, space: usize) -> Vec<Part> {
     let state = scene.state();
     let end = model::ended(state).unwrap_or(scene.situation.now);
-    let mut coming = clocks(state);
-    coming.sort_by_key(|clock| clock.at_ms);
+    let mut upcoming = clocks(state);
+    upcoming.sort_by_key(|clock| clock.at_ms);
     let incident = clock(end.since(state.session.at));
     let step = scene.shown_step().and_then(|(step, _)| {
         let from = model::waits_since(state, step)?;
@@ -68,9 +68,9 @@ fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
             Role::Plain,
         ))
     });
-    let whole = (format!("session {incident}"), Role::Plain);
+    let session = (format!("session {incident}"), Role::Plain);
     // Whether the session and the step are shown, how many clocks, and the longest title of a clock.
-    let tries = [
+    let layouts = [
         (true, true, usize::MAX, usize::MAX),
         (true, true, usize::MAX, TITLE_SHORT),
         (true, false, usize::MAX, TITLE_SHORT),
@@ -79,24 +79,24 @@ fn parts(scene: Scene<'_>, room: usize) -> Vec<Part> {
         (true, false, 1, 0),
         (false, false, 1, 0),
     ];
-    for (with_session, with_step, count, longest) in tries {
+    for (with_session, with_step, count, longest) in layouts {
         let mut parts = Vec::new();
-        parts.extend(with_session.then(|| whole.clone()));
+        parts.extend(with_session.then(|| session.clone()));
         parts.extend(step.clone().filter(|_| with_step));
-        let clocks = coming.iter().take(count);
+        let clocks = upcoming.iter().take(count);
         parts.extend(clocks.map(|clock| coming_part(scene, clock, longest)));
-        if !parts.is_empty() && width_of(&parts) <= room {
+        if !parts.is_empty() && width_of(&parts) <= space {
             return parts;
         }
     }
-    only_if(incident.width() <= room, vec![(incident, Role::Plain)])
+    only_if(incident.width() <= space, vec![(incident, Role::Plain)])
 }
 
 /// The time until an event. An exclamation mark shows that it is near, also without colours.
-fn coming_part(scene: Scene<'_>, coming: &Clock, longest: usize) -> Part {
-    let title = scene.theme.fit(&coming.title, longest);
+fn coming_part(scene: Scene<'_>, upcoming: &Clock, longest: usize) -> Part {
+    let title = scene.theme.fit(&upcoming.title, longest);
     let blank = only_if(!title.is_empty(), " ");
-    match model::ms_between(scene.situation.now.utc_ms, coming.at_ms) {
+    match model::ms_between(scene.situation.now.utc_ms, upcoming.at_ms) {
         0 => (format!("! {title}{blank}due"), Role::Bad),
         left @ ..=NEAR_MS => (format!("! {title}{blank}{}", clock(left)), Role::Bad),
         left => (format!("{title}{blank}{}", clock(left)), Role::Plain),

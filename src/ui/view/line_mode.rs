@@ -2,21 +2,21 @@
 
 use super::{Info, Scene};
 use crate::{
-    act::Situation,
     compose::{Joined, non_empty, only_if, prefixed},
     dialog,
     doc::Doc,
     evidence_files,
+    handlers::Situation,
+    messages,
     model::{self, Item},
-    text,
     theme::Theme,
     ui_state::UiState,
 };
-use ::text::units::Stamp;
-use ::text::words::bytes;
 use engine::{Health, LeaderSeen, LeaderTone};
 use runbook::model::StepId;
 use session::{OutputStore, State};
+use text::units::Stamp;
+use text::words::bytes;
 
 /// The evidence for a decision, or the findings of another step.
 pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> String {
@@ -36,7 +36,7 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
         theme: Theme::RECORDED,
         info: &info,
     };
-    let found = Doc::record(width, |doc| {
+    let evidence = Doc::record(width, |doc| {
         if scene
             .decision()
             .is_some_and(|pending| pending.step.id == *id && pending.has_evidence())
@@ -47,10 +47,10 @@ pub fn evidence_text(state: &State, id: &StepId, now: Stamp, width: u16) -> Stri
             dialog::found_on(scene, doc, id, &Item::Row(row.host.clone()));
         }
     });
-    if found.trim().is_empty() {
-        text::ALL_SHOWN.to_owned()
+    if evidence.trim().is_empty() {
+        messages::ALL_SHOWN.to_owned()
     } else {
-        found
+        evidence
     }
 }
 
@@ -66,11 +66,11 @@ pub fn lists_text(state: &State) -> String {
 }
 
 /// Describes the leader, and how much of the cluster is up.
-pub fn cluster_text(seen: &LeaderSeen) -> String {
-    let counted = seen.beside.as_deref();
-    let sign = only_if(seen.tone == LeaderTone::Unknown, "? ");
-    Theme::RECORDED.clean(&match seen.tone {
-        LeaderTone::Unwatched => format!("cluster: {}", counted.unwrap_or("not counted yet")),
-        _ => format!("leader: {sign}{}{}", seen.words, prefixed("; ", counted)),
+pub fn cluster_text(leader: &LeaderSeen) -> String {
+    let cluster = leader.beside.as_deref();
+    let sign = only_if(leader.tone == LeaderTone::Unknown, "? ");
+    Theme::RECORDED.clean(&match leader.tone {
+        LeaderTone::Unwatched => format!("cluster: {}", cluster.unwrap_or("not counted yet")),
+        _ => format!("leader: {sign}{}{}", leader.words, prefixed("; ", cluster)),
     })
 }

@@ -11,13 +11,13 @@ use text::units::Stamp;
 
 /// The most serious entries first. `driven` is false if nobody drives the session, although it is not over.
 pub fn not_known(state: &State, driven: bool) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut unknowns = Vec::new();
     // Firstlight ended before the action had a result.
     let ended =
         (!driven).then_some("nobody has checked since it was started; resume the session to check");
     for attempt in state.attempts.values() {
         if let Some(why) = attempt.doubt.as_deref().or(ended) {
-            all.push(format!(
+            unknowns.push(format!(
                 "WHETHER \u{201c}{}\u{201d} has happened on {}: {why}",
                 title(state, &attempt.step),
                 attempt.host
@@ -25,37 +25,40 @@ pub fn not_known(state: &State, driven: bool) -> Vec<String> {
         }
     }
     // Only results that later steps need are checked again.
-    for one in state.drift_that_counts() {
-        all.push(format!("{} on {}: {}", one.say, one.host, one.seen));
+    for drift in state.drift_that_counts() {
+        unknowns.push(format!("{} on {}: {}", drift.say, drift.host, drift.seen));
     }
-    all.extend(
+    unknowns.extend(
         state
             .left_out
             .iter()
-            .filter(|one| one.seen_to.is_none())
+            .filter(|excluded| excluded.seen_to.is_none())
             .map(LeftOut::words),
     );
-    all.extend(
+    unknowns.extend(
         state
             .overrides
             .iter()
             .rev()
-            .filter_map(|one| overridden(state, one)),
+            .filter_map(|entry| overridden(state, entry)),
     );
-    all.extend(model::steps(state).filter_map(|(step, model)| skipped(state, step, model)));
-    all
+    unknowns.extend(model::steps(state).filter_map(|(step, model)| skipped(state, step, model)));
+    unknowns
 }
 
-fn overridden(state: &State, one: &Override) -> Option<String> {
-    let later = state.row(&one.step, &one.host).and_then(|row| {
-        let gate = row.gates.iter().find(|gate| gate.order.say == one.gate)?;
-        seen_since(state, &one.host, &gate.order.kind, one.at)
+fn overridden(state: &State, entry: &Override) -> Option<String> {
+    let later = state.row(&entry.step, &entry.host).and_then(|row| {
+        let gate = row.gates.iter().find(|gate| gate.order.say == entry.gate)?;
+        seen_since(state, &entry.host, &gate.order.kind, entry.at)
     });
-    let told = format!("{} ({}, overridden: {})", one.gate, one.host, one.reason);
+    let text = format!(
+        "{} ({}, overridden: {})",
+        entry.gate, entry.host, entry.reason
+    );
     match later {
-        None => Some(told),
+        None => Some(text),
         Some(seen) if seen.finding == Finding::Holds => None,
-        Some(seen) => Some(format!("{told}, and a later check FAILED: {}", seen.text)),
+        Some(seen) => Some(format!("{text}, and a later check FAILED: {}", seen.text)),
     }
 }
 

@@ -39,7 +39,7 @@ pub struct Radius {
 
 /// All predictions and effects, in the runbook's order.
 pub fn gather(state: &State) -> Vec<Radius> {
-    let mut all = Vec::new();
+    let mut impacts = Vec::new();
     for step in state.runbook().all_steps() {
         let actions = step
             .actions
@@ -54,7 +54,7 @@ pub fn gather(state: &State) -> Vec<Radius> {
             };
             let outputs = register.iter().filter_map(|name| state.outputs.get(name));
             for (HostName(host), found) in outputs.flat_map(|hosts| hosts.iter()) {
-                all.push(Radius {
+                impacts.push(Radius {
                     step: step.title.clone(),
                     host: host.clone(),
                     what,
@@ -63,12 +63,12 @@ pub fn gather(state: &State) -> Vec<Radius> {
             }
         }
     }
-    all
+    impacts
 }
 
 /// The last effect of this kind: [`PREDICTED`] or [`HAPPENED`].
-pub fn last<'r>(all: &'r [Radius], what: &str) -> Option<&'r Radius> {
-    all.iter().rfind(|one| one.what == what)
+pub fn last<'r>(impacts: &'r [Radius], what: &str) -> Option<&'r Radius> {
+    impacts.iter().rfind(|impact| impact.what == what)
 }
 
 /// Tasks of a job that are or will be killed, with the people to tell.
@@ -110,16 +110,16 @@ struct Fates {
 
 /// Separates an outcome from its warning about updates and drains. They can still kill tasks, so the warning gets its
 /// own line.
-pub fn apart_of(radius: &[Radius], outcome: &str) -> (String, Option<String>) {
-    let predictions = radius.iter().filter(|one| one.what == PREDICTED);
+pub fn apart_of(impacts: &[Radius], outcome: &str) -> (String, Option<String>) {
+    let predictions = impacts.iter().filter(|impact| impact.what == PREDICTED);
     let warning = predictions
-        .map(|one| text(&one.found, "goes_on").trim().trim_end_matches('.'))
-        .rfind(|said| !said.is_empty() && outcome.contains(said));
-    let Some(said) = warning else {
+        .map(|impact| text(&impact.found, "goes_on").trim().trim_end_matches('.'))
+        .rfind(|sentence| !sentence.is_empty() && outcome.contains(sentence));
+    let Some(sentence) = warning else {
         return (outcome.to_owned(), None);
     };
-    let rest = outcome.replacen(&format!(", {said}"), "", 1);
-    (rest.replacen(said, "", 1), Some(said.to_owned()))
+    let rest = outcome.replacen(&format!(", {sentence}"), "", 1);
+    (rest.replacen(sentence, "", 1), Some(sentence.to_owned()))
 }
 
 /// True if a checklist was ticked below the table of a prediction: the owners have been warned then.
@@ -146,27 +146,27 @@ pub fn swept(state: &State) -> Option<i64> {
         .filter(|action| action.kind.told() == Some(Told::LossAt))
         .filter_map(|action| state.outputs.get(action.register.as_ref()?))
         .flat_map(|hosts| hosts.values())
-        .filter_map(|found| found.get("at_ms")?.as_i64())
+        .filter_map(|outputs| outputs.get("at_ms")?.as_i64())
         .max()
         .filter(|at_ms| *at_ms <= state.at.utc_ms)
 }
 
 /// The owners with their numbers of tasks, in one line. Owners whose tasks do not come back are first.
-pub fn by_owner(told: &[ToTell]) -> String {
+pub fn by_owner(jobs: &[ToTell]) -> String {
     let mut owners: BTreeMap<&str, (u64, u64, u64)> = BTreeMap::new();
-    for one in told {
-        let fates = one.fates.unwrap_or_default();
-        let nobody = one.owners.is_empty().then_some("unknown owners");
-        for owner in one.owners.iter().map(String::as_str).chain(nobody) {
+    for job in jobs {
+        let fates = job.fates.unwrap_or_default();
+        let nobody = job.owners.is_empty().then_some("unknown owners");
+        for owner in job.owners.iter().map(String::as_str).chain(nobody) {
             let (tasks, gone, again) = owners.entry(owner).or_default();
-            *tasks += one.tasks;
+            *tasks += job.tasks;
             *gone += fates.for_good;
             *again += fates.again;
         }
     }
     let mut owners = Vec::from_iter(owners);
     owners.sort_by_key(|(_, (_, gone, _))| Reverse(*gone));
-    let told = owners.into_iter().map(|(owner, (tasks, gone, again))| {
+    let parts = owners.into_iter().map(|(owner, (tasks, gone, again))| {
         let fate = match gone {
             0 => only_if(again == tasks, ", running again"),
             _ if gone == tasks => " GONE FOR GOOD",
@@ -174,12 +174,12 @@ pub fn by_owner(told: &[ToTell]) -> String {
         };
         format!("{owner} ({}{fate})", words::count(tasks, "task"))
     });
-    told.joined(", ")
+    parts.joined(", ")
 }
 
-/// The same by job: first the tasks that are gone for good, then those that run again, then those that nobody has
-/// checked.
-pub fn by_job(told: &[ToTell]) -> String {
+/// The jobs with their numbers of tasks, in one line: first the tasks that are gone for good, then those that run
+/// again, then those that nobody has checked.
+pub fn by_job(losses: &[ToTell]) -> String {
     let mut groups = [
         "GONE FOR GOOD: ",
         "not restarted yet: ",
@@ -188,16 +188,16 @@ pub fn by_job(told: &[ToTell]) -> String {
         "",
     ]
     .map(|fate| (fate, Vec::new()));
-    for one in told {
-        let Some(fates) = one.fates else {
+    for loss in losses {
+        let Some(fates) = loss.fates else {
             let [.., (_, unchecked)] = &mut groups;
-            unchecked.push(format!("{} ({})", one.job, one.tasks));
+            unchecked.push(format!("{} ({})", loss.job, loss.tasks));
             continue;
         };
         let counts = [fates.for_good, fates.awaited, fates.unknown, fates.again];
         for ((_, jobs), tasks) in groups.iter_mut().zip(counts) {
             if tasks > 0 {
-                jobs.push(format!("{} ({tasks})", one.job));
+                jobs.push(format!("{} ({tasks})", loss.job));
             }
         }
     }
@@ -207,17 +207,17 @@ pub fn by_job(told: &[ToTell]) -> String {
 }
 
 /// Adds what was lost and whom to tell; if nobody has checked, the prediction. Returns the step that found it.
-pub fn write_lost<'s>(story: &'s Story, page: &mut Page) -> Option<&'s String> {
+pub fn write_lost<'s>(report: &'s Story, page: &mut Page) -> Option<&'s String> {
     let Story {
         summary, losses, ..
-    } = story;
+    } = report;
     let predicted = losses.predicted();
     let coming = summary
         .coming
         .first()
         .map(|clock| format!(" The {} comes at {}.", clock.title, moment(clock.at_ms)));
     let (source, heading) = if let Some(happened) = losses.happened() {
-        write_happened(story, &happened.found, page);
+        write_happened(report, &happened.found, page);
         (happened, "Tasks lost")
     } else if let (Some(predicted), Some(title)) = (predicted, &summary.no_way_back) {
         if let Some(when) = coming {
@@ -242,10 +242,10 @@ pub fn write_lost<'s>(story: &'s Story, page: &mut Page) -> Option<&'s String> {
         page.text(strong(format!("{}.", summary.means.as_ref()?)).plain(coming?));
         return None;
     };
-    write_table(story, heading, page);
+    write_table(report, heading, page);
     // The updates, drains and the like that the backup brought back or removed, if they act without a person.
     let changes = predicted
-        .map(|one| reverted(&one.found, false))
+        .map(|impact| reverted(&impact.found, false))
         .unwrap_or_default();
     if !changes.is_empty() {
         page.text(plain("The restore also changes these:"));
@@ -254,18 +254,22 @@ pub fn write_lost<'s>(story: &'s Story, page: &mut Page) -> Option<&'s String> {
     Some(&source.step)
 }
 
-fn write_happened(story: &Story, found: &Value, page: &mut Page) {
-    page.text(strong(gone(found) + "."));
-    if let Some(back) = back(found) {
+fn write_happened(report: &Story, outputs: &Value, page: &mut Page) {
+    page.text(strong(gone(outputs) + "."));
+    if let Some(back) = back(outputs) {
         let owners = only_if(
-            known_count(found, "for_good") > 0,
+            known_count(outputs, "for_good") > 0,
             " Tasks that are gone for good run again only if their owners start them.",
         );
-        let swept = story.remains.swept.as_ref().map(|at| story.clock(at) + ".");
+        let swept = report
+            .remains
+            .swept
+            .as_ref()
+            .map(|at| report.clock(at) + ".");
         let swept = prefixed(" The first implicit reconciliation came at ", swept);
         page.text(plain(format!("Of these {back}.{owners}{swept}")));
     }
-    if text(found, "as_predicted") != "yes" {
+    if text(outputs, "as_predicted") != "yes" {
         let what = strong("This differs from the prediction.");
         page.notice(
             Tone::Warn,
@@ -278,10 +282,10 @@ fn write_happened(story: &Story, found: &Value, page: &mut Page) {
 pub fn still_to_kill(predicted: &Value) -> String {
     match text(predicted, "kills_text") {
         "" => {
-            let tasks = expected(predicted).iter().map(|one| one.tasks).sum();
+            let tasks = expected(predicted).iter().map(|job| job.tasks).sum();
             words::count(tasks, "task") + " will be KILLED"
         }
-        said => said.to_owned(),
+        summary => summary.to_owned(),
     }
 }
 
@@ -293,7 +297,7 @@ pub fn gone_and_back(happened: &Value) -> String {
 /// How many tasks are gone, in the same parts as the prediction.
 fn gone(happened: &Value) -> String {
     let how = prefixed(": ", non_empty(text(happened, "lost_text")));
-    // The list of ids may be cut; the numbers are whole.
+    // The list of ids may be cut; the counts are complete.
     let parts =
         ["killed", "killed_besides", "gone_unpredicted"].map(|part| known_count(happened, part));
     match u64::max(parts.iter().sum(), list(happened, "lost").len() as u64) {
@@ -331,10 +335,10 @@ fn back(happened: &Value) -> Option<String> {
     ];
     let parts = fates
         .into_iter()
-        .filter_map(|(tasks, one, several)| match tasks {
+        .filter_map(|(tasks, singular, plural)| match tasks {
             0 => None,
-            1 => Some(format!("1 {one}")),
-            _ => Some(format!("{tasks} {several}")),
+            1 => Some(format!("1 {singular}")),
+            _ => Some(format!("{tasks} {plural}")),
         });
     Some(parts.joined(", "))
 }
@@ -343,7 +347,7 @@ fn back(happened: &Value) -> Option<String> {
 pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
     let by_job = list(happened, "lost_jobs");
     if !by_job.is_empty() {
-        let told = by_job.iter().map(|job| {
+        let losses = by_job.iter().map(|job| {
             let fates = Fates {
                 again: known_count(job, "again"),
                 again_ms: job.get("since_ms").and_then(Value::as_i64),
@@ -353,28 +357,30 @@ pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
             };
             ToTell::of(job, "tasks", Some(fates))
         });
-        return told.collect();
+        return losses.collect();
     }
     // Older journals have only the ids of the tasks. Their jobs and owners are in the prediction.
-    let jobs = predicted
-        .iter()
-        .flat_map(|found| list(found, "killed_jobs").iter().chain(list(found, "jobs")));
+    let jobs = predicted.iter().flat_map(|outputs| {
+        list(outputs, "killed_jobs")
+            .iter()
+            .chain(list(outputs, "jobs"))
+    });
     let tasks = texts(happened, "lost").map(|task| {
-        let mut own: Vec<_> = jobs
+        let mut matching: Vec<_> = jobs
             .clone()
             .filter(|job| is_of(task, text(job, "job")))
             .collect();
-        own.dedup_by_key(|job| text(job, "job"));
-        let name = if let [job] = own.as_slice() {
+        matching.dedup_by_key(|job| text(job, "job"));
+        let name = if let [job] = matching.as_slice() {
             text(job, "job")
         } else {
             task
         };
-        (name, own.pop())
+        (name, matching.pop())
     });
     let mut tasks = grouped(tasks);
     tasks.sort_by_key(|(name, jobs)| (Reverse(jobs.len()), *name));
-    let told = tasks.into_iter().map(|(name, jobs)| ToTell {
+    let losses = tasks.into_iter().map(|(name, jobs)| ToTell {
         job: name.to_owned(),
         tasks: jobs.len() as u64,
         owners: jobs
@@ -383,7 +389,7 @@ pub fn killed(happened: &Value, predicted: Option<&Value>) -> Vec<ToTell> {
             .unwrap_or_default(),
         fates: None,
     });
-    told.collect()
+    losses.collect()
 }
 
 /// Returns the tasks that would be killed, according to a prediction.
@@ -410,19 +416,19 @@ fn is_of(task: &str, job: &str) -> bool {
 }
 
 /// Adds the table of the jobs whose owners have to be told.
-fn write_table(story: &Story, heading: &'static str, page: &mut Page) {
-    let told = &story.losses.to_tell;
-    let is_checked = told.iter().any(|one| one.fates.is_some());
+fn write_table(report: &Story, heading: &'static str, page: &mut Page) {
+    let jobs = &report.losses.to_tell;
+    let is_checked = jobs.iter().any(|job| job.fates.is_some());
     let mut head = vec!["Job", heading];
     if is_checked {
         head.extend(["Run again", "Gone for good"]);
     }
     head.push("To tell");
     let mut rows = Vec::new();
-    for one in told.iter().take(JOBS_MAX) {
-        let mut cells = vec![Line::default().code(&one.job), plain(one.tasks.to_string())];
-        if let Some(fates) = one.fates {
-            let since = prefixed(", since ", fates.again_ms.map(|ms| story.clock_ms(ms)));
+    for job in jobs.iter().take(JOBS_MAX) {
+        let mut cells = vec![Line::default().code(&job.job), plain(job.tasks.to_string())];
+        if let Some(fates) = job.fates {
+            let since = prefixed(", since ", fates.again_ms.map(|ms| report.clock_ms(ms)));
             cells.push(counts_cell(&[
                 (fates.again, &since),
                 (fates.awaited, " not yet"),
@@ -430,15 +436,15 @@ fn write_table(story: &Story, heading: &'static str, page: &mut Page) {
             ]));
             cells.push(counts_cell(&[(fates.for_good, "")]));
         }
-        cells.push(if one.owners.is_empty() {
+        cells.push(if job.owners.is_empty() {
             plain("unknown")
         } else {
-            plain(one.owners.join(", "))
+            plain(job.owners.join(", "))
         });
         rows.push(cells);
     }
-    if told.len() > JOBS_MAX {
-        let mut more = vec![plain(format!("and {} more", told.len() - JOBS_MAX))];
+    if jobs.len() > JOBS_MAX {
+        let mut more = vec![plain(format!("and {} more", jobs.len() - JOBS_MAX))];
         more.resize(head.len(), Line::default());
         rows.push(more);
     }
@@ -457,70 +463,74 @@ fn counts_cell(counts: &[(u64, &str)]) -> Line {
 }
 
 /// Adds the section of the appendix, if anything was predicted.
-pub fn write(all: &[Radius], page: &mut Page) {
-    if !all.is_empty() {
+pub fn write(impacts: &[Radius], page: &mut Page) {
+    if !impacts.is_empty() {
         page.heading("Tasks");
     }
-    let mut said = Vec::new();
-    for one in all {
-        let found = &one.found;
-        let which = strong(&one.step).plain(format!(" (from {}), {}:", one.host, one.what));
+    let mut written = Vec::new();
+    for impact in impacts {
+        let outputs = &impact.found;
+        let heading =
+            strong(&impact.step).plain(format!(" (from {}), {}:", impact.host, impact.what));
         // An identical second prediction is not repeated.
-        let essence = ["headline", "jobs", "running"].map(|member| found.get(member));
-        if one.what == PREDICTED && said.contains(&essence) {
-            page.text(which.plain(" the same."));
+        let essence = ["headline", "jobs", "running"].map(|member| outputs.get(member));
+        if impact.what == PREDICTED && written.contains(&essence) {
+            page.text(heading.plain(" the same."));
         } else {
-            page.text(which);
-            page.list(if one.what == PREDICTED {
-                predicted(found)
+            page.text(heading);
+            page.list(if impact.what == PREDICTED {
+                predicted(outputs)
             } else {
-                happened(found)
+                happened(outputs)
             });
         }
-        said.push(essence);
-        // The files next to the journal with the whole list.
+        written.push(essence);
+        // The files next to the journal with the complete list.
         let files = ["text", "tasks_csv", "jobs_csv", "evidence"]
             .into_iter()
-            .filter_map(|member| found.get(member).filter(|file| file.is_object()))
+            .filter_map(|member| outputs.get(member).filter(|file| file.is_object()))
             .map(|file| format!("{}, SHA-256 {}", text(file, "file"), text(file, "sha256")));
         page.more("saved files", files.collect());
     }
 }
 
-fn text<'v>(found: &'v Value, name: &str) -> &'v str {
-    found.get(name).and_then(Value::as_str).unwrap_or_default()
+fn text<'v>(outputs: &'v Value, name: &str) -> &'v str {
+    outputs
+        .get(name)
+        .and_then(Value::as_str)
+        .unwrap_or_default()
 }
 
-fn count(found: &Value, name: &str) -> Option<u64> {
-    found.get(name)?.as_u64()
+fn count(outputs: &Value, name: &str) -> Option<u64> {
+    outputs.get(name)?.as_u64()
 }
 
 /// A number, or 0 if it is unknown.
-fn known_count(found: &Value, name: &str) -> u64 {
-    count(found, name).unwrap_or_default()
+fn known_count(outputs: &Value, name: &str) -> u64 {
+    count(outputs, name).unwrap_or_default()
 }
 
 fn or_unknown(number: Option<u64>) -> String {
     number.map_or("unknown".to_owned(), |number| number.to_string())
 }
 
-fn list<'v>(found: &'v Value, name: &str) -> &'v [Value] {
-    found
+fn list<'v>(outputs: &'v Value, name: &str) -> &'v [Value] {
+    outputs
         .get(name)
         .and_then(Value::as_array)
         .map_or(&[], Vec::as_slice)
 }
 
 /// The texts in a list.
-pub fn texts<'v>(found: &'v Value, name: &str) -> impl Iterator<Item = &'v str> {
-    list(found, name).iter().filter_map(Value::as_str)
+pub fn texts<'v>(outputs: &'v Value, name: &str) -> impl Iterator<Item = &'v str> {
+    list(outputs, name).iter().filter_map(Value::as_str)
 }
 
-fn predicted(found: &Value) -> Vec<Line> {
-    let later = found
+fn predicted(outputs: &Value) -> Vec<Line> {
+    let later = outputs
         .get("counts")
         .map_or(0, |counts| known_count(counts, "pending-runs"));
-    let counts = ["running", "kills", "kept", "starts", "unknown"].map(|name| count(found, name));
+    let counts = ["running", "kills", "kept", "starts", "unknown"].map(|name| count(outputs, name));
     let [running, kills, kept, ..] = counts;
     let others = or_unknown(running.and_then(|all| {
         all.checked_sub(kills?)?
@@ -529,28 +539,28 @@ fn predicted(found: &Value) -> Vec<Line> {
     }));
     let [running, kills, kept, starts, unknown] = counts.map(or_unknown);
     let mut lines = vec![
-        plain(text(found, "headline")),
+        plain(text(outputs, "headline")),
         plain(format!(
             "running tasks: {running}; killed at the first implicit reconciliation: {kills}; killed later: {later}; kept: {kept}; \
              others, listed in the table of tasks: {others}; restarted or scheduled: {starts}; unknown: {unknown}"
         )),
     ];
-    lines.extend(texts(found, "warnings").map(|note| plain(format!("note: {note}"))));
-    lines.extend(reverted(found, true));
+    lines.extend(texts(outputs, "warnings").map(|note| plain(format!("note: {note}"))));
+    lines.extend(reverted(outputs, true));
     lines
 }
 
 /// The changes that are not about tasks: those that are only in the backup, or the others.
-fn reverted(found: &Value, in_backup: bool) -> Vec<Line> {
+fn reverted(outputs: &Value, in_backup: bool) -> Vec<Line> {
     let mut lines = Vec::new();
-    for (section, of) in found
+    for (section, changes) in outputs
         .get("reverted")
         .and_then(Value::as_object)
         .into_iter()
         .flatten()
     {
         let section = section.replace('_', " ");
-        let items = list(of, "items")
+        let items = list(changes, "items")
             .iter()
             .filter(|item| (text(item, "change") == "in-backup") == in_backup);
         for item in items.take(JOBS_MAX) {
@@ -565,7 +575,7 @@ fn reverted(found: &Value, in_backup: bool) -> Vec<Line> {
                     .plain(change),
             );
         }
-        let more = known_count(of, "more");
+        let more = known_count(changes, "more");
         if more > 0 && in_backup {
             lines.push(plain(format!("{section}: {more} more")));
         }
@@ -573,33 +583,37 @@ fn reverted(found: &Value, in_backup: bool) -> Vec<Line> {
     lines
 }
 
-fn happened(found: &Value) -> Vec<Line> {
+fn happened(outputs: &Value) -> Vec<Line> {
     let [kept, alive, new] =
-        ["kept", "still_alive", "new"].map(|name| or_unknown(count(found, name)));
+        ["kept", "still_alive", "new"].map(|name| or_unknown(count(outputs, name)));
     let mut lines = vec![plain(format!(
         "{}; {kept} kept; {alive} predicted to be killed, but still alive; {new} new, without a prediction",
-        gone(found)
+        gone(outputs)
     ))];
     lines.extend(
-        texts(found, "lost")
+        texts(outputs, "lost")
             .take(TASKS_MAX)
             .map(|task| plain("lost: ").code(task)),
     );
-    let later = known_count(found, "killed_later");
+    let later = known_count(outputs, "killed_later");
     if later > 0 {
         lines.push(plain(format!(
             "{later} still alive, but killed at a later reconciliation: PENDING in the backup"
         )));
     }
-    if text(found, "as_predicted") == "yes" {
+    if text(outputs, "as_predicted") == "yes" {
         lines.push(plain("nothing differs from the prediction"));
     } else {
         let owners = format!(
             "; owners of the tasks that differ: {}",
-            text(found, "owners_text")
+            text(outputs, "owners_text")
         );
         lines.push(strong("it differs from the prediction").plain(owners));
-        lines.extend(texts(found, "differences").take(DIFFERENCES_MAX).map(plain));
+        lines.extend(
+            texts(outputs, "differences")
+                .take(DIFFERENCES_MAX)
+                .map(plain),
+        );
     }
     lines
 }
@@ -610,23 +624,23 @@ mod tests {
 
     #[test]
     fn what_resumes_is_taken_out_of_the_outcome() {
-        let said = "3 updates and drains from the backup resume, and may kill more tasks: a, b";
-        let radius = [Radius {
+        let warning = "3 updates and drains from the backup resume, and may kill more tasks: a, b";
+        let impacts = [Radius {
             step: "Predict".to_owned(),
             host: "s1".to_owned(),
             what: "predicted",
-            found: serde_json::json!({ "goes_on": format!("{said}.") }),
+            found: serde_json::json!({ "goes_on": format!("{warning}.") }),
         }];
-        let whole = format!("completed: restored from x, {said}");
+        let outcome = format!("completed: restored from x, {warning}");
         assert_eq!(
-            apart_of(&radius, &whole),
+            apart_of(&impacts, &outcome),
             (
                 "completed: restored from x".to_owned(),
-                Some(said.to_owned())
+                Some(warning.to_owned())
             )
         );
         let other = "aborted: the wrong cluster";
-        assert_eq!(apart_of(&radius, other), (other.to_owned(), None));
+        assert_eq!(apart_of(&impacts, other), (other.to_owned(), None));
     }
 
     #[test]

@@ -1,15 +1,16 @@
 //! Handles keys on the first page and on the current step: start, run, answer, tick, run again.
 
 use super::{
-    act::{Situation, evidence},
     dialog::{self, Choices},
     doc::Doc,
     editor::Editor,
     evidence_files,
+    handlers::{Situation, evidence},
+    messages,
     model::{self, Item},
-    pending_decision, rows, secret,
-    select::selected,
-    text,
+    pending_decision, secret,
+    selection::selected,
+    table_viewer,
     ui_state::UiState,
     view::{self, RECORD_WIDTH},
 };
@@ -18,15 +19,15 @@ use session::{Command, Context, Given, Life, RowStatus, State, StepState, StepSt
 
 /// The current step, if it is on the screen; otherwise a message says that it is not.
 pub fn current<'a>(state: &'a State, ui: &mut UiState) -> Option<(&'a StepState, &'a Step)> {
-    let found = ui
+    let current = ui
         .shown_step(state)
         .filter(|(step, _)| state.has_its_turn(&step.id));
-    match found {
+    match current {
         // Follow the current step again.
         Some(_) => ui.viewing = None,
         None => ui.say("this is not the current step; c shows the current one"),
     }
-    found
+    current
 }
 
 /// Runs the current step, or opens the dialog that shows what will run.
@@ -42,20 +43,20 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
         return;
     };
     let id = step.id.clone();
-    let waits = step.status == StepStatus::Ready;
-    if waits
+    let is_waiting = step.status == StepStatus::Ready;
+    if is_waiting
         && pending_decision::to_be_given(state, model)
             .iter()
             .any(|(_, answer)| answer.is_none())
     {
-        return ui.say(text::CHOOSE);
+        return ui.say(messages::CHOOSE);
     }
     let is_decision = pending_decision::pending_decision(situation, ui).is_some();
     // A decision has already shown what will run.
     let asks_first =
         model::asks_first(state, model) && !(is_decision && model.confirm == Confirm::Key);
     let has_phrase = matches!(model.confirm, Confirm::Phrase(_));
-    if waits && (has_phrase || !asks_first) && answer_proposed(state, ui, model) {
+    if is_waiting && (has_phrase || !asks_first) && answer_proposed(state, ui, model) {
         return;
     }
     let shown = if is_decision {
@@ -64,7 +65,7 @@ pub fn run(situation: Situation<'_>, ui: &mut UiState) {
         Doc::record(RECORD_WIDTH, |doc| view::confirm_body(state, &id, doc))
     };
     let seen_seq = state.seq;
-    let ready = waits && session::blocks(state, &id, situation.now).is_empty();
+    let ready = is_waiting && session::blocks(state, &id, situation.now).is_empty();
     if !(ready && asks_first || step.is_only_claimed(model) || step.asks_again()) {
         return ui.ask(Command::Run {
             step: id,
@@ -121,7 +122,7 @@ pub fn act(situation: Situation<'_>, ui: &mut UiState) {
     match selected(situation, ui) {
         _ if act_runs(situation, ui) => run(situation, ui),
         Some(Item::Ask(id)) => match evidence_files::of_input(situation.state, &id) {
-            Some(file) => rows::open(ui, file, Some(id)),
+            Some(file) => table_viewer::open(ui, file, Some(id)),
             None => open_answer(situation, ui, &id),
         },
         Some(Item::Row(_) | Item::Gate(..)) => evidence(situation, ui),
@@ -134,10 +135,10 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
     let Some(question) = model::input(situation.state, id) else {
         return;
     };
-    let (input, now) = (id.clone(), view::answer_text(situation.state, question));
+    let (input, current_answer) = (id.clone(), view::answer_text(situation.state, question));
     match &question.kind {
         InputKind::Text(_) | InputKind::Rows { .. } | InputKind::Duration | InputKind::Path => {
-            let editor = Editor::with(&now.unwrap_or_default());
+            let editor = Editor::with(&current_answer.unwrap_or_default());
             ui.open(dialog::Answer {
                 input,
                 editor,
@@ -161,7 +162,7 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
                 ui,
                 offers
                     .into_iter()
-                    .position(|offer| Some(offer.value) == now),
+                    .position(|offer| Some(offer.value) == current_answer),
             );
         }
     }
@@ -169,10 +170,10 @@ pub fn open_answer(situation: Situation<'_>, ui: &mut UiState, id: &InputId) {
 
 /// True if Enter runs the step, because there is nothing to open.
 pub fn act_runs(situation: Situation<'_>, ui: &UiState) -> bool {
-    let waits = ui.shown_step(situation.state).is_some_and(|(step, _)| {
+    let is_ready = ui.shown_step(situation.state).is_some_and(|(step, _)| {
         step.status == StepStatus::Ready && situation.state.has_its_turn(&step.id)
     });
-    waits && selected(situation, ui).is_none_or(|item| item.host().is_some())
+    is_ready && selected(situation, ui).is_none_or(|item| item.host().is_some())
 }
 
 /// Accepts the selected consequence or ticks the selected item, and selects the next one that is open.
@@ -206,9 +207,9 @@ fn tick(state: &State, ui: &mut UiState, item: ItemId) {
     let on = !step.ticked.contains(&item);
     let mut later = state
         .checklist(model)
-        .skip_while(|one| one.id != item)
+        .skip_while(|entry| entry.id != item)
         .skip(1);
-    if on && let Some(next) = later.find(|one| !step.ticked.contains(&one.id)) {
+    if on && let Some(next) = later.find(|entry| !step.ticked.contains(&entry.id)) {
         ui.selected = Some(Item::Check(next.id.clone()));
     }
 
@@ -268,10 +269,10 @@ pub fn retry(situation: Situation<'_>, ui: &mut UiState) {
     {
         return Choices::Retry(step.id.clone()).open(ui, None);
     }
-    let meant = chosen.or(stopped.first());
-    let rows = step.rows.iter().filter(|row| match meant {
+    let target = chosen.or(stopped.first());
+    let rows = step.rows.iter().filter(|row| match target {
         Some(host) => row.host == *host,
-        // Without a host that stands out, checks are repeated on every host that has not passed them.
+        // If no host is selected or has failed, checks are repeated on every host that has not passed them.
         None => {
             step.rows.len() == 1
                 || model.danger == Danger::Reads && model::checks_since(row).is_some()

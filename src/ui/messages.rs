@@ -56,14 +56,17 @@ pub fn mode_sentence(mode: Mode, practice: bool) -> &'static str {
 
 /// Changes that are not on the undo list, one per line; empty if there are none.
 pub fn not_listed(state: &State) -> String {
-    let stays = state
+    let remaining = state
         .stays()
         .into_iter()
-        .map(|stays| format!("STILL IN PLACE, not undone by Firstlight: {stays}"));
-    left_stopped(state).into_iter().chain(stays).joined("\n")
+        .map(|remaining| format!("STILL IN PLACE, not undone by Firstlight: {remaining}"));
+    left_stopped(state)
+        .into_iter()
+        .chain(remaining)
+        .joined("\n")
 }
 
-/// Says which step has left services stopped, if there is one.
+/// Describes the services that a step has left stopped, if there are any.
 pub fn left_stopped(state: &State) -> Option<String> {
     let title = &state.left_stopped()?.title;
     let until = if state.ending().is_some() {

@@ -1,13 +1,13 @@
 //! Excludes dead hosts, includes them again, and marks them as repaired. The session decides whether that is possible.
 
-use super::{act::Situation, dialog::Reason, ui_state::UiState};
+use super::{dialog::Reason, handlers::Situation, ui_state::UiState};
 use runbook::model::LOCAL;
 use session::{Finding, NOT_REACHED, Row, RowStatus};
 
 /// [`NOT_REACHED`] in journals of earlier versions.
 const NOT_REACHED_BEFORE: &str = "nothing was asked of it";
 
-/// True if the status of this host looks as if it is dead.
+/// True if the status of this host suggests that it is dead.
 pub fn seems_dead(row: &Row) -> bool {
     match &row.status {
         RowStatus::Stopped { why, .. } => {
@@ -15,8 +15,8 @@ pub fn seems_dead(row: &Row) -> bool {
         }
         RowStatus::InDoubt { .. } => true,
         RowStatus::Verifying { .. } => {
-            let mut seen = row.gates.iter().filter_map(|gate| gate.seen.as_ref());
-            seen.any(|seen| seen.finding == Finding::Unknown)
+            let mut observation = row.gates.iter().filter_map(|gate| gate.seen.as_ref());
+            observation.any(|observation| observation.finding == Finding::Unknown)
         }
         _ => false,
     }
@@ -27,25 +27,25 @@ pub fn meant(situation: Situation<'_>, ui: &UiState) -> Option<Reason> {
     let state = situation.state;
     let chosen = ui.chosen_host().filter(|host| host.as_str() != LOCAL);
     if state.is_over() {
-        let ends = state.open_ends();
-        let end = ends
+        let follow_ups = state.open_ends();
+        let follow_up = follow_ups
             .iter()
-            .find(|end| Some(&end.host) == chosen)
-            .or(ends.first());
-        return end.map(|end| Reason::MarkRepaired(end.host.clone()));
+            .find(|follow_up| Some(&follow_up.host) == chosen)
+            .or(follow_ups.first());
+        return follow_up.map(|follow_up| Reason::MarkRepaired(follow_up.host.clone()));
     }
     let (step, _) = ui.shown_step(state)?;
     let dead = step.rows.iter().find(|row| seems_dead(row));
-    let back = state.runs_again().map(|one| &one.host);
+    let returned = state.runs_again().map(|excluded| &excluded.host);
     // A host that is back comes first, unless the engineer has selected another one with a problem.
     let troubled = chosen
         .filter(|host| state.is_left_out(host).is_some() || step.row(host).is_some_and(seems_dead));
-    let found = troubled.or(back).or(dead.map(|row| &row.host));
-    let host = found.or(chosen)?.clone();
+    let candidate = troubled.or(returned).or(dead.map(|row| &row.host));
+    let host = candidate.or(chosen)?.clone();
     Some(match state.is_left_out(&host) {
         None => Reason::ExcludeHost(host),
         // It cannot be included any more, because a change was made without it. It can only be repaired.
-        Some(one) if one.answers_again() && state.keeps_out(&host).is_some() => {
+        Some(excluded) if excluded.answers_again() && state.keeps_out(&host).is_some() => {
             Reason::MarkRepaired(host)
         }
         Some(_) => Reason::IncludeHost(host),

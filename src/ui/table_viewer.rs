@@ -3,20 +3,19 @@
 use std::sync::Arc;
 
 use super::{
-    act::{Pressed, Request, Situation},
     compose::only_if,
     dialog,
     editor::Editor,
     evidence_files::{self, SavedFile},
-    fates,
+    handlers::{Pressed, Request, Situation},
     key::Key,
-    keymap::{Context, Intent},
-    model, text,
+    keymap::{Intent, KeyContext},
+    messages, model, task_fates,
     ui_state::UiState,
 };
-use ::text::table::{Browse, Index, ListEntry, Table};
 use runbook::model::InputId;
 use session::{Answer, State};
+use text::table::{Browse, Index, ListEntry, Table};
 
 /// Columns that a query can use, by their names in a query.
 const QUERY_COLUMNS: [&str; 5] = ["role", "env", "job", "status", "host"];
@@ -39,13 +38,13 @@ pub struct Loaded {
 impl Loaded {
     /// Builds the index and the widths. This takes a while for many rows.
     pub fn new(table: Table) -> Self {
-        let table = fates::in_words(table);
+        let table = task_fates::in_words(table);
         let index = Index::of(&table);
         let step = (table.len() / WIDTH_ROWS).max(1);
         let mut widths = Vec::new();
-        for (at, column) in table.columns().iter().enumerate() {
+        for (column_index, column) in table.columns().iter().enumerate() {
             let rows = (0..table.len()).step_by(step);
-            let cells = rows.map(|row| table.shown(row, at).chars().count());
+            let cells = rows.map(|row| table.shown(row, column_index).chars().count());
             widths.push(cells.fold(column.title.chars().count(), usize::max));
         }
         Self {
@@ -57,7 +56,7 @@ impl Loaded {
 }
 
 pub enum Load {
-    /// It is being read. The result has this number.
+    /// It is being read. The result has this request id.
     Waiting(u64),
     Failed(String),
     Ready(Arc<Loaded>),
@@ -94,12 +93,12 @@ pub struct TableUi {
 }
 
 impl TableUi {
-    /// Returns the keys to which it reacts.
-    pub fn context(&self) -> Context {
+    /// Returns the context that decides what keys mean.
+    pub fn context(&self) -> KeyContext {
         match (&self.typing, self.row) {
-            (Some(_), _) => Context::Filter,
-            (None, Some(_)) => Context::Row,
-            (None, None) => Context::Table,
+            (Some(_), _) => KeyContext::Filter,
+            (None, Some(_)) => KeyContext::Row,
+            (None, None) => KeyContext::Table,
         }
     }
 
@@ -120,8 +119,8 @@ impl TableUi {
     }
 
     fn filter(&mut self, typed: &str) {
-        if let Load::Ready(found) = &self.load {
-            self.browse.type_filter(&found.table, &found.index, typed);
+        if let Load::Ready(loaded) = &self.load {
+            self.browse.type_filter(&loaded.table, &loaded.index, typed);
         }
     }
 
@@ -141,11 +140,11 @@ impl TableUi {
     }
 
     /// Handles a key while the filter is typed.
-    fn filter_key(&mut self, pressed: Pressed, meant: Option<Intent>) {
+    fn filter_key(&mut self, pressed: Pressed, intent: Option<Intent>) {
         let Some(mut typing) = self.typing.take() else {
             return;
         };
-        match meant {
+        match intent {
             Some(Intent::Submit) => {}
             Some(Intent::StepOut) => self.filter(&typing.before),
             _ => {
@@ -158,11 +157,11 @@ impl TableUi {
     }
 
     /// Filters, marks, sorts or groups the rows.
-    fn arrange(&mut self, meant: Intent) {
-        let Some(found) = self.loaded() else { return };
-        let Loaded { table, index, .. } = &*found;
+    fn arrange(&mut self, intent: Intent) {
+        let Some(loaded) = self.loaded() else { return };
+        let Loaded { table, index, .. } = &*loaded;
         let browse = &mut self.browse;
-        match meant {
+        match intent {
             Intent::Filter => {
                 let before = browse.typed().to_owned();
                 let blank = only_if(!before.is_empty() && !before.ends_with(' '), " ");
@@ -187,14 +186,15 @@ impl TableUi {
                     (next < table.columns().len()).then_some((next, false)),
                 );
             }
-            Intent::SortBack => {
+            Intent::ReverseSort => {
                 let (column, descending) = browse.sort().unwrap_or_default();
                 browse.sort_by(table, index, Some((column, !descending)));
             }
             Intent::Group => {
                 let mut columns = table.columns().iter().enumerate();
-                let next = columns.find(|(at, column)| column.group && Some(*at) > browse.group());
-                browse.group_by(index, next.map(|(at, _)| at));
+                let next = columns
+                    .find(|(position, column)| column.group && Some(*position) > browse.group());
+                browse.group_by(index, next.map(|(position, _)| position));
             }
             Intent::Details => match (browse.place(browse.cursor()), browse.group()) {
                 (Some(ListEntry::Group(group)), Some(column)) => {
@@ -209,14 +209,14 @@ impl TableUi {
 
     /// Goes back one level: to the groups, or to all rows. Returns false at the outermost level.
     fn step_out(&mut self) -> bool {
-        let Some(found) = self.loaded() else {
+        let Some(loaded) = self.loaded() else {
             return false;
         };
         if let Some((typed, column)) = self.outer.pop() {
             self.filter(&typed);
-            self.browse.group_by(&found.index, Some(column));
+            self.browse.group_by(&loaded.index, Some(column));
         } else if self.browse.group().is_some() {
-            self.browse.group_by(&found.index, None);
+            self.browse.group_by(&loaded.index, None);
         } else if self.browse.typed().is_empty() {
             return false;
         } else {
@@ -228,11 +228,11 @@ impl TableUi {
 
 /// Opens the only table, or the list of saved files.
 pub fn open_any(state: &State, ui: &mut UiState) {
-    let own = ui
+    let files = ui
         .shown_step(state)
         .into_iter()
         .flat_map(|(step, _)| evidence_files::of_step(state, &step.id));
-    let mut tables = own.filter(SavedFile::is_table);
+    let mut tables = files.filter(SavedFile::is_table);
     match (tables.next(), tables.next()) {
         (Some(only), None) => open(ui, only, None),
         _ if evidence_files::any_table(state) => dialog::Choices::SavedFiles.open(ui, None),
@@ -241,23 +241,23 @@ pub fn open_any(state: &State, ui: &mut UiState) {
 }
 
 /// Opens a table. The last one opens at once and still has its marks.
-pub fn open(ui: &mut UiState, kept: SavedFile, answers: Option<InputId>) {
+pub fn open(ui: &mut UiState, file: SavedFile, answers: Option<InputId>) {
     ui.dialog = None;
     if let Some(table) = &mut ui.table
-        && table.kept.same_as(&kept)
+        && table.kept.same_as(&file)
         && !matches!(table.load, Load::Failed(_))
     {
         table.open = true;
         table.answers = answers.or(table.answers.take());
         return;
     }
-    let number = ui.number();
-    ui.requests.push(Request::Load(number, kept.clone()));
+    let request_id = ui.number();
+    ui.requests.push(Request::Load(request_id, file.clone()));
     ui.table = Some(TableUi {
-        kept,
+        kept: file,
         answers,
         open: true,
-        load: Load::Waiting(number),
+        load: Load::Waiting(request_id),
         browse: Browse::default(),
         top: 0,
         typing: None,
@@ -272,23 +272,23 @@ pub fn open(ui: &mut UiState, kept: SavedFile, answers: Option<InputId>) {
 pub fn loaded(
     situation: Situation<'_>,
     ui: &mut UiState,
-    ask: u64,
+    request_id: u64,
     result: Result<Arc<Loaded>, String>,
 ) {
     let Some(table) = &mut ui.table else { return };
-    if !matches!(table.load, Load::Waiting(number) if number == ask) {
+    if !matches!(table.load, Load::Waiting(number) if number == request_id) {
         return;
     }
     table.load = result.map_or_else(Load::Failed, Load::Ready);
-    let Load::Ready(found) = &table.load else {
+    let Load::Ready(loaded) = &table.load else {
         return;
     };
-    table.browse = Browse::of(&found.table);
+    table.browse = Browse::of(&loaded.table);
     if let Some(answer) = table
         .answers
         .as_ref()
         .and_then(|id| answer_text(situation.state, id))
-        && !mark_answer(&mut table.browse, found, &answer)
+        && !mark_answer(&mut table.browse, loaded, &answer)
     {
         ui.say(&format!(
             "these rows do not show all of the earlier answer: {answer}"
@@ -304,45 +304,45 @@ fn answer_text(state: &State, id: &InputId) -> Option<String> {
 }
 
 /// Marks the rows of an answer; false if this table cannot show the whole answer.
-fn mark_answer(browse: &mut Browse, found: &Loaded, answer: &str) -> bool {
-    let table = &found.table;
+fn mark_answer(browse: &mut Browse, loaded: &Loaded, answer: &str) -> bool {
+    let table = &loaded.table;
     if !answer.contains('=') {
         let keys: Vec<&str> = answer
-            .split(|at: char| at == ',' || at.is_whitespace())
+            .split(|char: char| char == ',' || char.is_whitespace())
             .filter(|key| !key.is_empty())
             .collect();
-        return browse.mark_keys(table, &found.index, &keys) == keys.len();
+        return browse.mark_keys(table, &loaded.index, &keys) == keys.len();
     }
-    let mut wanted = Vec::new();
+    let mut terms = Vec::new();
     for word in answer.split_whitespace() {
-        let known = word.split_once('=').and_then(|(id, values)| {
+        let term = word.split_once('=').and_then(|(id, values)| {
             let id = if id == "environment" { "env" } else { id };
             QUERY_COLUMNS
                 .contains(&id)
                 .then_some((table.column(id)?, values))
         });
-        let Some(term) = known else { return false };
-        wanted.push(term);
+        let Some(term) = term else { return false };
+        terms.push(term);
     }
     let keys: Vec<&str> = (0..table.len())
         .filter(|row| {
-            wanted.iter().all(|(column, values)| {
+            terms.iter().all(|(column, values)| {
                 let cell = table.cell(*row, *column);
                 let mut values = values.split(',');
                 values.any(|value| match value.strip_suffix('*') {
-                    Some(begin) => cell.starts_with(begin),
+                    Some(prefix) => cell.starts_with(prefix),
                     None => cell.eq_ignore_ascii_case(value),
                 })
             })
         })
         .map(|row| table.key(row))
         .collect();
-    browse.mark_keys(table, &found.index, &keys);
+    browse.mark_keys(table, &loaded.index, &keys);
     true
 }
 
 /// Handles a key while a table is open.
-pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: Option<Intent>) {
+pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, intent: Option<Intent>) {
     let Some(table) = &mut ui.table else { return };
     let from = if table.row.is_some() {
         ui.facts.row_scroll
@@ -350,7 +350,7 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
         table.browse.cursor()
     };
     if let Some(to) =
-        meant.and_then(|meant| meant.moved(from, ui.facts.table_height.saturating_sub(1)))
+        intent.and_then(|intent| intent.moved(from, ui.facts.table_height.saturating_sub(1)))
     {
         match table.row {
             Some(_) => table.row_scroll = to,
@@ -359,12 +359,12 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
         return;
     }
     if table.typing.is_some() {
-        return table.filter_key(pressed, meant);
+        return table.filter_key(pressed, intent);
     }
-    let Some(meant) = meant else { return };
-    match meant {
+    let Some(intent) = intent else { return };
+    match intent {
         Intent::NextStep | Intent::PreviousStep => {
-            let by = if meant == Intent::NextStep { 1 } else { -1 };
+            let by = if intent == Intent::NextStep { 1 } else { -1 };
             table
                 .browse
                 .move_to(table.browse.cursor().saturating_add_signed(by));
@@ -381,20 +381,20 @@ pub fn key(situation: Situation<'_>, ui: &mut UiState, pressed: Pressed, meant: 
             _ => ui.table = None,
         },
         Intent::Help => ui.open(dialog::Help),
-        Intent::Take => match take(situation.state, table) {
+        Intent::UseAsAnswer => match take(situation.state, table) {
             Ok(question) => ui.open(question),
             Err(why) => ui.say(&why),
         },
         Intent::Copy => copy(ui),
         Intent::ColumnsRight if ui.facts.table_right > 0 => table.left += 1,
         Intent::ColumnsLeft => table.left = table.left.saturating_sub(1),
-        _ => table.arrange(meant),
+        _ => table.arrange(intent),
     }
 }
 
 fn copy(ui: &mut UiState) {
     let Some(table) = &ui.table else { return };
-    let Load::Ready(found) = &table.load else {
+    let Load::Ready(loaded) = &table.load else {
         return;
     };
     let marked = only_if(table.row.is_none(), table.browse.marked());
@@ -403,40 +403,43 @@ fn copy(ui: &mut UiState) {
         _ => table.browse.marked_rows().take(COPIED_MAX).collect(),
     };
     if rows.is_empty() {
-        return ui.say(text::NOTHING_MARKED);
+        return ui.say(messages::NOTHING_MARKED);
     }
-    let keys: Vec<_> = rows.iter().map(|row| found.table.key(*row)).collect();
+    let keys: Vec<_> = rows.iter().map(|row| loaded.table.key(*row)).collect();
     ui.requests.push(Request::Copy(keys.join("\n")));
-    let of = only_if(rows.len() < marked, format!(" of {marked}"));
-    ui.say(&format!("{}{of} ids copied to the clipboard", rows.len()));
+    let of_total = only_if(rows.len() < marked, format!(" of {marked}"));
+    ui.say(&format!(
+        "{}{of_total} ids copied to the clipboard",
+        rows.len()
+    ));
 }
 
 /// The question whether to answer with the marked rows, or why they are no answer.
 fn take(state: &State, table: &TableUi) -> Result<dialog::TakeRows, String> {
-    let (Some(input), Load::Ready(found)) = (table.answers.clone(), &table.load) else {
+    let (Some(input), Load::Ready(loaded)) = (table.answers.clone(), &table.load) else {
         return Err("this table is for reading only: it answers no question".to_owned());
     };
     let rows = table.browse.marked();
     if rows == 0 && answer_text(state, &input).is_none_or(|answer| answer.is_empty()) {
-        return Err(text::NOTHING_MARKED.to_owned());
+        return Err(messages::NOTHING_MARKED.to_owned());
     }
     Ok(dialog::TakeRows {
         input,
-        answer: answer_of(&table.browse, found)?,
+        answer: answer_of(&table.browse, loaded)?,
         rows,
     })
 }
 
 /// Turns the marked rows into an answer: a query if one selects exactly these rows, otherwise the list of their ids.
-pub fn answer_of(browse: &Browse, found: &Loaded) -> Result<String, String> {
+pub fn answer_of(browse: &Browse, loaded: &Loaded) -> Result<String, String> {
     let marked = browse.marked();
-    let table = &found.table;
+    let table = &loaded.table;
     let columns: Vec<usize> = QUERY_COLUMNS
         .iter()
         .filter_map(|id| table.column(id))
         .collect();
     if marked > 1
-        && let Some((row, terms)) = browse.common_terms(&found.index, &columns)
+        && let Some((row, terms)) = browse.common_terms(&loaded.index, &columns)
         && let Some(query) = query(browse, table, row, &terms)
     {
         return Ok(query);
@@ -467,10 +470,10 @@ fn query(browse: &Browse, table: &Table, row: usize, terms: &[usize]) -> Option<
         let is_special = value.contains(|char: char| {
             char.is_whitespace() || char.is_control() || "\"'=,*".contains(char)
         });
-        let same = browse
+        let is_shared = browse
             .marked_rows()
             .all(|row| table.cell(row, *column) == value);
-        if value.is_empty() || is_special || !same {
+        if value.is_empty() || is_special || !is_shared {
             return None;
         }
         query.push(format!("{id}={value}"));

@@ -1,21 +1,21 @@
-//! The lines below the page: the answer to the last key, what blocks the step, and what comes next. They stay visible
+//! The lines below the page: the message after the last key, what blocks the step, and what comes next. They stay visible
 //! while the page is scrolled.
 
 use super::{Scene, screen::Page};
 use crate::{
     compose::{Joined, grouped},
     doc::Doc,
+    messages,
     model::{self, FEW, HostProgress, Item},
-    text,
     theme::Role,
 };
-use ::text::words::{count, duration};
 use engine::Health;
 use runbook::model::{Danger, HostName, Step, StepId};
 use session::{
     Context, Ending, Life, RowStatus, State, StepCondition, StepState, StepStatus, blocks,
     goes_on_with, step_condition,
 };
+use text::words::{count, duration};
 
 /// Most reasons that are shown if the step has many hosts.
 const REASONS_MAX: usize = 3;
@@ -55,7 +55,7 @@ pub fn notices(scene: Scene<'_>, page: Page<'_>, width: u16) -> Doc {
 
 fn how_to_start(scene: Scene<'_>) -> String {
     let runbook = scene.state().runbook();
-    let open = runbook
+    let unaccepted = runbook
         .consequences
         .len()
         .saturating_sub(scene.state().acknowledged.len());
@@ -63,10 +63,10 @@ fn how_to_start(scene: Scene<'_>) -> String {
         _ if matches!(scene.selected(), Some(Item::Ask(_))) => {
             "Enter changes this answer; to start, go up to the consequences, then Enter"
         }
-        _ if open > 0 => {
+        _ if unaccepted > 0 => {
             return format!(
                 "Enter accepts {} and starts the session",
-                count(open as u64, "consequence")
+                count(unaccepted as u64, "consequence")
             );
         }
         0 => "r starts the session",
@@ -112,20 +112,20 @@ fn walking(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc) {
 /// Adds what blocks a step, and what it waits for. Returns true if there is nothing.
 fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) -> bool {
     let (state, now) = (scene.state(), scene.situation.now);
-    let all = blocks(state, &step.id, now);
-    let is_free = all.is_empty();
+    let blockers = blocks(state, &step.id, now);
+    let is_free = blockers.is_empty();
     let all_wait = step_condition(state, step, now) == StepCondition::Verifying;
-    let with_progress = all.into_iter().map(|(host, why)| {
+    let with_progress = blockers.into_iter().map(|(host, why)| {
         let row = host.as_ref().and_then(|host| step.row(host));
         (row.map(|row| HostProgress::of(model, row, now)), why, host)
     });
     // A check that still has time to pass does not block the step yet.
     let (waits, mut reasons): (Vec<_>, Vec<_>) = with_progress
         .partition(|(progress, ..)| all_wait || *progress >= Some(HostProgress::Checking));
-    let mut most = usize::MAX;
+    let mut max_reasons = usize::MAX;
     if step.rows.len() > FEW {
         reasons.sort_by_key(|(progress, ..)| *progress);
-        most = REASONS_MAX;
+        max_reasons = REASONS_MAX;
     }
     let reasons = grouped(reasons.into_iter().map(|(_, why, host)| (why, host)));
     let label = if step.status == StepStatus::Ready {
@@ -133,7 +133,7 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
     } else {
         "blocked: "
     };
-    for (why, hosts) in reasons.iter().take(most) {
+    for (why, hosts) in reasons.iter().take(max_reasons) {
         let hosts: Vec<_> = hosts.iter().flatten().collect();
         doc.marked(
             Role::Bad,
@@ -146,17 +146,17 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
             },
         );
     }
-    if reasons.len() > most {
+    if reasons.len() > max_reasons {
         doc.text(
             Role::Bad,
             &format!(
                 "and {} other reasons; Tab selects the next host",
-                reasons.len() - most
+                reasons.len() - max_reasons
             ),
         );
     }
     if !waits.is_empty() {
-        let then = match all_wait {
+        let hint = match all_wait {
             false => "",
             true if step.is_only_claimed(model) => &format!("; {NOT_BY_HAND}"),
             true => "; nothing to do for you",
@@ -164,7 +164,7 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
         doc.labelled(
             "waits ",
             Role::Busy,
-            &format!("for {} to pass{then}", count(waits.len() as u64, "check")),
+            &format!("for {} to pass{hint}", count(waits.len() as u64, "check")),
         );
     }
     is_free
@@ -172,54 +172,57 @@ fn obstacles(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) ->
 
 /// Adds what the wizard waits for before it leaves.
 fn leaving(scene: Scene<'_>, doc: &mut Doc) {
-    if !scene.ui.says(text::LEAVING) {
-        doc.text(Role::Warn, text::LEAVING);
+    if !scene.ui.says(messages::LEAVING) {
+        doc.text(Role::Warn, messages::LEAVING);
     }
     let attempts = scene
         .state()
         .attempts
         .values()
-        .filter(|one| one.doubt.is_none());
-    for (step, runs) in
-        grouped(attempts.map(|one| (&one.step, (&one.host, scene.situation.now.since(one.since)))))
-    {
+        .filter(|attempt| attempt.doubt.is_none());
+    for (step, runs) in grouped(attempts.map(|attempt| {
+        (
+            &attempt.step,
+            (&attempt.host, scene.situation.now.since(attempt.since)),
+        )
+    })) {
         if let Some(model) = scene.state().model(step) {
-            let say = format!(
+            let text = format!(
                 "\u{201c}{}\u{201d} on {} (at most {})",
                 model.title,
                 running(&runs),
                 duration(model.timeout_ms)
             );
-            doc.labelled("waits for ", Role::Busy, &say);
+            doc.labelled("waits for ", Role::Busy, &text);
         }
     }
 }
 
 /// After a crash the engineer must read that the interrupted action has happened.
 pub fn found_out(state: &State, doc: &mut Doc) {
-    for say in state.says_what_was_found_out() {
-        doc.message(&say);
+    for text in state.says_what_was_found_out() {
+        doc.message(&text);
     }
 }
 
 /// Warns if an excluded host runs again, unless the page already does.
 fn who_is_back(scene: Scene<'_>, page: Page<'_>, doc: &mut Doc, id: &StepId) {
     let state = scene.state();
-    let Some((back, say)) = state.runs_again().zip(state.says_who_runs_again()) else {
+    let Some((returned, text)) = state.runs_again().zip(state.says_who_runs_again()) else {
         return;
     };
-    let is_said = match page {
+    let is_shown = match page {
         Page::Progress => true,
         Page::Decision(pending) => {
             let costs = Context::here(state).known(pending.decision.costs.as_ref());
-            costs.is_some_and(|costs| costs.contains(back.host.as_str()))
+            costs.is_some_and(|costs| costs.contains(returned.host.as_str()))
         }
         _ => blocks(state, id, scene.situation.now)
             .iter()
-            .any(|(_, why)| *why == say),
+            .any(|(_, why)| *why == text),
     };
-    if !is_said {
-        doc.marked(Role::Bad, "! ", Role::Bad, &say);
+    if !is_shown {
+        doc.marked(Role::Bad, "! ", Role::Bad, &text);
     }
 }
 
@@ -228,11 +231,11 @@ fn next(scene: Scene<'_>, doc: &mut Doc, step: &StepState, model: &Step) {
     match step.status {
         StepStatus::Ready if model.danger > Danger::Reads => {
             doc.labelled(NEXT, Role::Strong, "r shows what will run, then asks");
-            let then = goes_on_with(state, model);
-            if !then.is_empty() {
+            let covered = goes_on_with(state, model);
+            if !covered.is_empty() {
                 doc.fact(
                     "then  ",
-                    &format!("without asking, if needed: {}", then.join(" \u{b7} ")),
+                    &format!("without asking, if needed: {}", covered.join(" \u{b7} ")),
                 );
             }
         }

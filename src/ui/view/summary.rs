@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Scene, left_out, now};
+use super::{Scene, excluded_hosts, notices};
 use crate::{
     compose::{Joined, grouped, non_empty, only_if, unique},
     doc::Doc,
@@ -14,9 +14,9 @@ use crate::{
     },
     theme::Role,
 };
-use ::text::words::{capitalized, duration};
 use runbook::{model::Danger, plan};
 use session::{Closing, Finding, Life, Serves, Service, State, StepStatus, UndoStatus};
+use text::words::{capitalized, duration};
 
 pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     let (state, now) = (scene.state(), scene.situation.now);
@@ -25,7 +25,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     if let Some(service) = &summary.service {
         headline(doc, service);
     }
-    left_out::repairs(state, doc, true);
+    excluded_hosts::repairs(state, doc, true);
     doc.text(
         Role::Strong,
         &format!("The session is over. {}", capitalized(&summary.ending)),
@@ -33,7 +33,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     if let Some(watch) = &summary.watch {
         doc.warning("watch    ", watch);
     }
-    now::found_out(state, doc);
+    notices::found_out(state, doc);
     let is_early = matches!(state.life, Life::Ended { why: Some(_), .. });
     if is_early {
         ended_early(summary, doc);
@@ -41,7 +41,7 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
         // After a completed session the first diagnosis is out of date, and no other restore is needed. A practice
         // cluster ends with the wizard.
         let opened = &state.session.opened;
-        let then = format!(
+        let advice = format!(
             ", then check the cluster: firstlight doctor {}",
             opened.inventory_name
         );
@@ -49,11 +49,11 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
             Role::Bad,
             "next     ",
             Role::Strong,
-            &format!("fix this{}", only_if(!opened.inventory.practice, then)),
+            &format!("fix this{}", only_if(!opened.inventory.practice, advice)),
         );
     }
     for clock in &summary.coming {
-        let say = format!(
+        let text = format!(
             "{} in {}",
             clock.title,
             duration(ms_between(now.utc_ms, clock.at_ms))
@@ -64,16 +64,16 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
                 Role::Plain,
                 "to come  ",
                 Role::Plain,
-                &format!("{say}: {means}"),
+                &format!("{text}: {means}"),
             ),
-            None => doc.warning("to come  ", &say),
+            None => doc.warning("to come  ", &text),
         }
     }
     if is_early && summary.service.is_none() {
         last_seen(state, doc);
     }
     losses(&status, doc);
-    left_out::repairs(state, doc, false);
+    excluded_hosts::repairs(state, doc, false);
     still_changed(state, &status, doc);
     directories(&status.remains, doc);
     let mut took = duration(summary.took_ms);
@@ -95,21 +95,21 @@ pub fn page(scene: Scene<'_>, doc: &mut Doc) {
     // The report says why the other steps did not run.
     for (step, model) in model::steps(state) {
         if let StepStatus::Closed(Closing::Skipped { reason }) = &step.status {
-            let say = format!(
+            let text = format!(
                 "step {} \u{201c}{}\u{201d}: {reason}",
                 model::number(state, &step.id),
                 model.title
             );
-            doc.marked(Role::Warn, "skipped  ", Role::Plain, &say);
+            doc.marked(Role::Warn, "skipped  ", Role::Plain, &text);
         }
     }
-    for over in &state.overrides {
-        let step = model::number(state, &over.step);
-        let say = format!(
+    for overridden in &state.overrides {
+        let step = model::number(state, &overridden.step);
+        let text = format!(
             "step {step}, {}: {}: {} (found: {})",
-            over.host, over.gate, over.reason, over.seen
+            overridden.host, overridden.gate, overridden.reason, overridden.seen
         );
-        doc.marked(Role::Warn, "override ", Role::Plain, &say);
+        doc.marked(Role::Warn, "override ", Role::Plain, &text);
     }
     for note in &state.notes {
         doc.fact("note     ", &note.text);
@@ -127,30 +127,30 @@ fn headline(doc: &mut Doc, service: &ClusterStatus) {
     };
     doc.marked(role, &format!("{mark} "), role, &service.headline);
     // One line is enough if all checks passed.
-    let seen = if service.is_up() {
+    let findings = if service.is_up() {
         unique(service.seen_overall()).joined("; ")
     } else {
         checks.reasons()
     };
-    doc.fact("  ", &seen);
+    doc.fact("  ", &findings);
     doc.gap();
 }
 
 /// Adds what stays of a session that ended early, and the next commands if the cluster is down.
 fn ended_early(summary: &Summary, doc: &mut Doc) {
-    if let Some(stays) = &summary.permanent
-        && !summary.outcome.contains(stays)
+    if let Some(permanent) = &summary.permanent
+        && !summary.outcome.contains(permanent)
     {
         doc.marked(
             Role::Bad,
             "stays    ",
             Role::Warn,
-            &format!("{stays}; this cannot be undone"),
+            &format!("{permanent}; this cannot be undone"),
         );
     }
     let Some(next) = &summary.next else { return };
-    if let Some(found) = non_empty(&summary.diagnosis) {
-        doc.marked(Role::Bad, "found    ", Role::Strong, found);
+    if let Some(diagnosis) = non_empty(&summary.diagnosis) {
+        doc.marked(Role::Bad, "found    ", Role::Strong, diagnosis);
     }
     doc.marked(
         Role::Bad,
@@ -169,21 +169,21 @@ fn ended_early(summary: &Summary, doc: &mut Doc) {
 /// Adds the result of each check; hosts with the same result share a line.
 fn checks(doc: &mut Doc, service: &Service) {
     doc.gap();
-    let mut said = Vec::new();
-    for look in &service.looks {
-        let (say, seen, finding) = (&look.say, &look.seen, look.finding);
+    let mut listed = Vec::new();
+    for check in &service.looks {
+        let (description, seen, finding) = (&check.say, &check.seen, check.finding);
         let alike = service.looks.iter().filter(|other| {
-            other.say == *say && other.finding == finding && finding != Finding::Unknown
+            other.say == *description && other.finding == finding && finding != Finding::Unknown
         });
-        let same: Vec<_> = alike.filter_map(|other| other.host.as_ref()).collect();
-        let line = match &look.host {
-            None => format!("{say}: {seen}"),
-            _ if same.len() > 1 && said.contains(&(say, finding)) => continue,
-            _ if finding == Finding::Holds => format!("{}: {say}", model::names(&same)),
-            _ if same.len() > 1 => format!("{}: {say}: failed", model::names(&same)),
-            Some(host) => format!("{host}: {say}: {seen}"),
+        let hosts: Vec<_> = alike.filter_map(|other| other.host.as_ref()).collect();
+        let line = match &check.host {
+            None => format!("{description}: {seen}"),
+            _ if hosts.len() > 1 && listed.contains(&(description, finding)) => continue,
+            _ if finding == Finding::Holds => format!("{}: {description}", model::names(&hosts)),
+            _ if hosts.len() > 1 => format!("{}: {description}: failed", model::names(&hosts)),
+            Some(host) => format!("{host}: {description}: {seen}"),
         };
-        said.push((say, finding));
+        listed.push((description, finding));
         doc.finding("  ", finding, &line);
     }
     doc.gap();
@@ -197,12 +197,12 @@ fn last_seen(state: &State, doc: &mut Doc) {
                 phase.always && model.danger == Danger::Reads && !model.actions.is_empty()
             })
     });
-    for seen in checked
+    for report in checked
         .iter()
         .flat_map(|step| &step.rows)
         .filter_map(|row| row.report.as_ref())
     {
-        doc.labelled("now      ", Role::Strong, seen);
+        doc.labelled("now      ", Role::Strong, report);
     }
 }
 
@@ -241,8 +241,8 @@ fn losses(
 ) {
     const LOST: &str = "lost     ";
     for (step, loss) in &losses.by_step {
-        let (role, say) = match loss {
-            StepLoss::Described(words) => (Role::Warn, words.clone()),
+        let (role, text) = match loss {
+            StepLoss::Described(description) => (Role::Warn, description.clone()),
             StepLoss::Counted(0) => (Role::Good, format!("nothing ({step})")),
             StepLoss::Counted(count) => (
                 Role::Warn,
@@ -253,7 +253,7 @@ fn losses(
                 format!("unknown: \u{201c}{step}\u{201d} was not completed"),
             ),
         };
-        doc.labelled(LOST, role, &say);
+        doc.labelled(LOST, role, &text);
     }
     if losses.by_step.is_empty() {
         if let Some(step) = &summary.no_way_back {
@@ -262,7 +262,7 @@ fn losses(
             doc.fact(LOST, "no check found a loss");
         }
     }
-    for (label, who, what) in [
+    for (label, who, suffix) in [
         (
             "gone     ",
             &losses.to_create,
@@ -280,7 +280,7 @@ fn losses(
         ),
     ] {
         if !who.is_empty() {
-            doc.labelled(label, Role::Warn, &format!("{who}{what}"));
+            doc.labelled(label, Role::Warn, &format!("{who}{suffix}"));
         }
     }
 }
@@ -301,7 +301,7 @@ fn still_changed(
         )
     });
     let open: Vec<_> = open.collect();
-    let left = state
+    let not_undone = state
         .left_as_found()
         .filter_map(|entry| match &entry.status {
             UndoStatus::Left { seen, .. } => Some(format!("{}: {seen}", entry.host)),
@@ -310,7 +310,7 @@ fn still_changed(
     if problems(
         doc,
         "NOT UNDONE, because someone else put something in its place",
-        &left.collect::<Vec<_>>(),
+        &not_undone.collect::<Vec<_>>(),
     ) {
         doc.gap();
         if open.is_empty() {
@@ -326,18 +326,18 @@ fn still_changed(
         );
     }
     if !summary.held_down.is_empty() {
-        let say = model::names(&summary.held_down)
+        let text = model::names(&summary.held_down)
             + ": the service cannot start until the next session unblocks it; to do that by hand, read the .held file next to its log";
-        doc.marked(Role::Bad, "blocked  ", Role::Strong, &say);
+        doc.marked(Role::Bad, "blocked  ", Role::Strong, &text);
     }
-    let stays = problems(
+    let has_remaining = problems(
         doc,
         "STILL IN PLACE, not undone by Firstlight",
         &remains.stays,
     );
     if problems(doc, "STILL CHANGED on the cluster", &open) {
         doc.gap();
-    } else if stays || remains.left_stopped.is_some() {
+    } else if has_remaining || remains.left_stopped.is_some() {
         doc.labelled("changed  ", Role::Good, "nothing else is left to undo");
     } else {
         doc.labelled("changed  ", Role::Good, "nothing is left to undo");
