@@ -22,6 +22,11 @@ pub fn only_if<T: Default>(condition: bool, text: T) -> T {
     if condition { text } else { T::default() }
 }
 
+/// The number of characters in the longest text.
+pub fn longest<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
+    texts.map(|text| text.chars().count()).max().unwrap_or(0)
+}
+
 pub fn non_empty(text: &str) -> Option<&str> {
     (!text.is_empty()).then_some(text)
 }
@@ -30,7 +35,7 @@ pub fn non_empty(text: &str) -> Option<&str> {
 pub fn grouped<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
     let mut groups: Vec<(K, Vec<V>)> = Vec::new();
     for (key, value) in pairs {
-        match groups.iter_mut().find(|(known, _)| *known == key) {
+        match groups.iter_mut().find(|(existing, _)| *existing == key) {
             Some((_, values)) => values.push(value),
             None => groups.push((key, vec![value])),
         }

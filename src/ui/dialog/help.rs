@@ -1,10 +1,9 @@
 //! Shows all keys of the keymap by topic. Keys of tables, output and dialogs come last.
 
-use super::{Content, Form, Height};
+use super::{Content, Form};
 use crate::{
     doc::Doc,
-    keymap::Purpose,
-    keymap::{self, Binding},
+    keymap::{self, Binding, HelpSection},
     theme::Role,
     view::Scene,
 };
@@ -12,27 +11,26 @@ use crate::{
 /// Width of the column with the keys.
 const KEYS_WIDTH: usize = 12;
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Help;
 
 impl Content for Help {
     fn form(&self) -> Form {
         Form {
-            height: Height::Screen,
             delays_steps: false,
-            ..Form::READ
+            ..Form::FULL_SCREEN
         }
     }
 
     fn show(&self, _: Scene<'_>, doc: &mut Doc) -> String {
-        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::TABLE
+        let (on_pages, elsewhere): (Vec<&Binding>, Vec<&Binding>) = keymap::BINDINGS
             .iter()
             .partition(|binding| binding.contexts.iter().any(|context| context.is_page()));
-        for purpose in Purpose::ALL {
+        for section in HelpSection::ALL {
             doc.gap();
-            doc.text(Role::Strong, purpose.title());
+            doc.text(Role::Strong, section.title());
             for binding in &on_pages {
-                if binding.intent.purpose() == *purpose {
+                if binding.intent.section() == *section {
                     show_keys(doc, binding);
                 }
             }
@@ -47,11 +45,7 @@ impl Content for Help {
 }
 
 fn show_keys(doc: &mut Doc, binding: &Binding) {
-    let mut keys: Vec<String> = binding
-        .keys
-        .iter()
-        .map(|key| keymap::key_name(*key))
-        .collect();
+    let mut keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
     // A long series of keys is shown as `1 to 9`.
     if let [first, _, _, .., last] = keys.as_slice() {
         keys = vec![format!("{first} to {last}")];

@@ -2,8 +2,8 @@
 
 use super::{Content, Foot, Form, is_accepted};
 use crate::{
-    act::Situation, doc::Doc, editor::Editor, model, on_step, theme::Role, ui_state::UiState,
-    view::Scene,
+    doc::Doc, editor::Editor, handlers::Situation, model, step_keys, theme::Role,
+    ui_state::UiState, view::Scene,
 };
 use runbook::{
     model::{HostName, StepId},
@@ -63,74 +63,74 @@ impl Reason {
             Self::MarkRepaired(host) => Command::MarkRepaired { host, how: reason },
         }
     }
-}
 
-/// The title of a dialog that asks for a reason or a note, and its question.
-fn title_and_question(about: &Reason) -> (&'static str, &'static str) {
-    match about {
-        Reason::Note => (
-            "Note",
-            "It is saved in the session record, with the time and the current step.",
-        ),
-        Reason::Skip(_) => (
-            "Skip this step",
-            "Why can it be skipped? The reason is saved in the record and the report.",
-        ),
-        Reason::GoBack(_) => (
-            "Go back",
-            "Why? This step and all later ones run again. Their answers and results no longer count. They stay in the session record.",
-        ),
-        Reason::ByHand(..) => (
-            "Done by hand",
-            "What did you do, and how do you know that it worked? Firstlight still runs the checks.",
-        ),
-        Reason::Override(..) => (
-            "Override a check",
-            "Why should it count as passed? The record and the report will mark it as overridden.",
-        ),
-        Reason::ResolveDoubt(_, true) => (
-            "It has happened",
-            "How do you know that the action has happened?",
-        ),
-        Reason::ResolveDoubt(_, false) => (
-            "It has not happened",
-            "How do you know that the action has not happened?",
-        ),
-        Reason::UndoByHand(_) => (
-            "Undone by hand",
-            "How did you undo it, or why should it stay? Firstlight then takes it off the list and does not undo it.",
-        ),
-        Reason::ExcludeHost(_) => (
-            "Exclude this host",
-            "Why is it dead? Make sure that it is really down. If it is only unreachable from here, its service still takes part. The last page says what to do when it returns.",
-        ),
-        Reason::Kill(..) => (
-            "End it with SIGKILL",
-            "Why? It ignores its stop command. SIGKILL ends it at once: a file that it is writing may be incomplete. Firstlight checks the process again right before.",
-        ),
-        Reason::IncludeHost(_) => (
-            "Include this host again",
-            "How do you know that it is healthy again?",
-        ),
-        Reason::MarkRepaired(_) => (
-            "This host is repaired",
-            "What was done there? This removes the host from the to-do list.",
-        ),
+    /// The title of the dialog, and its question.
+    fn title_and_question(&self) -> (&'static str, &'static str) {
+        match self {
+            Self::Note => (
+                "Note",
+                "It is saved in the session record, with the time and the current step.",
+            ),
+            Self::Skip(_) => (
+                "Skip this step",
+                "Why can it be skipped? The reason is saved in the record and the report.",
+            ),
+            Self::GoBack(_) => (
+                "Go back",
+                "Why? This step and all later ones run again. Their answers and results no longer count. They stay in the session record.",
+            ),
+            Self::ByHand(..) => (
+                "Done by hand",
+                "What did you do, and how do you know that it worked? Firstlight still runs the checks.",
+            ),
+            Self::Override(..) => (
+                "Override a check",
+                "Why should it count as passed? The record and the report will mark it as overridden.",
+            ),
+            Self::ResolveDoubt(_, true) => (
+                "It has happened",
+                "How do you know that the action has happened?",
+            ),
+            Self::ResolveDoubt(_, false) => (
+                "It has not happened",
+                "How do you know that the action has not happened?",
+            ),
+            Self::UndoByHand(_) => (
+                "Undone by hand",
+                "How did you undo it, or why should it stay? Firstlight then takes it off the list and does not undo it.",
+            ),
+            Self::ExcludeHost(_) => (
+                "Exclude this host",
+                "Why is it dead? Make sure that it is really down. If it is only unreachable from here, its service still takes part. The last page says what to do when it returns.",
+            ),
+            Self::Kill(..) => (
+                "End it with SIGKILL",
+                "Why? It ignores its stop command. SIGKILL ends it at once: a file that it is writing may be incomplete. Firstlight checks the process again right before.",
+            ),
+            Self::IncludeHost(_) => (
+                "Include this host again",
+                "How do you know that it is healthy again?",
+            ),
+            Self::MarkRepaired(_) => (
+                "This host is repaired",
+                "What was done there? This removes the host from the to-do list.",
+            ),
+        }
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct TypeReason {
     about: Reason,
     editor: Editor,
 }
 
 /// Opens the dialog for a reason, unless the session would refuse the command anyway.
-pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, about: Reason) {
-    let meant = about.clone().command("any reason".to_owned());
-    if is_accepted(situation, ui, &meant) {
+pub fn ask_reason(situation: Situation<'_>, ui: &mut UiState, reason: Reason) {
+    let command = reason.clone().command("any reason".to_owned());
+    if is_accepted(situation, ui, &command) {
         ui.open(TypeReason {
-            about,
+            about: reason,
             editor: Editor::default(),
         });
     }
@@ -147,24 +147,24 @@ impl Content for TypeReason {
 
     fn show(&self, scene: Scene<'_>, doc: &mut Doc) -> String {
         let state = scene.state();
-        let (title, question) = title_and_question(&self.about);
+        let (title, question) = self.about.title_and_question();
         match &self.about {
             Reason::Override(step, host, gate) => {
-                for check in on_step::failed_checks(scene.situation, step) {
+                for check in step_keys::failed_checks(scene.situation, step) {
                     if check.host == *host && check.gate == *gate {
                         doc.labelled("check  ", Role::Warn, &check.line);
                     }
                 }
             }
             Reason::ResolveDoubt(attempt, _) => {
-                if let Some(known) = state.attempts.get(attempt) {
-                    let action = format!("{}: {}", known.host, plan::describe(&known.kind));
+                if let Some(record) = state.attempts.get(attempt) {
+                    let action = format!("{}: {}", record.host, plan::describe(&record.kind));
                     doc.labelled("action ", Role::Warn, &action);
                 }
             }
             Reason::UndoByHand(entry) => {
-                if let Some(known) = state.undo.iter().find(|known| &known.id == entry) {
-                    let change = format!("{}: {}", known.host, plan::describe(&known.kind));
+                if let Some(record) = state.undo.iter().find(|record| &record.id == entry) {
+                    let change = format!("{}: {}", record.host, plan::describe(&record.kind));
                     doc.labelled("change ", Role::Warn, &change);
                 }
             }
@@ -180,8 +180,12 @@ impl Content for TypeReason {
             | Reason::Kill(_, host) => doc.labelled("host   ", Role::Strong, host.as_str()),
             Reason::MarkRepaired(host) => {
                 doc.labelled("host   ", Role::Strong, host.as_str());
-                for end in state.open_ends().iter().filter(|end| &end.host == host) {
-                    for todo in &end.todo {
+                for follow_up in state
+                    .open_ends()
+                    .iter()
+                    .filter(|follow_up| &follow_up.host == host)
+                {
+                    for todo in &follow_up.todo {
                         doc.fact("  - ", todo);
                     }
                 }
@@ -192,8 +196,8 @@ impl Content for TypeReason {
         title.to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, foot: &mut Foot) {
-        foot.field("> ", &self.editor, true);
+    fn show_fields(&self, _: Scene<'_>, footer: &mut Foot) {
+        footer.field("> ", &self.editor, true);
     }
 
     fn editor(&mut self) -> Option<&mut Editor> {

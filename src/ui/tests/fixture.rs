@@ -6,16 +6,14 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent,
 use ratatui::{buffer::Buffer, layout::Rect};
 
 use crate::{
-    act::{self, Pressed, Request, Situation},
     dialog::Preview,
-    rows::{self, Loaded},
+    handlers::{self, Pressed, Request, Situation},
+    mouse,
+    table_viewer::{self, Loaded},
     theme::{Colours, Signs, Theme},
-    touch,
     ui_state::{Facts, UiState},
     view::{Info, Scene, draw},
 };
-use ::text::table::{Column, ColumnKind, Table};
-use ::text::units::Stamp;
 use engine::{Health, LeaderSeen};
 use runbook::{
     Mode,
@@ -24,10 +22,12 @@ use runbook::{
 };
 use session::{
     ActionRequest, AttemptId, CheckRequest, Command, Context, Effect, Given, Opened, Outcome,
-    OutputLine, OutputStore, Refusal, Report, State, Stream, decide,
+    OutputLine, OutputStore, Refusal, Report, State, StepStatus, Stream, decide,
 };
+use text::table::{Column, ColumnKind, Table};
+use text::units::Stamp;
 
-/// A terminal that can do next to nothing.
+/// A terminal without colours and Unicode.
 pub const BARE: Theme = Theme {
     signs: Signs::Ascii,
     colours: Colours::None,
@@ -66,7 +66,7 @@ pub fn opened(mode: Mode, practice: bool) -> Opened {
     }
 }
 
-/// A session with what is shown of it.
+/// A session and its screen.
 pub struct Fixture {
     pub state: State,
     pub now: Stamp,
@@ -119,13 +119,13 @@ impl Fixture {
         Self::new(Mode::Recovery, false)
     }
 
-    /// Time passes.
+    /// Advances the session's clock.
     pub fn wait(&mut self, ms: u64) {
         self.now.utc_ms += ms as i64;
         self.now.mono_ms += ms;
     }
 
-    /// Decides a command and takes what follows from it.
+    /// Decides a command, applies its events and queues its effects.
     pub fn ask(&mut self, command: &Command) -> Result<u64, Refusal> {
         let decision = decide(&self.state, self.now, command)?;
         for event in &decision.events {
@@ -133,14 +133,14 @@ impl Fixture {
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
+                Effect::Attempt(request) | Effect::Reattach(request) => self.orders.push(request),
                 Effect::Check(check) => self.looks.push(check),
             }
         }
         Ok(self.state.seq)
     }
 
-    /// Through the plan to the first step.
+    /// Accepts the consequences and starts the session.
     pub fn begin(&mut self) {
         for item in self.state.runbook().consequences.clone() {
             let shown = item.text.as_str().to_owned();
@@ -153,7 +153,7 @@ impl Fixture {
         self.ask(&Command::Begin).unwrap();
     }
 
-    /// Answers every request with "it is so", until there are no more requests.
+    /// Lets every action succeed and every check pass, until there are no more requests.
     pub fn settle(&mut self) {
         for _ in 0..100 {
             if self.orders.is_empty() && self.looks.is_empty() {
@@ -168,10 +168,10 @@ impl Fixture {
     }
 
     pub fn attempts_end(&mut self, end: impl Fn(&ActionRequest) -> Outcome) {
-        for order in std::mem::take(&mut self.orders) {
+        for request in std::mem::take(&mut self.orders) {
             let command = Command::Finished {
-                attempt: order.attempt,
-                outcome: end(&order),
+                attempt: request.attempt,
+                outcome: end(&request),
             };
             self.ask(&command).unwrap();
         }
@@ -187,21 +187,21 @@ impl Fixture {
         }
     }
 
-    /// To the step with this id, ready.
-    pub fn walk_to(&mut self, wanted: &str) {
+    /// Runs the session until the step with this id is ready.
+    pub fn walk_to(&mut self, target: &str) {
         self.begin();
         for _ in 0..50 {
             self.settle();
             let Some(step) = self.state.current().map(|step| step.id.clone()) else {
                 return;
             };
-            if step.as_str() == wanted {
+            if step.as_str() == target {
                 return;
             }
             self.prepare(&step);
             self.run(&step);
         }
-        panic!("{wanted} is not reached");
+        panic!("{target} is not reached");
     }
 
     pub fn run(&mut self, id: &StepId) {
@@ -255,21 +255,42 @@ impl Fixture {
             output: &self.output,
             leader: self.leader.as_ref(),
             now: self.now,
-            may_copy: true,
             takes_secrets: true,
         }
     }
 
-    /// Draws a frame, as the loop does, and tells the screen's state about it.
+    fn with_ui<T>(&mut self, change: impl FnOnce(Situation<'_>, &mut UiState) -> T) -> T {
+        let mut ui = std::mem::take(&mut self.ui);
+        let result = change(self.situation(), &mut ui);
+        self.ui = ui;
+        result
+    }
+
+    pub fn paste(&mut self, text: &str) {
+        self.with_ui(|situation, ui| handlers::paste(situation, ui, text));
+    }
+
+    pub fn status(&self, step: &str) -> StepStatus {
+        self.state.step(&step.into()).unwrap().status.clone()
+    }
+
+    #[track_caller]
+    pub fn assert_shows(&mut self, text: &str) {
+        let screen = self.screen();
+        assert!(screen.contains(text), "{text:?} is not on\n{screen}");
+    }
+
+    /// Draws a frame, as the loop does, and stores its layout.
     pub fn frame(&mut self) -> Buffer {
         let (buffer, facts) = self.frame_at(self.size);
         self.clock += Duration::from_millis(50);
         let at = self.clock;
         self.ui.drawn(facts, at);
-        let mut ui = std::mem::take(&mut self.ui);
-        let asks = crate::pending_decision::ask_for_phrase(self.situation(), &mut ui);
-        self.ui = ui;
-        if asks { self.frame() } else { buffer }
+        if self.with_ui(crate::pending_decision::ask_for_phrase) {
+            self.frame()
+        } else {
+            buffer
+        }
     }
 
     pub fn frame_at(&self, (width, height): (u16, u16)) -> (Buffer, Facts) {
@@ -323,10 +344,8 @@ impl Fixture {
 
     /// A key as the terminal gave it.
     pub fn raw(&mut self, event: KeyEvent, read: Duration, held: bool) {
-        let mut ui = std::mem::take(&mut self.ui);
-        let todo = act::key(self.situation(), &mut ui, Pressed { event, read, held });
-        self.ui = ui;
-        self.follow(todo);
+        self.with_ui(|situation, ui| handlers::key(situation, ui, Pressed { event, read, held }));
+        self.follow();
     }
 
     /// Presses the left button on this text.
@@ -352,41 +371,34 @@ impl Fixture {
             row,
             modifiers: KeyModifiers::NONE,
         };
-        let mut ui = std::mem::take(&mut self.ui);
-        let todo = touch::mouse(self.situation(), &mut ui, event, self.clock);
-        self.ui = ui;
-        self.follow(todo);
+        let read = self.clock;
+        self.with_ui(|situation, ui| mouse::mouse(situation, ui, event, read));
+        self.follow();
     }
 
-    /// Tells the wizard about changes of the session only.
-    fn follow(&mut self, todo: Vec<Request>) {
-        self.perform(todo);
+    /// Executes the queued requests, and notifies the wizard if the session has changed.
+    fn follow(&mut self) {
+        self.perform();
         if self.state.seq != self.told {
             self.changed();
         }
     }
 
-    fn perform(&mut self, todo: Vec<Request>) {
-        for one in todo {
-            if let Request::Ask(number, command) = &one {
+    fn perform(&mut self) {
+        for request in std::mem::take(&mut self.ui.requests) {
+            if let Request::Ask(number, command) = &request {
                 let answer = self.ask(command);
-                act::answered(&mut self.ui, *number, answer);
+                handlers::answered(&mut self.ui, *number, answer);
             }
-            if let Request::Load(number, kept) = &one {
+            if let Request::Load(number, file) = &request {
                 let table = self
                     .table
                     .clone()
-                    .ok_or_else(|| format!("opening {}: No such file", kept.path));
-                let mut ui = std::mem::take(&mut self.ui);
-                rows::loaded(
-                    self.situation(),
-                    &mut ui,
-                    *number,
-                    table.map(|table| Arc::new(Loaded::new(table))),
-                );
-                self.ui = ui;
+                    .ok_or_else(|| format!("opening {}: No such file", file.path));
+                let table = table.map(|table| Arc::new(Loaded::new(table)));
+                self.with_ui(|situation, ui| table_viewer::loaded(situation, ui, *number, table));
             }
-            if let Request::Preview(number, _) = &one {
+            if let Request::Preview(number, _) = &request {
                 Preview::arrived(
                     &mut self.ui,
                     *number,
@@ -396,20 +408,18 @@ impl Fixture {
                     ],
                 );
             }
-            self.done.push(one);
+            self.done.push(request);
         }
     }
 
     /// Does the same as the wizard after each change of the session.
     fn changed(&mut self) {
         for _ in 0..10 {
-            let mut ui = std::mem::take(&mut self.ui);
-            let todo = act::changed(self.situation(), &mut ui);
-            self.ui = ui;
-            if todo.is_empty() {
+            self.with_ui(handlers::changed);
+            if self.ui.requests.is_empty() {
                 break;
             }
-            self.perform(todo);
+            self.perform();
         }
         self.told = self.state.seq;
     }

@@ -6,11 +6,11 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::{fixture::Fixture, screens::blocked};
 use crate::{
-    act::{self, Request},
     dialog::{DialogKind, Reason},
-    hosts,
-    keymap::{self, Context},
-    text,
+    exclusion,
+    handlers::{self, Request},
+    keymap::{self, KeyContext},
+    messages,
 };
 use session::{Command, Event, Life, Outcome, Report, StepStatus, UndoStatus};
 
@@ -18,16 +18,6 @@ fn ready(step: &str) -> Fixture {
     let mut fixture = Fixture::recovery();
     fixture.walk_to(step);
     fixture
-}
-
-fn status(fixture: &Fixture, step: &str) -> StepStatus {
-    fixture.state.step(&step.into()).unwrap().status.clone()
-}
-
-fn paste(fixture: &mut Fixture, text: &str) {
-    let mut ui = std::mem::take(&mut fixture.ui);
-    act::paste(fixture.situation(), &mut ui, text);
-    fixture.ui = ui;
 }
 
 fn press(code: KeyCode) -> KeyEvent {
@@ -56,15 +46,11 @@ fn a_whole_session_by_keys() {
     fixture.enter();
     fixture.char('r');
     // Answers that nobody gave are shown before they are taken.
-    assert!(
-        fixture.screen().contains("Which way? restore"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Which way? restore");
     fixture.enter();
     fixture.settle();
     assert!(
-        matches!(status(&fixture, "decide"), StepStatus::Closed(_)),
+        matches!(fixture.status("decide"), StepStatus::Closed(_)),
         "{}",
         fixture.screen()
     );
@@ -81,17 +67,9 @@ fn a_whole_session_by_keys() {
     assert!(fixture.state.is_over(), "{}", fixture.screen());
     // The last page comes after the last step.
     fixture.key(KeyCode::Left);
-    assert!(
-        fixture.screen().contains("Put back what was changed"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Put back what was changed");
     fixture.key(KeyCode::Right);
-    assert!(
-        fixture.screen().contains("The session is over"),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("The session is over");
     fixture.char('q');
     assert_eq!(fixture.done.last(), Some(&Request::End));
     let undone = |entry: &session::UndoEntry| matches!(entry.status, UndoStatus::Undone { .. });
@@ -118,16 +96,16 @@ fn the_shown_text_is_recorded() {
 fn keys_read_before_the_dialog_was_drawn_do_not_confirm() {
     let mut fixture = ready("stop");
     fixture.frame();
-    let read = fixture.clock;
-    fixture.raw(press(KeyCode::Char('r')), read, false);
-    fixture.raw(press(KeyCode::Enter), read, false);
+    let read_at = fixture.clock;
+    fixture.raw(press(KeyCode::Char('r')), read_at, false);
+    fixture.raw(press(KeyCode::Enter), read_at, false);
     fixture.frame();
     // Drawn by now, but the key was read before.
-    fixture.raw(press(KeyCode::Enter), read, false);
-    assert_eq!(status(&fixture, "stop"), StepStatus::Ready);
-    assert!(fixture.screen().contains(text::NOT_DRAWN));
+    fixture.raw(press(KeyCode::Enter), read_at, false);
+    assert_eq!(fixture.status("stop"), StepStatus::Ready);
+    fixture.assert_shows(messages::NOT_DRAWN);
     fixture.enter();
-    assert_eq!(status(&fixture, "stop"), StepStatus::Active);
+    assert_eq!(fixture.status("stop"), StepStatus::Active);
 }
 
 #[test]
@@ -135,16 +113,16 @@ fn a_key_that_is_held_down_does_not_confirm() {
     let mut fixture = ready("stop");
     fixture.char('r');
     fixture.frame();
-    let read = fixture.clock + Duration::from_secs(1);
-    fixture.raw(press(KeyCode::Enter), read, true);
-    assert_eq!(status(&fixture, "stop"), StepStatus::Ready);
+    let read_at = fixture.clock + Duration::from_secs(1);
+    fixture.raw(press(KeyCode::Enter), read_at, true);
+    assert_eq!(fixture.status("stop"), StepStatus::Ready);
 }
 
 #[test]
 fn the_host_that_the_page_names_is_excluded() {
     // There is no selection, and only s3 does not answer.
     let mut fixture = blocked();
-    let meant = |fixture: &Fixture| hosts::meant(fixture.situation(), &fixture.ui);
+    let meant = |fixture: &Fixture| exclusion::meant(fixture.situation(), &fixture.ui);
     assert_eq!(meant(&fixture), Some(Reason::ExcludeHost("s3".into())));
     fixture.key(KeyCode::Tab);
     assert_eq!(
@@ -160,21 +138,21 @@ fn a_phrase_is_typed_not_pasted() {
     let mut fixture = ready("initialize");
     fixture.char('r');
     fixture.frame();
-    paste(&mut fixture, "initialize west\n");
-    assert!(fixture.screen().contains(text::NO_PASTE));
+    fixture.paste("initialize west\n");
+    fixture.assert_shows(messages::NO_PASTE);
     fixture.enter();
-    assert_eq!(status(&fixture, "initialize"), StepStatus::Ready);
-    assert!(fixture.screen().contains("is not the phrase"));
+    assert_eq!(fixture.status("initialize"), StepStatus::Ready);
+    fixture.assert_shows("is not the phrase");
     // A terminal without bracketed paste gives a paste as keys, all read before the next frame.
     fixture.char('x');
     fixture.key(KeyCode::Backspace);
     fixture.frame();
-    let read = fixture.clock + Duration::from_secs(1);
+    let read_at = fixture.clock + Duration::from_secs(1);
     for char in "initialize west".chars() {
-        fixture.raw(press(KeyCode::Char(char)), read, false);
+        fixture.raw(press(KeyCode::Char(char)), read_at, false);
     }
-    fixture.raw(press(KeyCode::Enter), read, false);
-    assert_eq!(status(&fixture, "initialize"), StepStatus::Ready);
+    fixture.raw(press(KeyCode::Enter), read_at, false);
+    assert_eq!(fixture.status("initialize"), StepStatus::Ready);
 }
 
 #[test]
@@ -184,11 +162,11 @@ fn whoever_types_fast_confirms_all_the_same() {
     fixture.frame();
     fixture.typed("initialize we");
     fixture.frame();
-    let read = fixture.clock + Duration::from_secs(1);
+    let read_at = fixture.clock + Duration::from_secs(1);
     for key in [KeyCode::Char('s'), KeyCode::Char('t'), KeyCode::Enter] {
-        fixture.raw(press(key), read, false);
+        fixture.raw(press(key), read_at, false);
     }
-    assert_eq!(status(&fixture, "initialize"), StepStatus::Active);
+    assert_eq!(fixture.status("initialize"), StepStatus::Active);
 }
 
 #[test]
@@ -196,7 +174,7 @@ fn a_pasted_line_end_does_not_submit() {
     let mut fixture = ready("stop");
     fixture.char('n');
     fixture.frame();
-    paste(&mut fixture, "first\nsecond\n");
+    fixture.paste("first\nsecond\n");
     assert!(fixture.state.notes.is_empty());
     fixture.enter();
     assert_eq!(fixture.state.notes[0].text, "first second");
@@ -208,10 +186,10 @@ fn nothing_is_confirmed_on_a_screen_too_small_to_read() {
     fixture.size = (10, 3);
     fixture.char('r');
     fixture.enter();
-    assert_eq!(status(&fixture, "stop"), StepStatus::Ready);
+    assert_eq!(fixture.status("stop"), StepStatus::Ready);
     fixture.size = (80, 24);
     fixture.enter();
-    assert_eq!(status(&fixture, "stop"), StepStatus::Active);
+    assert_eq!(fixture.status("stop"), StepStatus::Active);
 }
 
 #[test]
@@ -223,7 +201,7 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
         fixture.ui.dialog.as_ref().unwrap().kind,
         DialogKind::Leave(_)
     ));
-    assert!(fixture.screen().contains("systemctl stop"));
+    fixture.assert_shows("systemctl stop");
     fixture.ctrl('c');
     assert!(fixture.state.held && fixture.ui.leaving);
     let screen = fixture.screen();
@@ -235,16 +213,14 @@ fn interrupt_once_asks_twice_holds_and_leaves_after_the_action() {
         !fixture
             .done
             .iter()
-            .any(|done| matches!(done, Request::Ask(act::LEAVE_ASK, _)))
+            .any(|done| matches!(done, Request::Ask(handlers::LEAVE_ASK, _)))
     );
     fixture.attempts_end(|_| Outcome::Done(Report::holds("exit 0")));
     fixture.key(KeyCode::Null);
-    assert!(
-        fixture
-            .done
-            .iter()
-            .any(|done| matches!(done, Request::Ask(act::LEAVE_ASK, Command::Leave { .. })))
-    );
+    assert!(fixture.done.iter().any(|done| matches!(
+        done,
+        Request::Ask(handlers::LEAVE_ASK, Command::Leave { .. })
+    )));
 }
 
 #[test]
@@ -256,7 +232,7 @@ fn suspending_waits_for_the_action() {
     fixture.run(&"stop".into());
     fixture.ctrl('z');
     assert!(fixture.done.is_empty());
-    assert!(fixture.screen().contains("suspending"));
+    fixture.assert_shows("suspending");
 }
 
 #[test]
@@ -264,7 +240,7 @@ fn override_skip_doubt_undo_and_abandon_ask_for_a_reason() {
     let mut fixture = ready("decide");
     fixture.char('s');
     fixture.enter();
-    assert!(fixture.screen().contains("say why"), "{}", fixture.screen());
+    fixture.assert_shows("say why");
     fixture.typed("asked before");
     fixture.enter();
     fixture.run(&"stop".into());
@@ -379,13 +355,13 @@ fn output_is_searched_and_followed() {
     fixture.char('/');
     fixture.typed("entry 50");
     fixture.enter();
-    assert!(fixture.screen().contains("entry 509"));
+    fixture.assert_shows("entry 509");
     fixture.char('N');
-    assert!(fixture.screen().contains("entry 508"));
+    fixture.assert_shows("entry 508");
     fixture.char('n');
     assert_eq!(fixture.ui.output.as_ref().unwrap().found, Some(509));
     fixture.char('f');
-    assert!(fixture.screen().contains("entry 999"));
+    fixture.assert_shows("entry 999");
     // The end of a long line is reached, and nothing beyond it.
     assert!(!fixture.screen().contains("Right scroll"));
     fixture.line("s1", &format!("begin {} end", "\u{6f22}".repeat(200)));
@@ -402,7 +378,7 @@ fn output_is_searched_and_followed() {
     for _ in 0..100 {
         fixture.key(KeyCode::Left);
     }
-    assert!(fixture.screen().contains("begin"));
+    fixture.assert_shows("begin");
     fixture.key(KeyCode::Esc);
     assert!(fixture.ui.output.is_none());
 }
@@ -410,18 +386,18 @@ fn output_is_searched_and_followed() {
 #[test]
 fn no_key_means_two_things() {
     let contexts = [
-        Context::Plan,
-        Context::Walk,
-        Context::Over,
-        Context::Output,
-        Context::Read,
-        Context::Choose,
-        Context::Type,
-        Context::Confirm,
+        KeyContext::Plan,
+        KeyContext::Running,
+        KeyContext::Over,
+        KeyContext::Output,
+        KeyContext::Read,
+        KeyContext::Choose,
+        KeyContext::Type,
+        KeyContext::Confirm,
     ];
     for context in contexts {
         let mut seen = Vec::new();
-        for binding in keymap::TABLE
+        for binding in keymap::BINDINGS
             .iter()
             .filter(|binding| binding.contexts.contains(&context))
         {
@@ -442,12 +418,8 @@ fn help_is_the_table() {
     fixture.char('?');
     fixture.size = (160, 200);
     let screen = fixture.screen();
-    for binding in keymap::TABLE {
-        let keys: Vec<String> = binding
-            .keys
-            .iter()
-            .map(|key| keymap::key_name(*key))
-            .collect();
+    for binding in keymap::BINDINGS {
+        let keys: Vec<String> = binding.keys.iter().map(|key| key.name()).collect();
         let line = screen.lines().find(|line| line.contains(binding.help));
         let line = line.unwrap_or_else(|| panic!("{} is not in the help", binding.help));
         // Of a row of keys the ends are named.
@@ -472,11 +444,7 @@ fn a_step_opens_at_its_first_line_and_nothing_unseen_is_ticked() {
         fixture.state.current().map(|step| step.id.as_str()),
         Some("decide")
     );
-    assert!(
-        fixture.screen().contains("Only a person knows."),
-        "{}",
-        fixture.screen()
-    );
+    fixture.assert_shows("Only a person knows.");
     let ticked = |fixture: &Fixture| fixture.state.step(&"decide".into()).unwrap().ticked.len();
     fixture.size = (80, 8);
     fixture.frame();
@@ -491,7 +459,7 @@ fn the_arrows_pass_over_no_text() {
     for step in ["decide", "initialize"] {
         let mut fixture = ready(step);
         fixture.size = (60, 14);
-        let whole: Vec<String> = {
+        let all_lines: Vec<String> = {
             let (buffer, _) = fixture.frame_at((60, 90));
             super::fixture::text_of(&buffer)
                 .lines()
@@ -500,12 +468,12 @@ fn the_arrows_pass_over_no_text() {
                 .collect()
         };
         let mut seen = String::new();
-        for _ in 0..whole.len() + 20 {
+        for _ in 0..all_lines.len() + 20 {
             seen += &fixture.screen();
             fixture.key(KeyCode::Down);
         }
         let said = |line: &&String| line.chars().filter(|char| char.is_alphabetic()).count() > 8;
-        let body = whole
+        let body = all_lines
             .iter()
             .filter(said)
             .filter(|line| !line.contains("? help") && !line.contains("output: "));

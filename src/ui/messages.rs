@@ -17,7 +17,6 @@ pub const CHOOSE: &str =
 // Keys that have nothing to do at this moment.
 pub const ALL_SHOWN: &str = "there is no more evidence for this question; m shows the whole step";
 pub const NOTHING_CHANGED: &str = "this session has not changed anything yet";
-pub const NO_COPY: &str = "copying to the clipboard is switched off";
 pub const NO_NOTES_YET: &str =
     "you can write notes after the start: on this page, what you type may be a password";
 pub const NOTHING_MARKED: &str = "no row is marked: space marks a row, a marks all rows shown";
@@ -57,14 +56,17 @@ pub fn mode_sentence(mode: Mode, practice: bool) -> &'static str {
 
 /// Changes that are not on the undo list, one per line; empty if there are none.
 pub fn not_listed(state: &State) -> String {
-    let stays = state
+    let remaining = state
         .stays()
         .into_iter()
-        .map(|stays| format!("STILL IN PLACE, not undone by Firstlight: {stays}"));
-    left_stopped(state).into_iter().chain(stays).joined("\n")
+        .map(|remaining| format!("STILL IN PLACE, not undone by Firstlight: {remaining}"));
+    left_stopped(state)
+        .into_iter()
+        .chain(remaining)
+        .joined("\n")
 }
 
-/// Says which step has left services stopped, if there is one.
+/// Describes the services that a step has left stopped, if there are any.
 pub fn left_stopped(state: &State) -> Option<String> {
     let title = &state.left_stopped()?.title;
     let until = if state.ending().is_some() {
