@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use super::{committed, impact_table::keep_table, staged_table};
+use super::{committed, impact_table::keep_table, staged_table, vars::page_of};
 use crate::{
     client::{Answer, Client, ClientError, ClientOptions, Sent},
     client_options,
@@ -248,12 +248,7 @@ impl Spec for Aurora {
 
 /// The URL of a scheduler's API. `url` may contain the path of the API or not.
 pub(super) fn api(url: &Text) -> String {
-    let base = url.as_str().trim_end_matches('/');
-    if base.ends_with("/api") {
-        base.to_owned()
-    } else {
-        format!("{base}/api")
-    }
+    format!("{}/api", page_of(url))
 }
 
 fn tasks_wanted(tasks: Option<&Text>) -> String {
@@ -331,15 +326,12 @@ impl Action for Aurora {
             Aurora::Backup { .. } => "ask for a backup".to_owned(),
             _ => return Ok(None),
         };
-        Ok(Some(
-            match staged(context, url, cluster, None, None).await {
-                Ok(now) => feasible(format!("would {what} at {url}; now: {}", now.seen)),
-                Err(why) => Prediction::new(
-                    Finding::Unknown,
-                    format!("would {what} at {url}; now: {why}"),
-                ),
-            },
-        ))
+        let (finding, now) = match staged(context, url, cluster, None, None).await {
+            Ok(report) => (Finding::Holds, report.seen),
+            Err(why) => (Finding::Unknown, why),
+        };
+        let would = format!("would {what} at {url}; now: {now}");
+        Ok(Some(Prediction::new(finding, would)))
     }
 }
 
@@ -349,19 +341,23 @@ const GONE: &str = "that scheduler is not running, so its staged backup is gone"
 /// Creates a client for one scheduler with the remaining time.
 pub(super) fn client(context: &Context<'_>, url: &Text) -> Result<Client, ClientError> {
     let total = context.time_left();
-    let connect_timeout = total.mul_f32(0.5).min(Duration::from_secs(5));
-    let read_timeout = total.min(SILENCE_MAX);
-    let total_timeout = total.mul_f32(0.95);
-    let options = client_options(&context.world.inventory.api, &context.world.hosts)?;
-    Client::new(
-        url.as_str(),
-        ClientOptions {
-            connect_timeout,
-            read_timeout,
-            total_timeout,
-            ..options
-        },
-    )
+    let options = ClientOptions {
+        connect_timeout: total.mul_f32(0.5).min(Duration::from_secs(5)),
+        read_timeout: total.min(SILENCE_MAX),
+        total_timeout: total.mul_f32(0.95),
+        ..client_options(&context.world.inventory.api, &context.world.hosts)?
+    };
+    Client::new(url.as_str(), options)
+}
+
+/// Asks a scheduler for all staged tasks.
+async fn query_staged(
+    context: &Context<'_>,
+    url: &Text,
+) -> Result<Answer<Vec<ScheduledTask>>, ClientError> {
+    client(context, url)?
+        .query_recovery(&TaskQuery::default())
+        .await
 }
 
 fn of_cluster<T>(answer: &Answer<T>, cluster: &Text) -> Result<(), String> {
@@ -383,15 +379,12 @@ fn not_begun(error: ClientError) -> ActionError {
 
 /// Converts the error of a changing call.
 fn call_failed(error: ClientError) -> ActionError {
-    let lost = if let ClientError::Status { status, .. } = error {
-        status >= 500
-    } else {
-        matches!(
-            error,
-            ClientError::NotThrift { .. }
-                | ClientError::NoResult { .. }
-                | ClientError::TooLarge { .. }
-        ) || error.sent() == Sent::Maybe
+    let lost = match error {
+        ClientError::Status { status, .. } => status >= 500,
+        ClientError::NotThrift { .. }
+        | ClientError::NoResult { .. }
+        | ClientError::TooLarge { .. } => true,
+        _ => error.sent() == Sent::Maybe,
     };
     if lost {
         return ActionError::InDoubt(format!("{error}; it may have happened"));
@@ -605,9 +598,8 @@ async fn staged(
     wanted: Option<&Text>,
     digest: Option<&Text>,
 ) -> CheckResult {
-    let client = client(context, url)?;
     let none_wanted = wanted.is_some_and(|text| text.as_str() == "none");
-    let answer = match client.query_recovery(&TaskQuery::default()).await {
+    let answer = match query_staged(context, url).await {
         Ok(answer) => answer,
         Err(error) if is_nothing_staged(&error) => {
             return Ok(passes_if(none_wanted, "nothing is staged"));
@@ -658,11 +650,7 @@ pub(super) async fn staging(
     cluster: &Text,
     digest: &Text,
 ) -> Staging {
-    let client = match client(context, url) {
-        Ok(client) => client,
-        Err(error) => return Staging::Unknown(error.to_string()),
-    };
-    match client.query_recovery(&TaskQuery::default()).await {
+    match query_staged(context, url).await {
         Ok(answer) => match of_cluster(&answer, cluster) {
             Ok(()) if digest_of(&answer.value) == digest.as_str() => Staging::Same,
             Ok(()) => Staging::Gone("something else is staged there".to_owned()),
@@ -696,8 +684,7 @@ pub(super) async fn staged_tasks(
     url: &Text,
     cluster: Option<&Text>,
 ) -> Result<Vec<ScheduledTask>, String> {
-    let client = client(context, url)?;
-    let answer = client.query_recovery(&TaskQuery::default()).await?;
+    let answer = query_staged(context, url).await?;
     if let Some(cluster) = cluster {
         of_cluster(&answer, cluster)?;
     }

@@ -1,6 +1,6 @@
 //! `backup`: decodes one backup file. Passes if the backup is safe to restore and has the expected digest.
 
-use super::backups::{decode, entry, line, problems};
+use super::backups::{entry, is_stale, line, problems, report_of};
 use crate::{
     prelude::*,
     remote_check::{self, FileProbe},
@@ -47,19 +47,16 @@ pub(crate) async fn check_here(context: &Context<'_>, backup: &Backup) -> CheckR
     if context.host.stat(path).await?.is_none() {
         return Ok(Report::fails(format!("{path} does not exist")));
     }
-    let report = decode(context, path).await?;
+    let report = report_of(&*context.host, path).await?.to_be_staged();
     let sha256 = report
         .sha256
-        .clone()
-        .unwrap_or_else(|| "unknown, because the file could not be read completely".to_owned());
+        .as_deref()
+        .unwrap_or("unknown, because the file could not be read completely");
     let same = backup
         .sha256
         .as_ref()
-        .is_none_or(|wanted| wanted.as_str().eq_ignore_ascii_case(&sha256));
-    let old = report.age_ms;
-    let stale = max_age.is_some_and(|max| {
-        old.is_none_or(|old| u128::try_from(old).map_or(true, |old| old > max.as_millis()))
-    });
+        .is_none_or(|wanted| wanted.as_str().eq_ignore_ascii_case(sha256));
+    let stale = max_age.is_some_and(|limit| is_stale(report.age_ms, limit));
     let mut outputs = entry(context, &report, "");
     add_member(&mut outputs, "stale", yes_no(stale).into());
     let changed = text_if(

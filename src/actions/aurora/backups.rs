@@ -7,7 +7,7 @@
 use std::{
     collections::BTreeMap,
     io::{self, Read},
-    sync::Arc,
+    time::Duration,
 };
 
 use tokio::{io::AsyncReadExt as _, sync::mpsc};
@@ -130,22 +130,15 @@ pub(crate) async fn check_here(context: &Context<'_>, backups: &Backups) -> Chec
     let said = format!("{all}{usable}{newest}{older}{left}");
     let mut changed = BTreeMap::new();
     for (after, before) in fit.iter().zip(fit.iter().skip(1)).take(COMPARED_MAX) {
-        changed.insert(
-            after.path.clone(),
-            changes(context, &before.path, &after.path).await,
-        );
+        let summary = changes(context, &before.path, &after.path).await;
+        changed.insert(&after.path, summary);
     }
     let (mut entries, mut details) = (Vec::new(), Vec::new());
     for report in &found {
         let changes = changed.get(&report.path).map_or("", String::as_str);
         entries.push(entry(context, report, changes));
-        details.push(
-            line(report)
-                + &text_if(
-                    !changes.is_empty(),
-                    format!("; changes since the previous one: {changes}"),
-                ),
-        );
+        let since = format!("; changes since the previous one: {changes}");
+        details.push(line(report) + &text_if(!changes.is_empty(), since));
     }
     details.extend(unread);
     Ok(Report::holds(said)
@@ -191,13 +184,16 @@ pub(super) async fn through<T: Send + 'static>(
     });
     loop {
         let mut piece = vec![0; PIECE_BYTES];
-        let read = file.read(&mut piece).await;
-        let last = !matches!(read, Ok(1..));
-        if let Ok(count) = read {
-            piece.truncate(count);
+        match file.read(&mut piece).await {
+            Ok(0) => break,
+            Ok(count) => piece.truncate(count),
+            Err(error) => {
+                drop(to.send(Err(error)).await);
+                break;
+            }
         }
         // The decoder stops reading once it has seen enough.
-        if matches!(read, Ok(0)) || to.send(read.map(|_| piece)).await.is_err() || last {
+        if to.send(Ok(piece)).await.is_err() {
             break;
         }
     }
@@ -280,15 +276,17 @@ pub async fn paths_in(
     Ok((paths.split_off(skipped), skipped, others))
 }
 
-pub(super) async fn decode(context: &Context<'_>, path: &str) -> Result<BackupReport, String> {
-    Ok(report_of(&*context.host, path).await?.to_be_staged())
+/// Returns whether a backup is older than the limit. An unknown or negative age counts as too old.
+pub(super) fn is_stale(age_ms: Option<i64>, limit: Duration) -> bool {
+    let age_ms = age_ms.and_then(|age| u128::try_from(age).ok());
+    age_ms.is_none_or(|age| age > limit.as_millis())
 }
 
 /// Returns a short summary of the changes from one backup to the next.
 async fn changes(context: &Context<'_>, before: &str, after: &str) -> String {
     let compared = async {
         let read = through(&*context.host, before, Before::read);
-        let before = Arc::new(read.await?.map_err(error_text)?);
+        let before = read.await?.map_err(error_text)?;
         let walked = through(&*context.host, after, move |pieces| diff(&before, pieces));
         walked.await?.map_err(error_text)
     };

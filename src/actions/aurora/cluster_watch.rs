@@ -53,17 +53,12 @@ impl ClusterWatch {
     }
 
     async fn count(&self) -> String {
-        let answers = async |(_, port): &(String, String)| {
-            matches!(timeout(WAIT, TcpStream::connect(port)).await, Ok(Ok(_)))
-        };
-        let (up, tasks) = tokio::join!(join_all(self.ports.iter().map(answers)), self.tasks());
-        let down: Vec<&str> = self
+        let checks = self
             .ports
             .iter()
-            .zip(&up)
-            .filter(|(_, up)| !**up)
-            .map(|((host, _), _)| host.as_str())
-            .collect();
+            .map(|(host, port)| host_if_down(host, port));
+        let (down, tasks) = tokio::join!(join_all(checks), self.tasks());
+        let down: Vec<&str> = down.into_iter().flatten().collect();
         let (all, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, they were stopped on purpose, and their names are not useful.
         let named = text_if(
@@ -85,4 +80,10 @@ impl ClusterWatch {
             None => "tasks unknown".to_owned(),
         })
     }
+}
+
+/// Returns the host unless its port accepts a connection in time.
+async fn host_if_down<'a>(host: &'a str, port: &str) -> Option<&'a str> {
+    let is_up = matches!(timeout(WAIT, TcpStream::connect(port)).await, Ok(Ok(_)));
+    (!is_up).then_some(host)
 }

@@ -89,11 +89,7 @@ fn hosts_with<'a>(logs: &[(&'a str, Log)], wanted: Log) -> Vec<&'a str> {
 }
 
 fn judge(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
-    let (new, grown, unread) = (
-        hosts_with(logs, Log::New),
-        hosts_with(logs, Log::Grown),
-        hosts_with(logs, Log::Unread),
-    );
+    let [new, grown, unread] = [Log::New, Log::Grown, Log::Unread].map(|log| hosts_with(logs, log));
     if !new.is_empty() && new.len() >= quorum {
         return Report::holds(format!(
             "the log of {} has the backup's snapshot",

@@ -71,13 +71,13 @@ pub(super) fn summary_of(
     register: &str,
     host: &HostName,
 ) -> Result<Option<Summary>, String> {
-    let read = context
-        .output_of(register, host, "summary")
+    let summary = context.output_of(register, host, "summary");
+    summary
         .map(Summary::deserialize)
-        .transpose();
-    read.map_err(|error| {
-        format!("the earlier result for the replica on {host} cannot be read: {error}")
-    })
+        .transpose()
+        .map_err(|error| {
+            format!("the earlier result for the replica on {host} cannot be read: {error}")
+        })
 }
 
 /// Returns where the replicas of a register end, including those on excluded hosts.
@@ -119,15 +119,15 @@ pub(super) fn path_of<'a>(context: &Context<'a>, replicas: &str, host: &str) -> 
 
 /// Returns what the log of each host says.
 pub(super) fn logs_of(context: &Context<'_>, register: &str) -> Vec<HostLogSummary> {
-    let each = context
+    context
         .results(register)
         .map(|(_, outputs)| HostLogSummary {
             elections: elections_in(context, outputs),
             from_ms: read(outputs, "from_ms"),
             lines: read(outputs, "lines"),
             counts: read(outputs, "counts"),
-        });
-    each.collect()
+        })
+        .collect()
 }
 
 /// Returns the leaderships in a log. If this session stopped the leader, that is no sign of trouble.

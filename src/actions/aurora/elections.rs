@@ -63,11 +63,9 @@ impl Probe for Elections {
         };
         let mut all: Vec<(&HostName, Election)> = Vec::new();
         for (host, outputs) in known {
-            all.extend(
-                elections_in(context, outputs)
-                    .into_iter()
-                    .map(|election| (host, election)),
-            );
+            for election in elections_in(context, outputs) {
+                all.push((host, election));
+            }
         }
         all.sort_by_key(|(_, election)| election.started_ms);
         let said = logs_of(context, &self.logs);
@@ -79,10 +77,7 @@ impl Probe for Elections {
         if !watched.is_empty() {
             story.push(format!("ZooKeeper, watched: {watched}"));
         }
-        let leader = all
-            .last()
-            .map(|(host, _)| host.0.clone())
-            .unwrap_or_default();
+        let leader = phrase("", all.last().map(|(host, _)| host), "");
         let says = match leadership {
             Leadership::Stable => "one stable leader",
             Leadership::Flapping => "the leader keeps changing",

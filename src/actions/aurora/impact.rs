@@ -173,7 +173,7 @@ impl Probe for Impact {
         let compared = tokio::task::spawn_blocking(move || predict(&side, &live)).await;
         let (impact, prediction) =
             compared.map_err(|error| format!("could not compare: {error}"))?;
-        let (finding, words) = judged(&impact, self.kills_at_most.as_ref().map(Text::as_str))?;
+        let report = judged(&impact, self.kills_at_most.as_ref().map(Text::as_str))?;
         let mut details = Vec::new();
         let mut outputs = outputs(&impact);
         // A check that only compares with the confirmed number keeps no evidence.
@@ -182,9 +182,7 @@ impl Probe for Impact {
         }
         let text = impact.to_text(TEXT_WIDTH);
         details.extend(text.lines().take(LINES_MAX).map(clean::line));
-        Ok(Report::new(finding, words)
-            .with_details(details)
-            .with_outputs(outputs.into()))
+        Ok(report.with_details(details).with_outputs(outputs.into()))
     }
 }
 
@@ -262,35 +260,32 @@ async fn keep(
 }
 
 /// Summarizes the result in one line, the worst first.
-fn judged(impact: &Assessment, at_most: Option<&str>) -> Result<(Finding, String), String> {
+fn judged(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
     let headline = clean::line(impact.headline());
     if impact.verdict == Verdict::MustNotRestore || impact.framework.fate.is_stop() {
         let why = impact
             .stops
             .first()
-            .map_or(impact.framework.words.as_str(), |note| {
-                note.message.as_str()
-            });
-        return Ok((Finding::Fails, format!("STOP: {}", clean::line(why))));
+            .map_or(&impact.framework.words, |note| &note.message);
+        return Ok(Report::fails(format!("STOP: {}", clean::line(why))));
     }
     if impact.verdict == Verdict::Unknown {
         let why = impact
             .unknowns
             .first()
             .map(|note| clean::line(&note.message));
-        return Ok((Finding::Unknown, headline + &phrase(" ", why, "")));
+        return Ok(Report::unknown(headline + &phrase(" ", why, "")));
     }
-    let Some(at_most) = at_most else {
-        return Ok((Finding::Holds, headline));
-    };
-    let most: u64 = parse_number(at_most, "a number of tasks")?;
-    let kills = impact.kills();
-    let words = if kills > most {
-        format!("{kills} tasks would be killed, but {most} were confirmed")
-    } else {
-        headline
-    };
-    Ok((finding(kills <= most), words))
+    if let Some(at_most) = at_most {
+        let most: u64 = parse_number(at_most, "a number of tasks")?;
+        let kills = impact.kills();
+        if kills > most {
+            return Ok(Report::fails(format!(
+                "{kills} tasks would be killed, but {most} were confirmed"
+            )));
+        }
+    }
+    Ok(Report::holds(headline))
 }
 
 fn outputs(impact: &Assessment) -> Outputs {
@@ -364,15 +359,12 @@ fn outputs(impact: &Assessment) -> Outputs {
 /// Returns the jobs whose tasks will be killed, at the first implicit reconciliation or later, with the number
 /// of kills, most first. Their owners must be told. All lists of people to tell use this function.
 pub(super) fn to_tell(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
-    let killed = |job: &JobGroup| job.counts.kills() + job.counts.of(Fate::PendingRuns);
     let mut told: Vec<_> = impact
         .affected_jobs()
-        .map(|job| (job, killed(job)))
+        .map(|job| (job, job.counts.kills() + job.counts.of(Fate::PendingRuns)))
         .filter(|(_, kills)| *kills > 0)
         .collect();
-    told.sort_by(|(one, kills), (other, more)| {
-        more.cmp(kills).then_with(|| one.job.cmp(&other.job))
-    });
+    told.sort_by_key(|&(job, kills)| (Reverse(kills), &job.job));
     told
 }
 
@@ -391,16 +383,12 @@ pub(super) fn gone(impact: &Assessment) -> Vec<String> {
 fn gone_in_words(gone: &[String]) -> String {
     let more = gone.len().saturating_sub(GONE_SHOWN);
     let names = gone.iter().take(GONE_SHOWN).joined(", ");
-    match (gone.len(), more) {
-        (0, _) => String::new(),
-        (1, _) => format!("{names} will be GONE: someone has to create it again."),
-        (all, 0) => {
-            format!("{all} jobs will be GONE, and someone has to create them again: {names}.")
-        }
-        (all, more) => {
-            format!(
-                "{all} jobs will be GONE, and someone has to create them again: {names} and {more} more."
-            )
+    let more = text_if(more > 0, format!(" and {more} more"));
+    match gone.len() {
+        0 => String::new(),
+        1 => format!("{names} will be GONE: someone has to create it again."),
+        all => {
+            format!("{all} jobs will be GONE, and someone has to create them again: {names}{more}.")
         }
     }
 }
@@ -486,39 +474,36 @@ pub(super) async fn beside(context: &Context<'_>, asked: &Backups, mut report: R
         return report;
     };
     let live = live(context, master.as_str()).await;
-    let (mut compared, mut newest) = (0, String::new());
+    let mut compared = 0;
     for entry in entries.iter_mut().filter(|entry| entry.is_object()) {
-        let is_fit = entry["fit"] == "yes";
-        let bytes = entry["bytes"].as_u64().unwrap_or(u64::MAX);
-        let words = match entry["path"].as_str() {
-            Some(path) if is_fit && compared < BESIDE_MAX && bytes <= BESIDE_BYTES_MAX => {
-                compared += 1;
-                let found = kills_and_restarts(context, path, &live).await;
-                if compared == 1 {
-                    newest = match &found {
-                        Ok((kills, restarts)) => {
-                            format!(
-                                ": kills {}, restarts {restarts} ended ones",
-                                text::words::count(*kills, "task")
-                            )
-                        }
-                        Err(why) => format!(": {why}"),
-                    };
-                }
-                match found {
-                    Ok((kills, restarts)) => {
-                        entry["kills"] = kills.into();
-                        format!("kills {kills}, restarts {restarts}")
-                    }
-                    Err(why) => why,
-                }
-            }
-            _ => String::new(),
+        let is_compared = entry["fit"] == "yes"
+            && compared < BESIDE_MAX
+            && entry["bytes"]
+                .as_u64()
+                .is_some_and(|bytes| bytes <= BESIDE_BYTES_MAX);
+        let Some(path) = entry["path"].as_str().filter(|_| is_compared) else {
+            entry["impact"] = "".into();
+            continue;
         };
-        entry["impact"] = words.into();
+        let (short, long) = match kills_and_restarts(context, path, &live).await {
+            Ok((kills, restarts)) => {
+                entry["kills"] = kills.into();
+                let tasks = text::words::count(kills, "task");
+                (
+                    format!("kills {kills}, restarts {restarts}"),
+                    format!("kills {tasks}, restarts {restarts} ended ones"),
+                )
+            }
+            Err(why) => (why.clone(), why),
+        };
+        entry["impact"] = short.into();
+        if compared == 0 {
+            // The cost of restoring the newest backup is shown next to its age.
+            report.seen += ": ";
+            report.seen += &long;
+        }
+        compared += 1;
     }
-    // The cost of restoring it is shown next to its age.
-    report.seen += &newest;
     report
 }
 

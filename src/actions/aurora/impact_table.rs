@@ -56,11 +56,7 @@ pub(super) async fn keep_table(
 
 /// Converts a column name to a heading: `in_backup` to `In backup`.
 fn title(name: &str) -> String {
-    let mut words = name.replace('_', " ");
-    if let Some(first) = words.get_mut(..1) {
-        first.make_ascii_uppercase();
-    }
-    words
+    text::words::capitalized(&name.replace('_', " "))
 }
 
 #[cfg(test)]

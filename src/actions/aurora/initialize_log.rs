@@ -79,12 +79,8 @@ impl Spec for InitializeLog {
     }
 
     fn foreseen(&self) -> Value {
-        self.position().map_or(Value::Null, |begin| {
-            Outputs {
-                begin: begin.unwrap_or(0),
-            }
-            .into()
-        })
+        let begin = self.position().map(Option::unwrap_or_default);
+        begin.map_or(Value::Null, |begin| Outputs { begin }.into())
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -143,7 +139,7 @@ impl Action for InitializeLog {
             return fill(context, self, path, &files).await;
         }
         let made = match must_be_empty(context, path).await {
-            Ok(()) if begin.is_some() || self.with.as_str() == OURSELVES => {
+            Ok(()) if begin.is_some() || self.with.0 == OURSELVES => {
                 write(context, self, path, begin).await
             }
             Ok(()) => run(context, self, path).await,
@@ -159,12 +155,8 @@ impl Action for InitializeLog {
             }
             made => made?,
         };
-        Ok(report.with_outputs(
-            Outputs {
-                begin: begin.map_or(0, Begin::position),
-            }
-            .into(),
-        ))
+        let begin = begin.map_or(0, Begin::position);
+        Ok(report.with_outputs(Outputs { begin }.into()))
     }
 
     async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
@@ -236,7 +228,7 @@ fn begin(asked: &InitializeLog) -> Result<Option<Begin>, String> {
 }
 
 fn describe_plan(asked: &InitializeLog, begin: Option<Begin>) -> String {
-    let (path, user) = (asked.path.as_str(), asked.user.as_str());
+    let InitializeLog { path, user, .. } = asked;
     if let Some(begin) = begin.map(Begin::position) {
         return format!(
             "write the files of a log that begins at position {begin} to {path}, owned by {user}"
@@ -267,20 +259,16 @@ async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionEr
     let read = tokio::task::spawn_blocking(move || inspect(&*source).summary).await;
     let found =
         read.map_err(|error| ActionError::Failed(format!("could not read {path}: {error}")))?;
-    let view = &found.mesos_view;
-    let blank =
-        view.status == Some(Status::Empty) && view.actions == 0 && found.salvage.hidden == 0;
-    if blank
-        && view.certain
-        && found.salvage.status.is_none()
-        && !found.findings.iter().any(|finding| {
-            finding.severity == Severity::Damage
-                && !matches!(
-                    finding.code.as_str(),
-                    "directory-empty" | "directory-missing"
-                )
-        })
-    {
+    let (view, salvage) = (&found.mesos_view, &found.salvage);
+    let is_blank = view.certain && view.status == Some(Status::Empty) && view.actions == 0;
+    let is_damaged = found.findings.iter().any(|finding| {
+        finding.severity == Severity::Damage
+            && !matches!(
+                finding.code.as_str(),
+                "directory-empty" | "directory-missing"
+            )
+    });
+    if is_blank && !is_damaged && salvage.hidden == 0 && salvage.status.is_none() {
         return Ok(());
     }
     refused(format!(
@@ -318,8 +306,8 @@ async fn initialized(
             "another program has already initialized the log in {path}, with the same result: VOTING, blank, owned \
              by {user}. Nothing was written. STOP THAT PROGRAM (Puppet, Chef, a cron job) until the restore is over, \
              or it may initialize a log again",
-            path = asked.path.as_str(),
-            user = asked.user.as_str()
+            path = asked.path,
+            user = asked.user
         ))
     })
 }
@@ -468,12 +456,8 @@ async fn fill(
         let (at, sha256) = (format!("{path}/{name}"), sha256_hex(bytes));
         if names.iter().any(|entry| entry.name == *name) {
             // A file gets its name only when it is complete, so different content means another log.
-            if host
-                .sha256(&at)
-                .await
-                .map_err(|error| partly_done(error, &left))?
-                != sha256
-            {
+            let existing = host.sha256(&at).await;
+            if existing.map_err(|error| partly_done(error, &left))? != sha256 {
                 return refused(format!(
                     "{path} already contains another log: rename it first"
                 ));
@@ -481,9 +465,8 @@ async fn fill(
             written.push(format!("{name}: already there, SHA-256 {sha256}"));
             continue;
         }
-        let mut from = bytes.as_slice();
         let done = host
-            .write_atomic(&at, &mut from, &file, Some(&sha256))
+            .write_atomic(&at, &mut bytes.as_slice(), &file, Some(&sha256))
             .await
             .map_err(|error| partly_done(error, &left))?;
         written.push(format!(

@@ -4,6 +4,8 @@
 //! nothing, and the result says so. An isolated leader is not advertised, so the election nodes in ZooKeeper
 //! are used instead. The check does not pass for a leader whose storage does not answer yet.
 
+use futures_util::future::try_join_all;
+
 use super::{
     api::client,
     log_lines, log_source,
@@ -110,15 +112,13 @@ impl Probe for Leader {
         // An isolated leader is not advertised, so a missing advertisement means nothing.
         let members = members.filter(|sight| !(self.prepared && *sight == Sight::Nobody));
         sights.extend(members.map(|sight| (Source::Members, sight)));
-        let mut lines: Vec<String> = sights
+        let by_source = sights
             .iter()
-            .map(|(source, sight)| format!("{source}: {}", words(sight)))
-            .collect();
-        lines.extend(
-            vars.iter()
-                .map(|(host, sight)| format!("{host} says: {}", vars_words(sight))),
-        );
-        let lines: Vec<String> = lines.iter().map(clean::line).collect();
+            .map(|(source, sight)| format!("{source}: {}", words(sight)));
+        let by_host = vars
+            .iter()
+            .map(|(host, sight)| format!("{host} says: {}", vars_words(sight)));
+        let lines: Vec<String> = by_source.chain(by_host).map(clean::line).collect();
         let said = lines.get(..sights.len()).unwrap_or_default().join("; ");
         let report = match agreement(&outweighed(&sights)) {
             Agreement::Agree(name) => agreed(context, self, &name, &sights, &said).await?,
@@ -199,8 +199,7 @@ async fn agreed(
             "{name} leads, but is not advertised, because it has not registered yet ({said})"
         )));
     }
-    let client = client(context, &url)?;
-    match client.get_role_summary().await {
+    match client(context, &url)?.get_role_summary().await {
         Ok(_) => {
             let but_for = context.but_for();
             Ok(Report::holds(format!(
@@ -263,32 +262,23 @@ async fn ask_schedulers(
 ) -> Result<Vec<(String, VarsSight)>, String> {
     let mut asked = Vec::new();
     for host in hosts {
-        let client = client(
-            context,
-            &Text(required_var(context.world, host, &leader.url_var)?),
-        )?;
-        asked.push((host.0.clone(), client));
+        let url = Text(required_var(context.world, host, &leader.url_var)?);
+        asked.push((host.0.clone(), client(context, &url)?));
     }
     // A scheduler that does not answer must leave time for the logs and for ZooKeeper.
     let within = context.time_left().mul_f32(0.4);
     let answers = asked.into_iter().map(|(host, client)| {
         tokio::spawn(async move {
-            let Ok(answer) = tokio::time::timeout(within, client.vars()).await else {
-                return (host, VarsSight::Silent("no answer in time".to_owned()));
-            };
-            let sight = match answer {
-                Ok(vars) => VarsSight::Answered(vars.lifecycle()),
-                Err(error) if error.is_refused() => VarsSight::Refused,
-                Err(error) => VarsSight::Silent(error.to_string()),
+            let sight = match tokio::time::timeout(within, client.vars()).await {
+                Ok(Ok(vars)) => VarsSight::Answered(vars.lifecycle()),
+                Ok(Err(error)) if error.is_refused() => VarsSight::Refused,
+                Ok(Err(error)) => VarsSight::Silent(error.to_string()),
+                Err(_) => VarsSight::Silent("no answer in time".to_owned()),
             };
             (host, sight)
         })
     });
-    let mut seen = Vec::new();
-    for answer in answers.collect::<Vec<_>>() {
-        seen.push(answer.await.map_err(error_text)?);
-    }
-    Ok(seen)
+    try_join_all(answers).await.map_err(error_text)
 }
 
 async fn read_logs(
@@ -299,29 +289,24 @@ async fn read_logs(
     let var = leader.log_var.as_ref()?;
     let mut seen = Vec::new();
     for name in hosts {
-        let zone = log_source::zone_of(&context.world.inventory, name);
-        let scan = match (
-            text_var(context.world, name, var),
-            context.world.host(name),
-            zone,
-        ) {
-            (Some(path), Ok(host), Ok(zone)) => {
-                log_lines::scan_end(&*host, &path, zone, LOG_TAIL_BYTES, context.time_left())
-                    .await
-                    .ok()
-            }
-            _ => None,
-        };
-        let sight = scan.map(|scan| {
-            let last = scan.elections.last();
-            LogSight {
-                elected: last.and_then(|election| election.started_ms),
-                ended: last.and_then(|election| election.ended_ms),
-            }
-        });
-        seen.push((name.0.clone(), sight));
+        seen.push((name.0.clone(), read_log(context, name, var).await));
     }
     Some(seen)
+}
+
+/// Returns the newest election in the log of a host; `None` if the log cannot be read.
+async fn read_log(context: &Context<'_>, name: &HostName, log_var: &str) -> Option<LogSight> {
+    let zone = log_source::zone_of(&context.world.inventory, name).ok()?;
+    let path = text_var(context.world, name, log_var)?;
+    let host = context.world.host(name).ok()?;
+    let scan = log_lines::scan_end(&*host, &path, zone, LOG_TAIL_BYTES, context.time_left())
+        .await
+        .ok()?;
+    let last = scan.elections.last();
+    Some(LogSight {
+        elected: last.and_then(|election| election.started_ms),
+        ended: last.and_then(|election| election.ended_ms),
+    })
 }
 
 async fn ask_ensemble(
@@ -343,7 +328,6 @@ async fn ask_ensemble(
         Ok(nodes) => nodes.unwrap_or_default(),
         Err(why) => return (Some(Sight::Unknown(why)), None),
     };
-
     let members = members(&mut roster, &nodes).await;
     (Some(by_ballots(&nodes, &roster)), Some(members))
 }

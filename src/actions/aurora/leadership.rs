@@ -203,14 +203,13 @@ fn report(history: &History, window: Duration) -> Report {
 
 /// Summarizes the period in one word. With a gap, the leader does not count as steady.
 fn watched(history: &History, last: &LeaderStanding) -> &'static str {
-    let whole = history.blind_ms() == 0;
     match (history.elections(), last) {
         (CHANGING.., _) => "changing",
         (
             _,
             LeaderStanding::Unknown(_) | LeaderStanding::Unclear(_) | LeaderStanding::Several(_),
         ) => "unknown",
-        _ if !whole => "unknown",
+        _ if history.blind_ms() > 0 => "unknown",
         (1, _) => "handed_over",
         (_, LeaderStanding::Advertised(_) | LeaderStanding::Elected(_))
             if history.leaders() == 1 =>
@@ -241,14 +240,8 @@ impl LeaderWatch {
     /// be asked.
     pub fn of(world: &World) -> Option<Result<Self, String>> {
         let [connect, path] = [CONNECT_VAR, PATH_VAR].map(|name| {
-            Some(
-                world
-                    .inventory
-                    .cluster_var(name)?
-                    .as_str()?
-                    .trim()
-                    .to_owned(),
-            )
+            let value = world.inventory.cluster_var(name)?;
+            Some(value.as_str()?.trim().to_owned())
         });
         let connect = connect.filter(|connect| !connect.is_empty() && connect != NO_ENSEMBLE)?;
         let path = path?;
@@ -262,8 +255,9 @@ impl LeaderWatch {
 
     /// Watches until it is dropped, and passes the history after each reading.
     pub async fn run(&self, clock: fn() -> Stamp, tell: impl FnMut(&History)) {
-        let hosts = self.world.host_names();
-        let hosts: Vec<HostName> = hosts
+        let hosts: Vec<HostName> = self
+            .world
+            .host_names()
             .filter(|host| text_var(&self.world, host, URL_VAR).is_some())
             .cloned()
             .collect();

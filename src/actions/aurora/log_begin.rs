@@ -86,11 +86,11 @@ impl Probe for LogBegin {
         old.extend(strangers);
         let quorum = counted.and_then(|outputs| usize::try_from(outputs["quorum"].as_u64()?).ok());
         let unnamed = quorum.map_or(0, |quorum| group_size(quorum).saturating_sub(hosts.len()));
-        old.extend((unnamed > 0).then(|| {
-            format!(
+        if unnamed > 0 {
+            old.push(format!(
                 "{unnamed} more that the quorum size implies, but that are not in the inventory"
-            )
-        }));
+            ));
+        }
         if old.is_empty() {
             let words = "at the start: every old log was renamed";
             let outputs = Outputs {
@@ -153,20 +153,29 @@ async fn strangers(
         return Vec::new();
     };
     let Some(registered) = outputs["registered"].as_array() else {
-        let asked = outputs["group"] != "not_asked";
-        return asked
-            .then(|| "unknown replicas that were registered in ZooKeeper".to_owned())
-            .into_iter()
-            .collect();
+        if outputs["group"] == "not_asked" {
+            return Vec::new();
+        }
+        return vec!["unknown replicas that were registered in ZooKeeper".to_owned()];
     };
     let roster = roster(context.world, hosts, URL_VAR).await;
-    let strangers = registered
+    registered
         .iter()
         .filter_map(Value::as_str)
-        .filter(|address| roster.lacks(text::units::host::split(address).0));
-    strangers
+        .filter(|address| roster.lacks(text::units::host::split(address).0))
         .map(|address| format!("{address}, registered in ZooKeeper, but not in the inventory"))
         .collect()
+}
+
+/// Parses the output `at`: a position, or `none`.
+pub(super) fn parse_begin(text: &Text) -> Result<Option<u64>, String> {
+    match text.as_str().trim() {
+        "none" => Ok(None),
+        text => text
+            .parse()
+            .map(Some)
+            .map_err(|_| format!("{text:?} is neither a position nor `none`")),
+    }
 }
 
 /// Returns the position that a line of the log names.

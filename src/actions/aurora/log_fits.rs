@@ -91,8 +91,7 @@ impl Probe for LogFits {
             return Ok(Report::fails(back));
         }
         let path = required_var(context.world, context.name, &self.path_var)?;
-        let held = context.host.lock_holder(&replica::lock_of(&path)).await?;
-        if let Some(pid) = held {
+        if let Some(pid) = context.host.lock_holder(&replica::lock_of(&path)).await? {
             return Ok(Report::fails(format!(
                 "process {pid} already uses this log, and nobody has checked it while it was stopped"
             )));
@@ -143,8 +142,9 @@ impl Probe for LogFits {
         } else if judged.lets_start() {
             Report::holds(format!("its log matches the quorum: {reason}"))
         } else {
-            let why = format!("its log has changed since it was checked, and {reason}");
-            not_started(&why)
+            not_started(&format!(
+                "its log has changed since it was checked, and {reason}"
+            ))
         })
     }
 }

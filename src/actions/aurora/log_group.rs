@@ -40,6 +40,16 @@ outputs! {
     }
 }
 
+impl Group {
+    /// Returns the outputs for a group that was not read.
+    pub(super) fn without_replicas(group: &'static str) -> Self {
+        Self {
+            group,
+            registered: Value::Null,
+        }
+    }
+}
+
 impl Spec for LogGroup {
     fn outputs(&self) -> Option<Vec<String>> {
         Some(Outputs::names())
@@ -94,13 +104,11 @@ impl Probe for LogGroup {
                 found.named()
             ),
             _ if found.odd.is_empty() => format!("registered under {path}: {}", found.named()),
-            _ => {
-                let odd = found.odd.join(", ");
-                format!(
-                    "registered under {path}: {}; the purpose of {odd} is unknown",
-                    found.named()
-                )
-            }
+            _ => format!(
+                "registered under {path}: {}; the purpose of {} is unknown",
+                found.named(),
+                found.odd.join(", ")
+            ),
         };
         let outputs = Outputs {
             count,
@@ -169,50 +177,39 @@ pub(super) async fn beside(
     let found = match registered(context, connect, path).await {
         Ok(found) => found,
         Err(why) => {
-            return (
-                format!("it is unknown who is registered in ZooKeeper: {why}"),
-                Group {
-                    group: "unknown",
-                    registered: Value::Null,
-                },
-            );
+            let text = format!("it is unknown who is registered in ZooKeeper: {why}");
+            return (text, Group::without_replicas("unknown"));
         }
     };
     let count = found.addresses.len();
-    let (word, text) = match count.cmp(&belong) {
-        Ordering::Greater => {
-            let text = format!(
-                "DANGER: {count} replicas are registered under {path}, but only {belong} belong there ({}): an \
+    let named = if count == 0 {
+        "none".to_owned()
+    } else {
+        found.named()
+    };
+    let (group, text) = match count.cmp(&belong) {
+        Ordering::Greater => (
+            "strangers",
+            format!(
+                "DANGER: {count} replicas are registered under {path}, but only {belong} belong there ({named}): an \
                  unknown replica votes. An old host is still running, or another cluster uses the same path. Find \
-                 and stop it before you initialize a new log",
-                found.named()
-            );
-            ("strangers", text)
-        }
+                 and stop it before you initialize a new log"
+            ),
+        ),
         Ordering::Equal => (
             "whole",
             format!("{count} replicas are registered under {path}, as expected"),
         ),
-        Ordering::Less => {
-            let named = if count == 0 {
-                "none".to_owned()
-            } else {
-                found.named()
-            };
-            let text = format!(
+        Ordering::Less => (
+            "part",
+            format!(
                 "{count} of {belong} replicas are registered under {path} ({named}): the others are down, or cannot \
                  reach ZooKeeper"
-            );
-            ("part", text)
-        }
+            ),
+        ),
     };
-    (
-        text,
-        Group {
-            group: word,
-            registered: found.addresses.into(),
-        },
-    )
+    let registered = found.addresses.into();
+    (text, Group { group, registered })
 }
 
 #[cfg(test)]

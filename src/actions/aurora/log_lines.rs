@@ -107,11 +107,9 @@ impl Probe for LogLines {
 pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> CheckResult {
     let since_ms = match &lines.since {
         Some(text) => {
-            let at: jiff::Timestamp = text
-                .as_str()
-                .parse()
-                .map_err(|error| format!("{:?} is not a time: {error}", text.as_str()))?;
-            Some(at.as_millisecond())
+            let time = text.0.parse::<jiff::Timestamp>();
+            let time = time.map_err(|error| format!("{:?} is not a time: {error}", text.0))?;
+            Some(time.as_millisecond())
         }
         None => None,
     };
@@ -123,9 +121,10 @@ pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> Check
         scanner.within(since_ms, None);
         for place in &sources {
             scanner.file(&place.name(), place.written_ms());
-            let note = log_source::read(context, place, since_ms, &mut |bytes| scanner.feed(bytes))
-                .await?;
-            notes.extend(note.map(|note| format!("{}: {note}", place.name())));
+            notes.extend(
+                log_source::read(context, place, since_ms, &mut |bytes| scanner.feed(bytes))
+                    .await?,
+            );
         }
         return Ok(counted(lines, &scanner.finish(), since_ms, &notes));
     }
@@ -142,9 +141,9 @@ pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> Check
         snapshot: None,
     };
     for place in &sources {
-        let note =
-            log_source::read(context, place, since_ms, &mut |bytes| finder.feed(bytes)).await?;
-        notes.extend(note.map(|note| format!("{}: {note}", place.name())));
+        notes.extend(
+            log_source::read(context, place, since_ms, &mut |bytes| finder.feed(bytes)).await?,
+        );
         finder.flush();
     }
     match &lines.snapshot {
@@ -310,17 +309,12 @@ fn story(scan: &Scan) -> String {
 }
 
 fn details(scan: &Scan) -> Vec<String> {
-    let mut lines: Vec<String> = scan
-        .diagnoses()
-        .into_iter()
-        .map(|found| found.message)
-        .collect();
-    lines.extend(
-        scan.counts
-            .iter()
-            .map(|(kind, found)| format!("{} {kind}: {}", found.count, found.meaning)),
-    );
-    lines.iter().map(clean::line).collect()
+    let diagnoses = scan.diagnoses().into_iter().map(|found| found.message);
+    let counts = scan
+        .counts
+        .iter()
+        .map(|(kind, found)| format!("{} {kind}: {}", found.count, found.meaning));
+    diagnoses.chain(counts).map(clean::line).collect()
 }
 
 fn last<T>(items: &[T], count: usize) -> &[T] {

@@ -90,18 +90,13 @@ pub(super) async fn sources(host: &dyn Host, named: &str) -> Result<LogSources, 
         .rsplit_once('/')
         .ok_or_else(|| format!("{named} is not an absolute path"))?;
     let directory = if directory.is_empty() { "/" } else { directory };
-    let entries = host.list(directory, NAMES_MAX).await?;
+    let mut entries = host.list(directory, NAMES_MAX).await?;
     // Files with other names may be copies that somebody made.
-    let sources = chosen(
-        directory,
-        entries
-            .into_iter()
-            .filter(|entry| {
-                entry.name == name
-                    || matches!(rotated(&entry.name), (set, age) if set == name && age != Age::Kept)
-            })
-            .collect(),
-    );
+    entries.retain(|entry| {
+        let (set, age) = rotated(&entry.name);
+        entry.name == name || set == name && age != Age::Kept
+    });
+    let sources = chosen(directory, entries);
     // A missing file must be reported.
     if sources.sources.is_empty() {
         Err(HostError::NotFound(named.to_owned()).to_string())
@@ -111,12 +106,9 @@ pub(super) async fn sources(host: &dyn Host, named: &str) -> Result<LogSources, 
 }
 
 async fn in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, String> {
-    let entries = host.list(directory, NAMES_MAX).await?;
-    let shown = entries
-        .into_iter()
-        .filter(|entry| is_log(&entry.name))
-        .collect();
-    let sources = chosen(directory.trim_end_matches('/'), shown);
+    let mut entries = host.list(directory, NAMES_MAX).await?;
+    entries.retain(|entry| is_log(&entry.name));
+    let sources = chosen(directory.trim_end_matches('/'), entries);
     if sources.sources.is_empty() {
         Err(format!("{directory} contains no files"))
     } else {
@@ -127,17 +119,13 @@ async fn in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, St
 /// Selects the files and sorts each set by age. If there are too many, the oldest are omitted.
 fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
     let sets: BTreeSet<String> = entries.iter().map(|entry| rotated(&entry.name).0).collect();
-    let mut files: Vec<(String, Age, Entry)> = entries
+    let mut files: Vec<Entry> = entries
         .into_iter()
         .filter(|entry| whole_log(&entry.name).is_none_or(|whole| !sets.contains(&whole)))
         .filter(|entry| matches!(entry.stat.kind, FileKind::File | FileKind::Link))
-        .map(|entry| {
-            let (base, age) = rotated(&entry.name);
-            (base, age, entry)
-        })
         .collect();
-    files.sort_by(|one, other| (&one.0, &one.1).cmp(&(&other.0, &other.1)));
-    let mut newest: Vec<&Entry> = files.iter().map(|(.., entry)| entry).collect();
+    files.sort_by_cached_key(|entry| rotated(&entry.name));
+    let mut newest: Vec<&Entry> = files.iter().collect();
     newest.sort_by_key(|entry| std::cmp::Reverse(entry.stat.modified_ms));
     let mut bytes: u64 = 0;
     let kept = newest
@@ -154,19 +142,17 @@ fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
         })
         .count();
     let oldest = newest.get(kept..).unwrap_or_default();
-    let notes = match oldest.len() {
-        0 => Vec::new(),
-        count => {
-            vec![format!(
-                "{count} older logs were not read: there are more than {FILES_MAX} or {BYTES_MAX} bytes"
-            )]
-        }
-    };
-    let oldest: Vec<String> = oldest.iter().map(|entry| entry.name.clone()).collect();
+    let mut notes = Vec::new();
+    if !oldest.is_empty() {
+        notes.push(format!(
+            "{} older logs were not read: there are more than {FILES_MAX} or {BYTES_MAX} bytes",
+            oldest.len()
+        ));
+    }
     let sources = files
         .iter()
-        .filter(|(.., entry)| !oldest.contains(&entry.name))
-        .map(|(.., entry)| LogSource::File {
+        .filter(|entry| oldest.iter().all(|old| old.name != entry.name))
+        .map(|entry| LogSource::File {
             path: format!("{directory}/{}", entry.name).replace("//", "/"),
             // The time of a link does not tell when the log was written.
             written_ms: (entry.stat.kind == FileKind::File).then_some(entry.stat.modified_ms),
@@ -182,36 +168,42 @@ pub(super) async fn read(
     since_ms: Option<i64>,
     take: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
-    match place {
-        LogSource::File { path, .. } => file(context, path, take).await,
-        LogSource::Journal(unit) => {
-            let mut argv = journal(unit, ENTRIES_MAX);
-            if let Some(ms) = since_ms {
-                argv.push(format!("--since=@{}", ms.div_euclid(1000)));
-            }
-            let mut lines = 0;
-            let ran = ask(
-                &*context.host,
-                argv,
-                context.time_left(),
-                &context.stop,
-                &mut |bytes: &[u8]| {
-                    lines += memchr::memchr_iter(b'\n', bytes).count();
-                    take(bytes);
-                },
-            )
-            .await?;
-            let cut = (lines >= ENTRIES_MAX)
-                .then(|| format!("only the newest {ENTRIES_MAX} entries were read"));
-            // It prints this hint if the user may not see all entries.
-            let hint = clean::lines(&ran.stderr, 1)
-                .into_iter()
-                .next()
-                .filter(|line| !line.trim().is_empty());
-            let notes: Vec<String> = cut.into_iter().chain(hint).collect();
-            Ok((!notes.is_empty()).then(|| notes.join("; ")))
-        }
-    }
+    let note = match place {
+        LogSource::File { path, .. } => file(context, path, take).await?,
+        LogSource::Journal(unit) => read_journal(context, unit, since_ms, take).await?,
+    };
+    Ok(note.map(|note| format!("{}: {note}", place.name())))
+}
+
+async fn read_journal(
+    context: &Context<'_>,
+    unit: &str,
+    since_ms: Option<i64>,
+    take: &mut (dyn FnMut(&[u8]) + Send),
+) -> Result<Option<String>, String> {
+    let mut argv = journal(unit, ENTRIES_MAX);
+    argv.extend(since_ms.map(|ms| format!("--since=@{}", ms.div_euclid(1000))));
+    let mut lines = 0;
+    let ran = ask(
+        &*context.host,
+        argv,
+        context.time_left(),
+        &context.stop,
+        &mut |bytes: &[u8]| {
+            lines += memchr::memchr_iter(b'\n', bytes).count();
+            take(bytes);
+        },
+    )
+    .await?;
+    let cut =
+        (lines >= ENTRIES_MAX).then(|| format!("only the newest {ENTRIES_MAX} entries were read"));
+    // It prints this hint if the user may not see all entries.
+    let hint = clean::lines(&ran.stderr, 1)
+        .into_iter()
+        .next()
+        .filter(|line| !line.trim().is_empty());
+    let notes: Vec<String> = cut.into_iter().chain(hint).collect();
+    Ok((!notes.is_empty()).then(|| notes.join("; ")))
 }
 
 async fn file(

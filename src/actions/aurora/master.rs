@@ -57,11 +57,7 @@ outputs! {
 
 impl Spec for Master {
     fn outputs(&self) -> Option<Vec<String>> {
-        if self.since.is_some() {
-            None
-        } else {
-            Some(Outputs::names())
-        }
+        self.since.is_none().then(Outputs::names)
     }
 
     fn formats(&self) -> Vec<(&Text, Format<'_>)> {
@@ -119,14 +115,10 @@ impl Probe for Master {
         let is_registered = !registered.is_empty();
         let (ids, by_job) = chosen.map(running).unwrap_or_default();
         let mut words = match chosen {
-            Some(_) => {
-                let word = if is_registered {
-                    "a scheduler is"
-                } else {
-                    "no scheduler is"
-                };
-                format!("{} tasks run; {word} registered", ids.len())
+            Some(_) if is_registered => {
+                format!("{} tasks run; a scheduler is registered", ids.len())
             }
+            Some(_) => format!("{} tasks run; no scheduler is registered", ids.len()),
             None if self.registered == Some(false) => {
                 "no Aurora scheduler is registered with the master".to_owned()
             }
@@ -136,20 +128,14 @@ impl Probe for Master {
         let framework = chosen.map(|framework| format!("framework {}", clean::line(&framework.id)));
         let jobs = by_job.iter().map(|(job, count)| format!("{count} {job}"));
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
-        let (mut all, mut compared) = (json!({}), None);
+        let (mut all, mut changes) = (json!({}), None);
         if let Some(register) = &self.since {
             let then = ids_of(context, register).await?;
             let (lost, new) = (&then - &ids, &ids - &then);
             words = format!("{words}; {} lost, {} new", lost.len(), new.len());
             details.splice(..0, lost.iter().take(SHOWN).map(|id| format!("lost: {id}")));
             all = json!({ "lost": lost, "new": new });
-            compared = Some(Compared {
-                lost_count: lost.len(),
-                new_count: new.len(),
-                lost: sample(&lost),
-                new: sample(&new),
-                now: Outputs::default(),
-            });
+            changes = Some((lost, new));
         }
         let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
         let mut now = Outputs {
@@ -170,8 +156,15 @@ impl Probe for Master {
                     .await,
             );
         }
-        let outputs = match compared {
-            Some(compared) => Compared { now, ..compared }.into(),
+        let outputs = match changes {
+            Some((lost, new)) => Compared {
+                lost_count: lost.len(),
+                new_count: new.len(),
+                lost: sample(&lost),
+                new: sample(&new),
+                now,
+            }
+            .into(),
             None => now.into(),
         };
         let so = self.registered.is_none_or(|wanted| wanted == is_registered);
@@ -199,8 +192,7 @@ fn meant<'s>(asked: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework
     }
     let known: Vec<&Framework> = state.aurora().collect();
     let perhaps: Vec<&Framework> = there
-        .filter(|framework| is_active(framework))
-        .filter(|framework| framework.is_aurora().is_none())
+        .filter(|framework| is_active(framework) && framework.is_aurora().is_none())
         .collect();
     match perhaps.as_slice() {
         [first, ..]

@@ -3,6 +3,7 @@
 //! It uses the list of backups from an earlier step and reads no file. The age comes from the time inside the
 //! backup.
 
+use super::backups::is_stale;
 use crate::prelude::*;
 use aurora::backups::words;
 use session::is_fit;
@@ -63,8 +64,7 @@ impl Spec for NewestBackup {
 impl Probe for NewestBackup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let limit = text::units::duration::read(self.max_age.as_str())?;
-        let known = context.register(&self.backups);
-        let Some(known) = known else {
+        let Some(known) = context.register(&self.backups) else {
             // If that step was skipped, this check passes with a warning.
             let words =
                 "No list of backups was read, so it is unknown whether there is a usable one.";
@@ -84,9 +84,7 @@ impl Probe for NewestBackup {
         };
         let now_ms = jiff::Timestamp::now().as_millisecond();
         let age_ms = newest["timestamp_ms"].as_i64().map(|then| now_ms - then);
-        let stale = age_ms
-            .and_then(|age| u128::try_from(age).ok())
-            .is_none_or(|age| age > limit.as_millis());
+        let stale = is_stale(age_ms, limit);
         let [host, name] =
             ["host", "name"].map(|member| clean::line(newest[member].as_str().unwrap_or_default()));
         let (age, limit) = (words::age(age_ms), self.max_age.as_str().trim());

@@ -90,8 +90,9 @@ const JOBS_MAX: usize = 200;
 #[async_trait]
 impl Probe for Outcome {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let mut results = context.results(&self.prediction);
-        let Some((_, predicted)) = results.find(|(_, outputs)| outputs.get("prediction").is_some())
+        let Some((_, predicted)) = context
+            .results(&self.prediction)
+            .find(|(_, outputs)| outputs.get("prediction").is_some())
         else {
             return Err(format!("there is no prediction in {}", self.prediction));
         };
@@ -119,19 +120,17 @@ impl Probe for Outcome {
         };
         let registered = observed.framework == outcome::FrameworkSeen::AsPredicted;
         let so = registered && observed.still_alive.count == 0;
-        let words = observed.words();
-        let mut details: Vec<String> = words.iter().map(clean::line).collect();
+        let mut details: Vec<String> = observed.words().iter().map(clean::line).collect();
         let mut outputs = observed_outputs(&observed, &prediction, &owners);
-        let bytes = serde_json::to_vec(&observed).unwrap_or_default();
         if so {
+            let bytes = serde_json::to_vec(&observed).unwrap_or_default();
             outputs.evidence = Some(
                 context
                     .keep_as_output("outcome.json", bytes, &mut details)
                     .await,
             );
         }
-        let seen = in_short(&observed);
-        Ok(passes_if(so, seen)
+        Ok(passes_if(so, in_short(&observed))
             .with_details(details)
             .with_outputs(outputs.into()))
     }

@@ -133,13 +133,7 @@ impl Probe for Quorum {
                     log_group::beside(context, connect.as_str(), path.as_str(), belong).await;
                 (Some(words), group)
             }
-            _ => (
-                None,
-                Group {
-                    group: "not_asked",
-                    registered: Value::Null,
-                },
-            ),
+            _ => (None, Group::without_replicas("not_asked")),
         };
         let words = words + &phrase("; ", &registered, "");
         let mut details = vec![restart.to_owned()];

@@ -6,8 +6,12 @@
 use futures_util::future::join_all;
 
 use super::{
-    backups::known, earlier_outputs::path_of, impact::live, log_begin::last_written,
-    progress::read_replica, unknown_tasks,
+    backups::known,
+    earlier_outputs::path_of,
+    impact::live,
+    log_begin::{last_written, parse_begin},
+    progress::read_replica,
+    unknown_tasks,
 };
 use crate::{
     declare::registers,
@@ -88,7 +92,8 @@ const IN_PLACE: &str = "none";
 #[async_trait]
 impl Probe for RebuiltLog {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let begin = begin(self.begin.as_str())?;
+        let begin = parse_begin(&self.begin)?.map(Begin::at);
+        let begin = begin.transpose().map_err(error_text)?;
         let hosts = context.results(&self.replicas).map(|(host, _)| host);
         let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_left_out(host)).collect();
         let read = join_all(
@@ -112,11 +117,11 @@ impl Probe for RebuiltLog {
                 Err(why) => return Ok(unfit(&why, notes)),
             };
         let written = last_written(context, self.logs.as_deref());
-        let lost = Lost::of(&built.report, written.values().copied().max(), context);
+        let loses = describe_loss(&built.report, written.into_values().max());
         let mut outputs = impact(context, self.master.as_str(), &found).await;
         let mut details = vec![
             format!("the new log: {}", one_line(&found)),
-            format!("lost: {}", lost.loses),
+            format!("lost: {loses}"),
         ];
         details.extend(built.report.replicas.iter().map(|one| {
             let gives = if one.gives.is_empty() {
@@ -144,24 +149,19 @@ impl Probe for RebuiltLog {
                 details,
             ));
         }
-        add(&mut outputs, &built.report, &lost, kept, &details);
-        let words = format!("{}; loses {}", one_line(&found), lost.loses);
+        add(
+            &mut outputs,
+            &built.report,
+            &loses,
+            &context.left_out(),
+            kept,
+            &details,
+        );
+        let words = format!("{}; loses {loses}", one_line(&found));
         Ok(Report::holds(words)
             .with_details(details)
             .with_outputs(outputs))
     }
-}
-
-/// Returns the position at which the new log begins; none if it keeps the old positions.
-fn begin(text: &str) -> Result<Option<Begin>, String> {
-    let text = text.trim();
-    if text == IN_PLACE {
-        return Ok(None);
-    }
-    let position = text
-        .parse()
-        .map_err(|_| format!("{text:?} is neither a position nor `{IN_PLACE}`"))?;
-    Begin::at(position).map(Some).map_err(error_text)
 }
 
 fn built(
@@ -253,48 +253,24 @@ pub(crate) async fn readable_here(context: &Context<'_>, path: &str) -> Result<F
     Ok(FileReport { report, values })
 }
 
-/// The entries that are missing in the new log.
-struct Lost {
-    loses: String,
-    /// Excluded hosts that may have it.
-    out: Vec<String>,
-}
-
-impl Lost {
-    fn of(report: &RebuildReport, written: Option<u64>, context: &Context<'_>) -> Self {
-        let mut lost = Vec::new();
-        if report.missing_count > 0 {
-            lost.push(format!(
-                "the entries at {}",
-                positions(report.missing_count, &report.missing)
-            ));
-        }
-        if let Some(last) = written.filter(|last| *last > report.end) {
-            lost.push(format!(
-                "the entries after position {}, if there were any: the scheduler logs mention position {last}, \
-                 perhaps from before a log was initialized",
-                report.end
-            ));
-        }
-        let loses = lost
-            .iter()
-            .joined_or(", and ", "nothing, as far as is known");
-        Self {
-            loses,
-            out: context.left_out(),
-        }
+/// Describes the entries that are missing in the new log. `written` is the last position in the schedulers' logs.
+fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
+    let mut lost = Vec::new();
+    if report.missing_count > 0 {
+        lost.push(format!(
+            "the entries at {}",
+            positions(report.missing_count, &report.missing)
+        ));
     }
-
-    fn warning(&self) -> Option<String> {
-        if self.out.is_empty() {
-            return None;
-        }
-        let out = self.out.join(", ");
-        Some(format!(
-            "{out} IS EXCLUDED AND MAY HAVE NEWER ENTRIES than this log: power it on first, if you can. Once the \
-             schedulers run with this log, entries that only {out} has are lost"
-        ))
+    if let Some(last) = written.filter(|last| *last > report.end) {
+        lost.push(format!(
+            "the entries after position {}, if there were any: the scheduler logs mention position {last}, \
+             perhaps from before a log was initialized",
+            report.end
+        ));
     }
+    lost.iter()
+        .joined_or(", and ", "nothing, as far as is known")
 }
 
 /// Predicts which tasks Aurora kills and restarts if it starts with this log.
@@ -305,16 +281,10 @@ async fn impact(context: &Context<'_>, master: &str, found: &Inspection) -> Valu
     let live = live(context, master).await;
     let framework = found.content.held.framework_id.clone();
     let tasks = found.tasks();
-    let mut outputs = unknown_tasks::report(&assess(
-        &BackupSide::of_log(framework.clone(), &live, |id| tasks.status(id)),
-        &live,
-    ))
-    .outputs;
-    add_member(
-        &mut outputs,
-        "starts",
-        known(starts(&live.master, framework.as_deref(), tasks)),
-    );
+    let side = BackupSide::of_log(framework.clone(), &live, |id| tasks.status(id));
+    let mut outputs = unknown_tasks::report(&assess(&side, &live)).outputs;
+    let starts = starts(&live.master, framework.as_deref(), tasks);
+    add_member(&mut outputs, "starts", known(starts));
     outputs
 }
 
@@ -327,7 +297,14 @@ fn starts(master: &Master, framework: Option<&str>, tasks: &HeldTasks) -> Option
     Some(tasks.beside(running.map(|task| task.id)))
 }
 
-fn add(outputs: &mut Value, report: &RebuildReport, lost: &Lost, log: Value, details: &[String]) {
+fn add(
+    outputs: &mut Value,
+    report: &RebuildReport,
+    loses: &str,
+    excluded: &[String],
+    log: Value,
+    details: &[String],
+) {
     let Some(outputs) = outputs.as_object_mut() else {
         return;
     };
@@ -348,26 +325,26 @@ fn add(outputs: &mut Value, report: &RebuildReport, lost: &Lost, log: Value, det
         .begins_at
         .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
     let all = json!({
-        "fit": "yes", "log": log, "begin": begin, "from": givers.joined(" and "), "loses": lost.loses,
-        "newer": yes_no(!lost.out.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
+        "fit": "yes", "log": log, "begin": begin, "from": givers.joined(" and "), "loses": loses,
+        "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
     });
     outputs.extend(all.as_object().cloned().unwrap_or_default());
-    let starts = outputs
-        .get("starts")
-        .and_then(Value::as_u64)
-        .filter(|starts| *starts > 0);
-    let starts =
-        starts.map(|starts| format!("{starts} tasks that have ended since then are STARTED AGAIN"));
-    let kills = outputs
-        .get("costs")
-        .and_then(Value::as_str)
-        .map(str::to_owned);
-    let costs: Vec<String> = lost
-        .warning()
-        .into_iter()
-        .chain(kills)
-        .chain(starts)
-        .collect();
+    let mut costs = Vec::new();
+    if !excluded.is_empty() {
+        let out = excluded.join(", ");
+        costs.push(format!(
+            "{out} IS EXCLUDED AND MAY HAVE NEWER ENTRIES than this log: power it on first, if you can. Once the \
+             schedulers run with this log, entries that only {out} has are lost"
+        ));
+    }
+    if let Some(Value::String(kills)) = outputs.get("costs") {
+        costs.push(kills.clone());
+    }
+    if let Some(starts @ 1..) = outputs.get("starts").and_then(Value::as_u64) {
+        costs.push(format!(
+            "{starts} tasks that have ended since then are STARTED AGAIN"
+        ));
+    }
     if !costs.is_empty() {
         outputs.insert("costs".to_owned(), json!(costs.join(". ")));
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::progress::read_replica;
+use super::{log_begin::parse_begin, progress::read_replica};
 use crate::{
     context::worse,
     prelude::*,
@@ -157,11 +157,11 @@ pub(crate) async fn check_here(
     context: &Context<'_>,
     replica: &Replica,
 ) -> Result<FileReport, String> {
-    let FileReport { report, values } = compared_here(context, replica).await?;
-    Ok(FileReport {
-        report,
-        values: values.filter(|_| *replica == Replica::at(replica.path.as_str())),
-    })
+    let mut read = compared_here(context, replica).await?;
+    if *replica != Replica::at(replica.path.as_str()) {
+        read.values = None;
+    }
+    Ok(read)
 }
 
 /// Reads the directory and also returns digests of the values.
@@ -198,20 +198,14 @@ pub(crate) async fn compared_here(
     let words = judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
     let details: Vec<String> = summary.findings.iter().map(detail).collect();
     let mut outputs = outputs(&summary, &judgement, holder.ok().flatten());
-    add_member(
-        &mut outputs,
-        "page",
-        if details.is_empty() {
-            json!(["no findings"])
-        } else {
-            json!(details)
-        },
-    );
-    add_member(
-        &mut outputs,
-        "state",
-        listing.map(|listing| listing.state).ok().into(),
-    );
+    let page = if details.is_empty() {
+        json!(["no findings"])
+    } else {
+        json!(details)
+    };
+    add_member(&mut outputs, "page", page);
+    let state = listing.ok().map(|listing| listing.state);
+    add_member(&mut outputs, "state", state.into());
     add_member(&mut outputs, "path", path.into());
     let report = Report::new(findings.into_iter().fold(Finding::Holds, worse), words)
         .with_details(details)
@@ -315,17 +309,9 @@ fn describe_start(position: Option<u64>) -> String {
 
 fn begins(wanted: &Text, summary: &Summary) -> Option<(Finding, String)> {
     let begun = summary.mesos_view.begun_at;
-    let wanted = match wanted.as_str().trim() {
-        "none" => None,
-        text => match text.parse() {
-            Ok(position) => Some(position),
-            Err(_) => {
-                return Some((
-                    Finding::Unknown,
-                    format!("{text:?} is neither a position nor `none`"),
-                ));
-            }
-        },
+    let wanted = match parse_begin(wanted) {
+        Ok(wanted) => wanted,
+        Err(why) => return Some((Finding::Unknown, why)),
     };
     (begun != wanted).then(|| {
         (
@@ -340,26 +326,20 @@ fn begins(wanted: &Text, summary: &Summary) -> Option<(Finding, String)> {
 }
 
 fn snapshot(wanted: &Text, summary: &Summary) -> Option<(Finding, String)> {
-    let newest = summary
-        .content
-        .snapshots
-        .last()
-        .and_then(|snapshot| snapshot.timestamp_ms);
-    match (wanted.as_str().trim().parse::<i64>(), newest) {
-        (Err(_), _) => Some((
-            Finding::Unknown,
-            format!("{:?} is not a time in milliseconds", wanted.as_str()),
-        )),
-        (Ok(wanted), Some(found)) if wanted == found => None,
-        (Ok(wanted), Some(found)) => Some((
-            Finding::Fails,
-            format!("its newest snapshot is of {found}, not {wanted}"),
-        )),
-        (Ok(wanted), None) => Some((
-            Finding::Fails,
-            format!("it has no snapshot; it must have the one of {wanted}"),
-        )),
-    }
+    let Ok(wanted) = wanted.0.trim().parse::<i64>() else {
+        let why = format!("{:?} is not a time in milliseconds", wanted.0);
+        return Some((Finding::Unknown, why));
+    };
+    let why = match newest_snapshot_ms(summary) {
+        Some(found) if found == wanted => return None,
+        Some(found) => format!("its newest snapshot is of {found}, not {wanted}"),
+        None => format!("it has no snapshot; it must have the one of {wanted}"),
+    };
+    Some((Finding::Fails, why))
+}
+
+fn newest_snapshot_ms(summary: &Summary) -> Option<i64> {
+    summary.content.snapshots.last()?.timestamp_ms
 }
 
 /// The facts from the directory listing.
@@ -429,7 +409,7 @@ fn outputs(summary: &Summary, judgement: &str, holder: Option<i32>) -> Value {
         "findings": messages,
         "lock_holder": holder,
         "start_loses": yes_no(summary.start_loses()),
-        "snapshot": summary.content.snapshots.last().and_then(|snapshot| snapshot.timestamp_ms),
+        "snapshot": newest_snapshot_ms(summary),
         "summary": summary,
     })
 }

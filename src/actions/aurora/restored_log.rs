@@ -9,6 +9,7 @@
 
 use serde::Deserialize as _;
 
+use super::roster::string_var;
 use crate::{
     kinds::{Replica, files::ENTRIES_MAX},
     left_behind::Standing,
@@ -104,18 +105,17 @@ fn beside(context: &Context<'_>) -> Vec<HostName> {
 
 /// Returns the corresponding path on another host: the same inventory variable, or else the same path.
 fn same_place(context: &Context<'_>, other: &HostName, path: &str) -> String {
-    let inventory = &context.world.inventory;
-    let own = inventory.host(context.name);
+    let world = context.world;
+    let own = world.inventory.host(context.name);
     let names = own
         .into_iter()
         .flat_map(|(_, group, host)| host.vars.keys().chain(group.vars.keys()));
-    let on =
-        |host: &HostName, name: &str| inventory.host_var(host, name)?.as_str().map(str::to_owned);
     names
         .filter(|name| {
-            on(context.name, name).is_some_and(|value| value.trim_end_matches('/') == path)
+            string_var(world, context.name, name)
+                .is_some_and(|value| value.trim_end_matches('/') == path)
         })
-        .find_map(|name| on(other, name))
+        .find_map(|name| string_var(world, other, name))
         .map_or_else(
             || path.to_owned(),
             |path| path.trim_end_matches('/').to_owned(),
@@ -130,20 +130,21 @@ async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, A
             .stat(directory)
             .await
             .map_err(nothing_changed)?
-            .is_some()
+            .is_none()
         {
-            let entries = host
-                .list(directory, ENTRIES_MAX)
-                .await
-                .map_err(nothing_changed)?;
-            let mut attempts = entries
-                .iter()
-                .filter_map(|entry| entry.name.strip_prefix(&begins));
-            if attempts.any(|attempt| {
-                !attempt.is_empty() && attempt.bytes().all(|byte| byte.is_ascii_digit())
-            }) {
-                return Ok(true);
-            }
+            continue;
+        }
+        let entries = host
+            .list(directory, ENTRIES_MAX)
+            .await
+            .map_err(nothing_changed)?;
+        let mut attempts = entries
+            .iter()
+            .filter_map(|entry| entry.name.strip_prefix(&begins));
+        if attempts
+            .any(|attempt| !attempt.is_empty() && attempt.bytes().all(|byte| byte.is_ascii_digit()))
+        {
+            return Ok(true);
         }
     }
     Ok(false)

@@ -3,7 +3,7 @@
 //! Names are resolved in a separate thread and with a short time limit. A name that cannot be resolved matches
 //! no scheduler, and the result is unknown.
 
-use std::{net::IpAddr, time::Duration};
+use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tokio::{net::lookup_host, time::timeout};
 
@@ -18,6 +18,12 @@ const RESOLVE_MAX: Duration = Duration::from_secs(2);
 const NAME_BYTES_MAX: usize = 253;
 /// Maximum number of names to resolve from nodes: the leader and some others.
 const LEARNED_MAX: usize = 4;
+
+/// Returns a host variable if it is a string, without rendering it.
+pub(super) fn string_var(world: &World, host: &HostName, name: &str) -> Option<String> {
+    let value = world.inventory.host_var(host, name)?;
+    value.as_str().map(str::to_owned)
+}
 
 /// Returns a host variable as text.
 pub(super) fn text_var(world: &World, host: &HostName, name: &str) -> Option<String> {
@@ -49,10 +55,7 @@ pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> 
         });
     }
     let resolving = entries.iter().map(|entry| {
-        let mut names = entry.aliases.clone();
-        names.push(entry.host.clone());
-        names.sort();
-        names.dedup();
+        let names: BTreeSet<String> = entry.aliases.iter().chain([&entry.host]).cloned().collect();
         names
             .into_iter()
             .map(|name| tokio::spawn(async move { addresses(&name).await }))
@@ -83,15 +86,12 @@ pub(super) async fn learn(roster: &mut Roster, nodes: &[Znode], endpoint: &str) 
     let members = nodes.iter().filter(|node| node.is_member());
     let members =
         members.filter_map(|node| Member::parse(&node.data, endpoint).map(|member| member.host));
-    let mut names: Vec<String> = ballots
+    let names: BTreeSet<String> = ballots
         .chain(members)
         .filter(|name| roster.lacks(name))
         .collect();
-    names.sort();
-    names.dedup();
-    names.truncate(LEARNED_MAX);
     let mut unresolved = Vec::new();
-    for name in names {
+    for name in names.into_iter().take(LEARNED_MAX) {
         if name.parse::<IpAddr>().is_ok() {
             continue;
         }

@@ -17,7 +17,7 @@ pub(super) async fn is_at(member: &Member, wanted: &str) -> Result<bool, String>
             .trim()
             .eq_ignore_ascii_case(&format!("{}:{}", member.host, member.port)));
     };
-    if u32::from(wanted.port) != u32::from(member.port) {
+    if wanted.port != member.port {
         return Ok(false);
     }
     if host::is_same(&wanted.host, &member.host) {

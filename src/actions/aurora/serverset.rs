@@ -73,18 +73,15 @@ impl Probe for Serverset {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
         let nodes = candidates(context, self.connect.as_str(), path).await?;
-        let missing = nodes.is_none();
         let mut members = Vec::new();
-        for node in nodes
-            .unwrap_or_default()
-            .iter()
-            .filter(|node| node.is_member())
-        {
-            let member = Member::parse(&node.data, ENDPOINT);
-            members
-                .push(member.ok_or_else(|| {
-                    format!("{path}/{} has no endpoint", clean::line(&node.name))
-                })?);
+        for node in nodes.iter().flatten().filter(|node| node.is_member()) {
+            let Some(member) = Member::parse(&node.data, ENDPOINT) else {
+                return Err(format!(
+                    "{path}/{} has no endpoint",
+                    clean::line(&node.name)
+                ));
+            };
+            members.push(member);
         }
         let (mut found, mut alive) = (0, 0);
         for member in &members {
@@ -102,7 +99,7 @@ impl Probe for Serverset {
         };
         let names: Vec<String> = members.iter().map(describe_member).collect();
         let words = match names.as_slice() {
-            [] if missing => format!("no scheduler is advertised: {path} does not exist"),
+            [] if nodes.is_none() => format!("no scheduler is advertised: {path} does not exist"),
             [] => format!("no scheduler is advertised under {path}"),
             [name] => format!("advertised under {path}: {name}"),
             names => format!(

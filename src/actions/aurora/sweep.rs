@@ -8,7 +8,10 @@
 
 use std::time::Duration;
 
-use super::{api::client, impact, vars::page_of};
+use super::{
+    impact,
+    vars::{self, page_of},
+};
 use crate::prelude::*;
 use aurora::{
     flags::{Flags, TimeAmount},
@@ -75,9 +78,7 @@ const SPEED: &str = "speed";
 #[async_trait]
 impl Probe for Sweep {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let client = client(context, &self.url)?;
-        let vars = client.vars().await?;
-        let Some(flags) = vars.flags() else {
+        let Some(flags) = vars::fetch(context, &self.url).await?.flags() else {
             return Ok(unknown(
                 "the scheduler does not show the flags that it was started with",
             ));
@@ -94,29 +95,22 @@ impl Probe for Sweep {
         let registered = registered_ms(&impact::live(context, self.master.as_str()).await)?;
         let inventory = &context.world.inventory;
         let speed = inventory
-            .practice
-            .then(|| inventory.cluster_var(SPEED)?.as_f64())
-            .flatten();
-        let real = delay.div_f64(
-            speed
-                .filter(|speed| speed.is_finite() && *speed >= 1.0)
-                .unwrap_or(1.0),
-        );
+            .cluster_var(SPEED)
+            .and_then(|speed| speed.as_f64())
+            .filter(|speed| inventory.practice && speed.is_finite() && *speed >= 1.0);
+        let real = delay.div_f64(speed.unwrap_or(1.0));
         let at_ms = registered.saturating_add(i64::try_from(real.as_millis()).unwrap_or(i64::MAX));
         let at = jiff::Timestamp::from_millisecond(at_ms)
             .map_or_else(|_| "unknown".to_owned(), |at| at.to_string());
-        let words = format!(
-            "the scheduler kills unknown tasks {} after it registered, at {at}",
-            time_text(real)
-        );
-        Ok(Report::holds(words).with_outputs(
-            Outputs {
-                at_ms: at_ms.into(),
-                at,
-                after: time_text(real),
-            }
-            .into(),
-        ))
+        let after = time_text(real);
+        let words =
+            format!("the scheduler kills unknown tasks {after} after it registered, at {at}");
+        let outputs = Outputs {
+            at_ms: at_ms.into(),
+            at,
+            after,
+        };
+        Ok(Report::holds(words).with_outputs(outputs.into()))
     }
 }
 
@@ -144,11 +138,8 @@ fn read_whole_minutes(flags: &Flags, name: &str, default: Duration) -> Result<Du
 /// Returns the delay that results from the flags; the error names an unreadable value.
 fn delay(flags: &Flags) -> Result<Duration, String> {
     let initial = read_whole_minutes(flags, "reconciliation_initial_delay", INITIAL_DELAY)?;
-    Ok(initial.saturating_add(read_whole_minutes(
-        flags,
-        "reconciliation_schedule_spread",
-        SCHEDULE_SPREAD,
-    )?))
+    let spread = read_whole_minutes(flags, "reconciliation_schedule_spread", SCHEDULE_SPREAD)?;
+    Ok(initial.saturating_add(spread))
 }
 
 /// Returns when Aurora's only registered scheduler registered with the master.

@@ -67,11 +67,8 @@ fn listed(pairs: &BTreeMap<String, Text>, between: &str) -> String {
 #[async_trait]
 impl Probe for Vars {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let client = client(context, &self.url)?;
-        let found = client.vars().await?;
+        let found = fetch(context, &self.url).await?;
         let value = |name: &str| found.values.get(name).map(ToString::to_string);
-        let fits =
-            |value: &str, wanted: &Text| wanted.as_str().split('|').any(|one| one.trim() == value);
         let has = self.has.iter().map(|(name, wanted)| {
             let so = value(name).is_some_and(|found| fits(&found, wanted));
             (name, so, wanted.as_str().replace('|', " or "))
@@ -96,27 +93,18 @@ impl Probe for Vars {
                 }
             }
         }
+        // A missing metric counts only if all are missing.
+        let mut any = Finding::Unknown;
+        for (name, wanted) in &self.any {
+            let Some(found) = value(name) else {
+                lines.push(format!("{name} is missing"));
+                continue;
+            };
+            any = finding(any == Finding::Holds || fits(&found, wanted));
+            lines.push(format!("{name} is {found}"));
+        }
         if !self.any.is_empty() {
-            let shown: Vec<(Option<bool>, String)> = self
-                .any
-                .iter()
-                .map(|(name, wanted)| match value(name) {
-                    Some(found) => (Some(fits(&found, wanted)), format!("{name} is {found}")),
-                    None => (None, format!("{name} is missing")),
-                })
-                .collect();
-            if !shown.iter().any(|(fits, _)| *fits == Some(true)) {
-                let unseen = shown.iter().all(|(fits, _)| fits.is_none());
-                worst = worse(
-                    worst,
-                    if unseen {
-                        Finding::Unknown
-                    } else {
-                        Finding::Fails
-                    },
-                );
-            }
-            lines.extend(shown.into_iter().map(|(_, line)| line));
+            worst = worse(worst, any);
         }
         let lines: Vec<String> = lines.iter().map(clean::line).collect();
         let asked = self.has.keys().chain(self.at_least.keys());
@@ -129,23 +117,27 @@ impl Probe for Vars {
     }
 }
 
+/// Returns whether a value is one of those in `allowed`, which are separated by `|`.
+fn fits(value: &str, allowed: &Text) -> bool {
+    allowed.as_str().split('|').any(|one| one.trim() == value)
+}
+
 /// Returns the command-line flags that a scheduler exports.
 pub(crate) async fn flags_of(
     context: &Context<'_>,
     url: &Text,
 ) -> Result<aurora::flags::Flags, String> {
-    let client = client(context, url)?;
-    let found = client.vars().await?;
-    found
+    fetch(context, url)
+        .await?
         .flags()
         .filter(|flags| !flags.flags.is_empty())
         .ok_or_else(|| format!("/vars of {url} shows no command line"))
 }
 
-/// Returns the release that a scheduler reports.
-pub(super) async fn build_of(
+/// Reads the metrics of a scheduler.
+pub(super) async fn fetch(
     context: &Context<'_>,
     url: &Text,
-) -> Result<Option<String>, ClientError> {
-    Ok(client(context, url)?.vars().await?.build_version())
+) -> Result<aurora::vars::Vars, ClientError> {
+    client(context, url)?.vars().await
 }

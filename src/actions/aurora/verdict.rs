@@ -180,12 +180,9 @@ impl Probe for Verdict {
         let mut details = vec![judged.headline()];
         details.extend(is_survivor.then(|| BY_HAND_ALONE.to_owned()));
         details.extend(judged.answers.iter().map(beside).chain(reasons.clone()));
-        details.extend(
-            judged
-                .missing
-                .iter()
-                .map(|missing| format!("unknown: {missing}")),
-        );
+        for missing in &judged.missing {
+            details.push(format!("unknown: {missing}"));
+        }
         let [flapping, messages, damaged] =
             [Question::A1, Question::A2, Question::A3].map(|asked| {
                 let answer = judged.answers.iter().find(|check| check.question == asked);
@@ -238,24 +235,20 @@ impl Probe for Verdict {
 /// Describes how the state can be recovered, and which excluded hosts may still have it.
 fn way_back(judged: &verdict::Verdict, evidence: &Evidence) -> String {
     let way = judged.way_back();
-    if judged.decision != Decision::Reinitialize {
-        let may_be_newer = judged.decision.word() == "survivor" && !evidence.left_out.is_empty();
-        let out = evidence.left_out.join(" and ");
-        return if may_be_newer {
-            format!("{way}. {out} (excluded) MAY HAVE NEWER ENTRIES")
-        } else {
-            way
-        };
-    }
-    match (evidence.left_out.as_slice(), evidence.unnamed()) {
-        ([], 0) => way,
-        ([], unnamed) => {
+    let (is_restore, unnamed) = (
+        judged.decision == Decision::Reinitialize,
+        evidence.unnamed(),
+    );
+    let excluded = evidence.left_out.join(" and ");
+    match evidence.left_out.as_slice() {
+        [] if is_restore && unnamed > 0 => {
             format!("{way}. {unnamed} more, not in the inventory, MAY STILL HAVE THE LOG")
         }
-        (out, _) => format!(
-            "{way}. {} (excluded) MAY STILL HAVE THE LOG",
-            out.join(" and ")
-        ),
+        [_, ..] if is_restore => format!("{way}. {excluded} (excluded) MAY STILL HAVE THE LOG"),
+        [_, ..] if judged.decision.word() == "survivor" => {
+            format!("{way}. {excluded} (excluded) MAY HAVE NEWER ENTRIES")
+        }
+        _ => way,
     }
 }
 
@@ -314,17 +307,12 @@ fn challenge(beside: &AnswerCheck) -> String {
 }
 
 fn beside(beside: &AnswerCheck) -> String {
-    let sign = if beside.contradicts {
-        ", AGAINST THE EVIDENCE"
-    } else {
-        ""
-    };
+    let sign = text_if(beside.contradicts, ", AGAINST THE EVIDENCE");
     let (question, asked, answered) = (beside.question, &beside.asked, beside.answered.word());
-    let you = if beside.answered == Answer::Unsure {
-        String::new()
-    } else {
-        format!("you {answered}, ")
-    };
+    let you = text_if(
+        beside.answered != Answer::Unsure,
+        format!("you {answered}, "),
+    );
     format!(
         "{question:?} {asked}: {you}evidence {}{sign} ({})",
         beside.evidence.word(),

@@ -31,11 +31,8 @@ pub fn read_secret(place: &Password) -> Result<Secret, String> {
             _ => Err(format!("the environment variable {name} is not set")),
         },
         Password::File(path) => {
-            let (bytes, mode) = check_size(
-                read_start(path.as_ref(), SECRET_BYTES_MAX),
-                path,
-                SECRET_BYTES_MAX,
-            )?;
+            let read = read_start(path.as_ref(), SECRET_BYTES_MAX);
+            let (bytes, mode) = check_size(read, path, SECRET_BYTES_MAX)?;
             check_mode(path, mode)?;
             let bytes = decode::whole(&bytes);
             let text = str::from_utf8(&bytes)

@@ -7,6 +7,7 @@ use super::{
     tls,
     waits::with_wait_message,
 };
+use crate::wording::Joined as _;
 use reqwest::{
     ClientBuilder, RequestBuilder, Response, StatusCode, Url,
     header::{HeaderName, LOCATION, WWW_AUTHENTICATE},
@@ -42,28 +43,21 @@ pub(super) struct Raw {
 impl Http {
     pub fn new(base_url: &str, options: &ClientOptions) -> Result<Self, ClientError> {
         let base = Url::parse(base_url).map_err(|error| bad_url(base_url, error.to_string()))?;
-        let https = base.scheme() == "https";
-        if !(https || base.scheme() == "http") || base.host_str().is_none() {
+        let (scheme @ ("http" | "https"), Some(host)) = (base.scheme(), base.host_str()) else {
             return Err(bad_url(base_url, "it must be http or https, with a host"));
-        }
+        };
         if !base.username().is_empty() || base.password().is_some() {
-            let url = format!(
-                "{}://…@{}",
-                base.scheme(),
-                base.host_str().unwrap_or_default()
-            );
+            let url = format!("{scheme}://…@{host}");
             return Err(bad_url(&url, "an address must not contain credentials"));
         }
-        let client = direct_builder(https, &options.trust)
+        let client = direct_builder(scheme == "https", &options.trust)
             .map_err(|why| bad_url(base_url, why))?
             .connect_timeout(options.connect_timeout)
             .read_timeout(options.read_timeout)
             .timeout(options.total_timeout)
             .build()
             .map_err(|error| bad_url(base_url, chain(&error)))?;
-        let login = options
-            .login_for(base.host_str().unwrap_or_default())
-            .map_err(ClientError::Credentials)?;
+        let login = options.login_for(host).map_err(ClientError::Credentials)?;
         Ok(Self {
             client,
             base,
@@ -243,10 +237,7 @@ fn transport_error(error: &reqwest::Error, url: &Url, least: Sent) -> ClientErro
 /// Returns the error with its causes, without the address.
 pub(super) fn chain(error: &reqwest::Error) -> String {
     let causes = successors(error.source(), |&cause| cause.source()).map(ToString::to_string);
-    let text = causes
-        .skip_while(String::is_empty)
-        .collect::<Vec<_>>()
-        .join(": ");
+    let text = causes.skip_while(String::is_empty).joined(": ");
     if text.is_empty() {
         "the request failed".to_owned()
     } else {

@@ -91,7 +91,7 @@ fn entries(text: &str) -> Vec<Entry> {
 /// Splits the text into words with line numbers. Quotes may contain spaces, and a backslash escapes the next
 /// character. Macros and comments are skipped.
 fn words(text: &str) -> Vec<(usize, String)> {
-    let mut found = Vec::new();
+    let mut found: Vec<(usize, String)> = Vec::new();
     let mut in_macro = false;
     for (at, line) in text.lines().enumerate() {
         if in_macro {
@@ -104,9 +104,7 @@ fn words(text: &str) -> Vec<(usize, String)> {
                 chars.next();
                 continue;
             }
-            let password_next = found
-                .last()
-                .is_some_and(|(_, word): &(usize, String)| word == "password");
+            let password_next = found.last().is_some_and(|(_, word)| word == "password");
             if next == '#' && !password_next {
                 break;
             }

@@ -16,6 +16,7 @@ use super::{
     http::{Http, NO_LEADER_PAGE, Raw, start},
     options::{ClientOptions, Protocol},
 };
+use crate::wording::error_text;
 use aurora::{
     admin::AdminCall,
     api::{self, BYPASS_HEADER, CONTENT_TYPE_TBINARY, CONTENT_TYPE_TJSON, Commit, Method},
@@ -342,10 +343,8 @@ impl Client {
             return Err(raw.status_error());
         }
         let reply = match self.options.protocol {
-            Protocol::Binary => {
-                tbinary::decode_message(&raw.body).map_err(|error| error.to_string())
-            }
-            Protocol::Json => tjson::decode_message(&raw.body).map_err(|error| error.to_string()),
+            Protocol::Binary => tbinary::decode_message(&raw.body).map_err(error_text),
+            Protocol::Json => tjson::decode_message(&raw.body).map_err(error_text),
         };
         let reply = reply.map_err(|why| not_thrift(&url, why, &raw.body))?;
         let method = method.name();

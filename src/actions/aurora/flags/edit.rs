@@ -74,15 +74,13 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
         .edit(store, &current.bytes)
         .await
         .map_err(ActionError::before_it_began)?;
-    let shown = diff_lines(&edited.diff);
-    context.sink.note(&shown.join("\n"));
-    resolved
-        .unchecked()
-        .iter()
-        .for_each(|words| context.sink.note(words));
+    let mut details = diff_lines(&edited.diff);
+    context.sink.note(&details.join("\n"));
+    if let Some(unchecked) = resolved.unchecked() {
+        context.sink.note(&unchecked);
+        details.push(unchecked);
+    }
     context.cancel_if_stopped("stopped before anything was changed")?;
-    let mut details = shown;
-    details.extend(resolved.unchecked());
     match context.keep("flags-original", current.bytes.clone()).await {
         Ok(kept) => details.push(format!(
             "the original is also saved in the session: {}",
@@ -135,11 +133,18 @@ async fn report_other_change(store: &FlagsStore<'_>, seen: &[u8], made: &[u8]) {
             &String::from_utf8_lossy(seen),
             &String::from_utf8_lossy(&now),
         );
-        store.context.sink.note(&format!(
-            "someone else changed this at the same time:\n{}",
-            diff_lines(&since).join("\n")
-        ));
+        note_diff(
+            store.context,
+            "someone else changed this at the same time",
+            &since,
+        );
     }
+}
+
+/// Shows a diff in the live output, without secrets.
+fn note_diff(context: &Context<'_>, title: &str, diff: &str) {
+    let lines = diff_lines(diff).join("\n");
+    context.sink.note(&format!("{title}:\n{lines}"));
 }
 
 pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> ActionResult {
@@ -153,10 +158,10 @@ pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -
         return Ok(nothing);
     };
     let made = edited_text(store, &kept.bytes, flags).await?;
-    let (now, like) = current.map_or_else(
-        || (None, kept.attributes),
-        |current| (Some(current.bytes), current.attributes),
-    );
+    let (now, like) = match current {
+        Some(current) => (Some(current.bytes), current.attributes),
+        None => (None, kept.attributes),
+    };
     match now {
         Some(now) if store.same(&now, &kept.bytes) => {
             store.reload(&kept.bytes).await?;
@@ -195,27 +200,17 @@ async fn nothing_kept(
     current: Option<&Content>,
     flags: &Flags,
 ) -> ActionResult {
-    let given = match current {
-        Some(current) => store.given(&current.bytes).await.ok(),
-        None => None,
-    };
-    let edited = given.is_some_and(|given| {
-        let resolved = ResolvedFlags::of(flags.wanted(), &given);
-        resolved.is_ok_and(|resolved| {
-            let set = resolved
-                .set
-                .iter()
-                .all(|(flag, value)| values(&given, flag) == [value.clone()]);
-            set && !resolved.set.is_empty() && !resolved.unset.iter().any(|flag| given.has(flag))
-        })
-    });
-    if edited && let Some(earlier) = earlier_original(store, keep).await {
-        return Ok(Report::holds(format!(
-            "there is no original at {keep}: an earlier edit of this session made the change, and its undo restores \
-             {earlier}"
-        )));
-    }
-    if edited {
+    if let Some(current) = current
+        && let Ok(given) = store.given(&current.bytes).await
+        && let Ok(resolved) = ResolvedFlags::of(flags.wanted(), &given)
+        && is_applied(&resolved, &given)
+    {
+        if let Some(earlier) = earlier_original(store, keep).await {
+            return Ok(Report::holds(format!(
+                "there is no original at {keep}: an earlier edit of this session made the change, and its undo \
+                 restores {earlier}"
+            )));
+        }
         let path = store.path;
         return failed(format!(
             "there is no original at {keep}, but {path} has the edited flags: remove them by hand"
@@ -224,6 +219,16 @@ async fn nothing_kept(
     Ok(Report::holds(format!(
         "the edit that would have saved {keep} did not happen: nothing to restore"
     )))
+}
+
+/// Returns whether the flags show the edit. An edit that sets no flag leaves no sign.
+fn is_applied(edit: &ResolvedFlags, given: &Given) -> bool {
+    !edit.set.is_empty()
+        && edit
+            .set
+            .iter()
+            .all(|(flag, value)| values(given, flag) == [value.as_str()])
+        && !edit.unset.iter().any(|flag| given.has(flag))
 }
 
 /// Returns the original that an earlier edit of this session saved. An edit that changes nothing saves none.
@@ -248,14 +253,8 @@ fn report_conflict(
     now: &[u8],
 ) -> String {
     let since = diff(&made.text, &String::from_utf8_lossy(now));
-    context.sink.note(&format!(
-        "what the edit changed:\n{}",
-        diff_lines(&made.diff).join("\n")
-    ));
-    context.sink.note(&format!(
-        "what someone changed since:\n{}",
-        diff_lines(&since).join("\n")
-    ));
+    note_diff(context, "what the edit changed", &made.diff);
+    note_diff(context, "what someone changed since", &since);
     let changed: Vec<String> = diff_lines(&since)
         .into_iter()
         .filter(|line| {

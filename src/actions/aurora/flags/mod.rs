@@ -306,10 +306,9 @@ impl Spec for Flags {
             | Self::File { service, .. } => service.as_ref(),
             Self::Running { service, .. } => Some(service),
         };
-        let (own, _, _) = self.keys();
-        service
-            .into_iter()
-            .for_each(|service| give(&[own, "service"], Reference::Service(service)));
+        if let Some(service) = service {
+            give(&[self.keys().0, "service"], Reference::Service(service));
+        }
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -486,13 +485,11 @@ fn compare(place: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
             [value] if value == wanted || is_same_path(value, wanted) => {}
             [value] => differ.push(format!("-{flag} is {value}, not {wanted}")),
             [] => differ.push(format!("-{flag} is missing; it must be {wanted}")),
-            several => {
-                differ.push(format!(
-                    "-{flag} is set {} times: {}",
-                    several.len(),
-                    several.join(" and ")
-                ));
-            }
+            several => differ.push(format!(
+                "-{flag} is set {} times: {}",
+                several.len(),
+                several.join(" and ")
+            )),
         }
     }
     for flag in &resolved.unset {

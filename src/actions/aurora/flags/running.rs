@@ -20,7 +20,7 @@ use aurora::{
     flags::{Flags as Given, MasterAddress},
     flags_file::FlagsFile,
 };
-use hosts::{Answer, Host};
+use hosts::{Answer, Host, HostError};
 use text::units::release;
 
 /// Flags that name a directory on the host.
@@ -87,13 +87,12 @@ pub(super) async fn look_at_process(
     // must be restarted.
     let is_isolated = only_compares && wanted.where_given.keys().all(|flag| flag == MASTER);
     let words = if is_isolated {
-        let started: Vec<String> = values(&given, MASTER)
+        let started = values(&given, MASTER)
             .iter()
             .map(|value| masked(&format!("-{MASTER}={value}")))
-            .collect();
+            .joined(" ");
         format!(
-            "{place} was started with {}, and must be restarted with the real master's address",
-            started.join(" ")
+            "{place} was started with {started}, and must be restarted with the real master's address"
         )
     } else {
         let why = format!(
@@ -145,16 +144,18 @@ async fn contradicted(
 /// Returns whether two directories are different after following links. If one is not visible on the host, it
 /// may belong to a container.
 async fn leads_elsewhere(host: &dyn Host, started: &str, said: &str) -> bool {
-    let place = async |path: &str| {
-        let found = host
-            .stat(&format!("{}/.", path.trim_end_matches('/')))
-            .await;
-        found.map(|found| found.map(|found| (found.device, found.inode)))
-    };
-    match (place(started).await, place(said).await) {
+    match (inode(host, started).await, inode(host, said).await) {
         (Ok(Some(started)), Ok(said)) => said != Some(started),
         _ => false,
     }
+}
+
+/// Returns the device and the inode of a directory, after following links.
+async fn inode(host: &dyn Host, directory: &str) -> Result<Option<(u64, u64)>, HostError> {
+    let stat = host
+        .stat(&format!("{}/.", directory.trim_end_matches('/')))
+        .await?;
+    Ok(stat.map(|stat| (stat.device, stat.inode)))
 }
 
 /// Compares the service's own answer with the inventory: its release, and whether it answers at all on the open
@@ -166,12 +167,12 @@ async fn by_its_answer(
     version: Option<&Text>,
 ) -> Option<String> {
     let url = url?;
-    match vars::build_of(context, url).await {
-        Ok(built) => {
-            let releases = built.and_then(|built| {
-                Some((release::read(&built)?, release::read(version?.as_str())?))
-            });
-            if let Some((built, said)) = releases.filter(|(built, said)| built != said) {
+    match vars::fetch(context, url).await {
+        Ok(vars) => {
+            if let Some(built) = vars.build_version().as_deref().and_then(release::read)
+                && let Some(said) = version.and_then(|version| release::read(version.as_str()))
+                && built != said
+            {
                 return Some(format!(
                     "it is release {built}, but the inventory has {said} (correct version)"
                 ));
@@ -207,34 +208,10 @@ pub(super) async fn started_with(
     service: &Text,
     (log, url): Shown<'_>,
 ) -> Result<(String, Given), String> {
-    let mut unseen = Vec::new();
-    match processes_of(context, context.name, service).await {
-        Ok(found) => {
-            // A wrapper of the scheduler shows the flags as one word or not at all.
-            let all = found
-                .alive
-                .iter()
-                .map(|process| (FlagsFile::of_arguments(&process.args), process.pid));
-            match all
-                .max_by_key(|(given, _)| given.flags.len())
-                .filter(|(given, _)| !given.flags.is_empty())
-            {
-                Some((_, pid))
-                    if found
-                        .alive
-                        .iter()
-                        .any(|process| process.pid == pid && process.is_cut_off()) =>
-                {
-                    unseen.push(format!(
-                        "the host shows only the beginning of the command line of {service} (process {pid})"
-                    ));
-                }
-                Some((given, pid)) => return Ok((format!("{service} (process {pid})"), given)),
-                None => unseen.push(format!("no process of {service} shows flags")),
-            }
-        }
-        Err(why) => unseen.push(why),
-    }
+    let mut unseen = match flags_of_process(context, service).await {
+        Ok(started) => return Ok(started),
+        Err(why) => vec![why],
+    };
     if let Some(url) = url {
         match vars::flags_of(context, url).await {
             Ok(given) => return Ok((format!("/vars of {url}"), given)),
@@ -246,4 +223,27 @@ pub(super) async fn started_with(
     };
     let given = log::newest_start(&*context.host, log.as_str(), context.time_left()).await?;
     Ok((format!("the newest start in {log}"), given))
+}
+
+/// Returns a description of the service's process, and the flags on its command line.
+async fn flags_of_process(
+    context: &Context<'_>,
+    service: &Text,
+) -> Result<(String, Given), String> {
+    let processes = processes_of(context, context.name, service).await?;
+    // A wrapper of the scheduler shows the flags as one word or not at all.
+    let (given, process) = processes
+        .alive
+        .iter()
+        .map(|process| (FlagsFile::of_arguments(&process.args), process))
+        .max_by_key(|(given, _)| given.flags.len())
+        .filter(|(given, _)| !given.flags.is_empty())
+        .ok_or_else(|| format!("no process of {service} shows flags"))?;
+    let place = format!("{service} (process {})", process.pid);
+    if process.is_cut_off() {
+        return Err(format!(
+            "the host shows only the beginning of the command line of {place}"
+        ));
+    }
+    Ok((place, given))
 }

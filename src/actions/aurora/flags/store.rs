@@ -10,6 +10,7 @@ use super::{
     handed::{handed, started},
 };
 use crate::{
+    aurora::roster::string_var,
     kinds::{
         Wanted,
         files::{self, CONFIG_BYTES_MAX, with_mode},
@@ -23,8 +24,8 @@ use aurora::{
     flags_file::{Edited, FlagsFile, Form, StartScript, evaluated_flags::Handed},
     version::AuroraVersion,
 };
-use hosts::{Attributes, End, FileContent, HostError, Quiet, Replacement, Run, above, lock};
-use runbook::inventory::{FlagCommands, Managed, STALE, ServiceTemplates};
+use hosts::{Attributes, End, HostError, Quiet, Replacement, Run, above, lock};
+use runbook::inventory::{FlagCommands, Managed, STALE};
 
 /// Mode of the saved copy if the flags are not in a file: it may contain credentials.
 const KEPT_MODE: u32 = 0o600;
@@ -44,7 +45,7 @@ pub(super) struct FlagsStore<'a> {
     pub context: &'a Context<'a>,
     pub path: &'a str,
     how: How,
-    service: Option<&'a ServiceTemplates>,
+    managed: Option<&'a Managed>,
     /// Known answers about which flags a text results in. Each question needs a round trip to the host.
     told: Mutex<Vec<(Vec<u8>, Handed)>>,
     /// The script that reads the file at a start.
@@ -60,15 +61,6 @@ enum How {
 pub(super) struct Content {
     pub bytes: Vec<u8>,
     pub attributes: Attributes,
-}
-
-impl Content {
-    fn of(found: FileContent) -> Self {
-        Self {
-            bytes: found.bytes,
-            attributes: found.stat.attributes,
-        }
-    }
 }
 
 impl<'a> FlagsStore<'a> {
@@ -101,7 +93,7 @@ impl<'a> FlagsStore<'a> {
         let named = form
             .as_ref()
             .map(Text::to_string)
-            .or_else(|| host_text(context, FORM_VAR));
+            .or_else(|| string_var(context.world, context.name, FORM_VAR));
         let how = match named.as_deref() {
             None => How::File(None),
             Some(BY_COMMAND) => {
@@ -116,7 +108,7 @@ impl<'a> FlagsStore<'a> {
             context,
             path: path.as_str(),
             how,
-            service,
+            managed: service.and_then(|service| service.managed.as_ref()),
             told: Mutex::default(),
             script: OnceCell::new(),
         })
@@ -169,18 +161,11 @@ impl<'a> FlagsStore<'a> {
 
     /// Returns the flags that the start script would pass with this text.
     pub async fn handed(&self, bytes: &[u8]) -> Result<Handed, String> {
-        let known = lock(&self.told)
-            .iter()
-            .find(|(of, _)| of == bytes)
-            .map(|(_, handed)| handed.clone());
-        if let Some(known) = known {
-            return Ok(known);
+        if let Some((_, handed)) = lock(&self.told).iter().find(|(text, _)| text == bytes) {
+            return Ok(handed.clone());
         }
-        let (host, file, left) = (
-            &*self.context.host,
-            self.parse(bytes)?,
-            self.context.time_left(),
-        );
+        let file = self.parse(bytes)?;
+        let (host, left) = (&*self.context.host, self.context.time_left());
         let script = self
             .script
             .get_or_try_init(|| self.start_script(file.form()))
@@ -204,7 +189,7 @@ impl<'a> FlagsStore<'a> {
         ) {
             return Ok(None);
         }
-        let named = host_text(self.context, SCRIPT_VAR);
+        let named = string_var(self.context.world, self.context.name, SCRIPT_VAR);
         let places = match &named {
             Some(word) if word == NO_SCRIPT => return Ok(None),
             Some(path) => vec![path.clone()],
@@ -319,11 +304,11 @@ impl<'a> FlagsStore<'a> {
         let is_unit = self
             .parse(bytes)
             .is_ok_and(|file| file.form() == Form::Unit);
-        let managed = self
-            .service
-            .and_then(|service| service.managed.as_ref())
-            .filter(|_| is_unit);
-        let Some(asked) = managed.and_then(Managed::read_since) else {
+        let Some(asked) = self
+            .managed
+            .filter(|_| is_unit)
+            .and_then(Managed::read_since)
+        else {
             return Ok(None);
         };
         let (_, ran) = run(self.context, &asked, &Quiet).await?;
@@ -349,8 +334,7 @@ impl<'a> FlagsStore<'a> {
 
     /// Reloads the service manager after a change of a unit or job. Repeating this does no harm.
     pub async fn reload(&self, bytes: &[u8]) -> Result<(), ActionError> {
-        let managed = self.service.and_then(|service| service.managed.as_ref());
-        let told = match (self.parse(bytes).map(|file| file.form()), managed) {
+        let told = match (self.parse(bytes).map(|file| file.form()), self.managed) {
             (Ok(Form::Unit | Form::Job), Some(managed)) => managed.reload(),
             (Ok(Form::Unit), None) => ["systemctl", "daemon-reload"].map(Text::from).to_vec(),
             // Upstart notices changed files itself, and no manager reads the other forms.
@@ -359,23 +343,15 @@ impl<'a> FlagsStore<'a> {
         if told.is_empty() {
             return Ok(());
         }
-        must_run(self.context, "reload", &told)
-            .await
-            .map(drop)
-            .map_err(|error| {
-                let why = String::from(error);
-                ActionError::Failed(format!(
-                    "{} is written, but the service manager was not told: {why}",
-                    self.path
-                ))
-            })
+        match must_run(self.context, "reload", &told).await {
+            Ok(_) => Ok(()),
+            Err(error) => failed(format!(
+                "{} is written, but the service manager was not told: {}",
+                self.path,
+                String::from(error)
+            )),
+        }
     }
-}
-
-/// Returns a variable of the host, if it is a text.
-fn host_text(context: &Context<'_>, name: &str) -> Option<String> {
-    let value = context.world.inventory.host_var(context.name, name)?;
-    value.as_str().map(str::to_owned)
 }
 
 /// Sorts the flags, because a command may return them in another order.
@@ -394,9 +370,13 @@ async fn read_files<const N: usize>(
     context: &Context<'_>,
     paths: [&str; N],
 ) -> Result<[Option<Content>; N], ActionError> {
-    Ok(files::read_files(context, paths)
-        .await?
-        .map(|found| found.map(Content::of)))
+    let files = files::read_files(context, paths).await?;
+    Ok(files.map(|file| {
+        file.map(|file| Content {
+            bytes: file.bytes,
+            attributes: file.stat.attributes,
+        })
+    }))
 }
 
 /// Replaces a file. After a lost connection, reads it again to see whether it was written.
