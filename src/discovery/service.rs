@@ -183,13 +183,8 @@ pub fn of_files(said: &MachineFacts) -> Option<Service> {
 pub fn supervised_as(status: &str, pids: &[i32]) -> Option<String> {
     status.lines().find_map(|line| {
         let name = line.split_whitespace().next()?;
-        let pid = line
-            .split_once("pid ")?
-            .1
-            .split([',', ' '])
-            .next()?
-            .parse()
-            .ok()?;
+        let (_, rest) = line.split_once("pid ")?;
+        let pid = rest.split([',', ' ']).next()?.parse().ok()?;
         (pids.contains(&pid) && is_plain(name)).then(|| name.to_owned())
     })
 }

@@ -68,10 +68,8 @@ impl Candidate {
     }
 
     fn identity(&self) -> Identity {
-        let (own, known) = (
-            Identity::of_found(&self.found),
-            Identity::of_place(&self.place),
-        );
+        let own = Identity::of_found(&self.found);
+        let known = Identity::of_place(&self.place);
         Identity {
             host: own.host.or(known.host),
             port: self.port(),
@@ -133,14 +131,10 @@ fn fit(place: &PossibleHost, found: &FoundScheduler) -> Option<u8> {
     match Identity::of_place(place).matches(Identity::of_found(found)) {
         Some(is_same) => is_same.then_some(2),
         None if place.only || are_different(found.name().as_ref(), place.name.as_ref()) => None,
-        None => Some(
-            found
-                .at
-                .host
-                .iter()
-                .any(|name| place.is_called(name))
-                .into(),
-        ),
+        None => {
+            let advertised = found.at.host.as_ref();
+            Some(advertised.is_some_and(|name| place.is_called(name)).into())
+        }
     }
 }
 
@@ -202,13 +196,8 @@ mod tests {
 
     fn place(host: &str, port: Option<u16>) -> PossibleHost {
         PossibleHost {
-            host: host.to_owned(),
             port,
-            only: false,
-            reach: Reach::Local,
-            name: None,
-            from: String::new(),
-            facts: Facts::default(),
+            ..PossibleHost::new(host, Reach::Local, "")
         }
     }
 

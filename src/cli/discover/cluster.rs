@@ -130,12 +130,8 @@ async fn count_replicas(seen: &mut ClusterSurvey) -> anyhow::Result<()> {
         .await?
         .iter()
         .filter_map(|node| {
-            Some(
-                String::from_utf8_lossy(&node.data)
-                    .split_once('@')?
-                    .1
-                    .to_owned(),
-            )
+            let data = String::from_utf8_lossy(&node.data);
+            data.split_once('@').map(|(_, address)| address.to_owned())
         })
         .collect();
     let found = seen.schedulers.len();

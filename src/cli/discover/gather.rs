@@ -234,23 +234,11 @@ fn add_vars(vars: &Vars, facts: &mut Facts, flags: &mut Option<Flags>) {
 mod tests {
     use super::super::{machine::FoundScheduler, places::PossibleHost};
     use super::*;
-    use runbook::inventory::SshReach;
 
     fn one(host: &str, port: u16) -> Candidate {
-        let reach = Reach::Ssh(SshReach {
-            to: host.to_owned(),
-            port: None,
-            sudo: None,
-            same_machine: true,
-        });
         let place = PossibleHost {
-            host: host.to_owned(),
             port: Some(port),
-            only: false,
-            reach,
-            name: None,
-            from: String::new(),
-            facts: Facts::default(),
+            ..PossibleHost::new(host, Reach::Local, "")
         };
         Candidate {
             place,

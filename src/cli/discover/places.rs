@@ -187,13 +187,8 @@ pub(super) fn known(args: &DiscoverArgs, before: &Before) -> Result<KnownPlaces,
     if let Some((file, entry)) = &before.entry
         && let Way::Direct(uri) = entry.way()
     {
-        let at = uri
-            .split_once("://")
-            .map_or(uri, |(_, rest)| rest)
-            .split('/')
-            .next()
-            .unwrap_or_default();
-        let (host, port) = split(at);
+        let rest = uri.split_once("://").map_or(uri, |(_, rest)| rest);
+        let (host, port) = split(rest.split('/').next().unwrap_or_default());
         if is_host(host) {
             listed = Some(new(args, host, port, &format!("scheduler_uri in {file}")));
         }
