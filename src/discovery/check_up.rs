@@ -6,7 +6,7 @@ use serde::Serialize;
 use ::text::words;
 use session::Finding;
 
-/// The version of this shape.
+/// The version of the JSON format.
 const FORMAT: u32 = 1;
 
 /// The result of a check. Unknown never counts as good or bad.
@@ -83,33 +83,33 @@ pub enum Checked {
 
 impl Checked {
     /// Creates its row, without a host and without advice.
-    pub fn row(self, state: State, seen: String) -> Row {
+    pub fn row(self, state: State, message: String) -> Row {
         Row {
             check: self,
             host: None,
             state,
-            seen,
+            seen: message,
             mend: None,
         }
     }
 
-    pub fn good(self, seen: impl Into<String>) -> Row {
-        self.row(State::Well, seen.into())
+    pub fn good(self, message: impl Into<String>) -> Row {
+        self.row(State::Well, message.into())
     }
 
-    pub fn unknown(self, seen: impl Into<String>) -> Row {
-        self.row(State::Unknown, seen.into())
+    pub fn unknown(self, message: impl Into<String>) -> Row {
+        self.row(State::Unknown, message.into())
     }
 
-    pub fn bad(self, seen: impl Into<String>) -> Row {
-        self.row(State::NotWell, seen.into())
+    pub fn bad(self, message: impl Into<String>) -> Row {
+        self.row(State::NotWell, message.into())
     }
 
-    pub fn good_if(self, is_good: bool, seen: String) -> Row {
+    pub fn good_if(self, is_good: bool, message: String) -> Row {
         if is_good {
-            self.good(seen)
+            self.good(message)
         } else {
-            self.bad(seen)
+            self.bad(message)
         }
     }
 
@@ -160,8 +160,8 @@ pub struct Row {
 impl Row {
     /// Adds how to fix it, unless the check is good.
     #[must_use]
-    pub fn mending(mut self, how: impl Into<String>) -> Self {
-        self.mend = (self.state != State::Well).then(|| how.into());
+    pub fn mending(mut self, advice: impl Into<String>) -> Self {
+        self.mend = (self.state != State::Well).then(|| advice.into());
         self
     }
 
@@ -248,7 +248,7 @@ impl Restores {
         }
     }
 
-    /// Tells how long earlier outages were.
+    /// Describes how long earlier outages were.
     pub fn words(&self) -> String {
         match (self.median_ms, self.longest_ms) {
             (Some(only), _) if self.sessions == 1 => format!(
@@ -325,7 +325,7 @@ mod tests {
             seen: String::new(),
             mend: None,
         };
-        for (states, wanted) in [
+        for (states, expected) in [
             (vec![], State::Unknown),
             (vec![State::Well, State::Well], State::Well),
             (vec![State::Well, State::Unknown], State::Unknown),
@@ -336,7 +336,7 @@ mod tests {
         ] {
             assert_eq!(
                 CheckUp::of("west", states.iter().copied().map(row).collect()).state,
-                wanted,
+                expected,
                 "{states:?}"
             );
         }

@@ -74,7 +74,6 @@ pub struct MissingValue {
     pub host: Option<String>,
     /// The variable.
     pub name: &'static str,
-    /// Its meaning.
     pub what: &'static str,
 }
 
@@ -97,7 +96,7 @@ pub struct Draft {
 impl ClusterSurvey {
     /// Chooses the value of a variable among the facts of the cluster and of all hosts.
     pub(super) fn chosen(&self, name: &str) -> Option<ChosenValue> {
-        let mut said: Vec<_> = self
+        let mut facts: Vec<_> = self
             .facts
             .of(name)
             .iter()
@@ -105,10 +104,10 @@ impl ClusterSurvey {
             .collect();
         for scheduler in &self.schedulers {
             for fact in scheduler.facts.of(name) {
-                said.push((Some(scheduler.name.as_str()), fact));
+                facts.push((Some(scheduler.name.as_str()), fact));
             }
         }
-        settle(&said)
+        settle(&facts)
     }
 
     /// Returns the most credible value of a cluster variable, as text.
@@ -118,16 +117,16 @@ impl ClusterSurvey {
 
     /// Lists the missing values that a runbook needs, variable by variable.
     pub fn missing(&self) -> Vec<MissingValue> {
-        let mut found = Vec::new();
+        let mut values = Vec::new();
         for variable in OF_CLUSTER {
             if self.chosen(variable.0).is_none() {
-                found.push(MissingValue::new(None, variable));
+                values.push(MissingValue::new(None, variable));
             }
         }
         for variable in OF_HOST {
             for scheduler in &self.schedulers {
                 if scheduler.facts.of(variable.0).is_empty() {
-                    found.push(MissingValue::new(Some(&scheduler.name), variable));
+                    values.push(MissingValue::new(Some(&scheduler.name), variable));
                 }
             }
         }
@@ -135,10 +134,10 @@ impl ClusterSurvey {
             .service()
             .is_some_and(|(_, service)| !matches!(service.managed(), Some((_, ""))));
         if !is_named && self.kept_service.is_none() && self.facts.of(UNIT).is_empty() {
-            found.push(MissingValue::new(None, (UNIT, WHAT_UNIT)));
+            values.push(MissingValue::new(None, (UNIT, WHAT_UNIT)));
         }
-        found.retain(|missing| is_needed(missing.name));
-        found
+        values.retain(|missing| is_needed(missing.name));
+        values
     }
 
     /// Returns the names and flags of the running schedulers.
@@ -177,7 +176,7 @@ impl ClusterSurvey {
         let hosts: Vec<_> = self
             .schedulers
             .iter()
-            .map(|one| one.name.as_str())
+            .map(|scheduler| scheduler.name.as_str())
             .collect();
         Some(format!(
             "NO SCHEDULER on {} belongs to the cluster {}. The schedulers there have `-cluster_name={}`, and `discover` needs \
@@ -237,43 +236,43 @@ impl ClusterSurvey {
 }
 
 /// Writes the inventory.
-pub fn draft(seen: &ClusterSurvey) -> Draft {
+pub fn draft(survey: &ClusterSurvey) -> Draft {
     let mut lines = Lines::default();
-    let open = seen.missing();
-    let (name, from) = seen.name();
+    let missing = survey.missing();
+    let (name, from) = survey.name();
     let title = format!(
         "The inventory of {name}, written by `firstlight discover`. The comment at each value says where it was found."
     );
     lines.comment(0, &title);
-    if !open.is_empty() {
+    if !missing.is_empty() {
         let hint =
             format!("{UNSEEN} stands for a value that was not found. Write the value there.");
         lines.comment(0, &hint);
     }
     lines.line("format: 1\ncluster:");
     lines.value(2, "name", name, &from);
-    if seen.practice {
+    if survey.practice {
         lines.line("  practice: true");
     }
-    if seen.earlier.api != Api::default() {
-        lines.block(2, "api", &seen.earlier.api, EARLIER);
+    if survey.earlier.api != Api::default() {
+        lines.block(2, "api", &survey.earlier.api, EARLIER);
     }
-    if let Some(auth) = &seen.earlier.zookeeper_auth {
+    if let Some(auth) = &survey.earlier.zookeeper_auth {
         lines.block(2, "zookeeper_auth", auth, EARLIER);
     }
     lines.line("  vars:");
     for variable in OF_CLUSTER {
-        write_variable(&mut lines, 4, variable, seen.chosen(variable.0));
+        write_variable(&mut lines, 4, variable, survey.chosen(variable.0));
     }
-    write_other_variables(&mut lines, 4, &seen.facts);
-    lines.ssh(&seen.ssh);
-    write_services(&mut lines, seen);
-    write_firewall(&mut lines, seen);
-    write_groups(&mut lines, seen);
+    write_other_variables(&mut lines, 4, &survey.facts);
+    lines.ssh(&survey.ssh);
+    write_services(&mut lines, survey);
+    write_firewall(&mut lines, survey);
+    write_groups(&mut lines, survey);
     Draft {
         yaml: lines.0,
-        findings: findings::all(seen),
-        open,
+        findings: findings::all(survey),
+        open: missing,
     }
 }
 
@@ -310,11 +309,11 @@ fn write_other_variables(lines: &mut Lines, indent: usize, facts: &Facts) {
 }
 
 /// Keeps the earlier firewall, or offers to block users. The offer is a comment, because it changes the hosts' firewall.
-fn write_firewall(lines: &mut Lines, seen: &ClusterSurvey) {
-    if let Some(firewall) = &seen.earlier.firewall {
+fn write_firewall(lines: &mut Lines, survey: &ClusterSurvey) {
+    if let Some(firewall) = &survey.earlier.firewall {
         lines.block(0, FIREWALL, firewall.to_value(), EARLIER);
-    } else if !seen.practice {
-        let manager = seen.value(FIREWALL);
+    } else if !survey.practice {
+        let manager = survey.value(FIREWALL);
         let manager = manager
             .as_deref()
             .unwrap_or("nftables, iptables, firewalld or custom");
@@ -323,28 +322,28 @@ fn write_firewall(lines: &mut Lines, seen: &ClusterSurvey) {
     }
 }
 
-fn write_services(lines: &mut Lines, seen: &ClusterSurvey) {
+fn write_services(lines: &mut Lines, survey: &ClusterSurvey) {
     lines.line("services:");
-    for (name, service) in &seen.earlier.services {
+    for (name, service) in &survey.earlier.services {
         if name != SERVICE {
             lines.block(2, name, service.written(), EARLIER);
         }
     }
     lines.line("  scheduler:");
-    if let Some(Value::Object(kept)) = &seen.kept_service {
+    if let Some(Value::Object(kept)) = &survey.kept_service {
         for (key, value) in kept {
             lines.block(4, key, value, "");
         }
         return;
     }
-    let Some((host, service)) = seen.service() else {
+    let Some((host, service)) = survey.service() else {
         lines.value(
             4,
             "manager",
             Manager::Systemd.name(),
             "or upstart, sysv, runit, supervisor",
         );
-        write_unseen_unit(lines, seen);
+        write_unseen_unit(lines, survey);
         let class = "org.apache.aurora.scheduler.app.SchedulerMain";
         return lines.value(4, "matches", class, "in every scheduler's command line");
     };
@@ -354,8 +353,8 @@ fn write_services(lines: &mut Lines, seen: &ClusterSurvey) {
             manager, program, ..
         } => {
             lines.value(4, "manager", manager.name(), &from);
-            match seen.unit() {
-                Some("") => write_unseen_unit(lines, seen),
+            match survey.unit() {
+                Some("") => write_unseen_unit(lines, survey),
                 Some(unit) => lines.value(4, UNIT, unit, ""),
                 None => lines.value(4, UNIT, "{{ host.unit }}", "the name differs between hosts"),
             }
@@ -374,16 +373,16 @@ fn write_services(lines: &mut Lines, seen: &ClusterSurvey) {
 }
 
 /// Writes the service's name that a person gave, or marks it as missing.
-fn write_unseen_unit(lines: &mut Lines, seen: &ClusterSurvey) {
-    match seen.facts.of(UNIT).first() {
-        Some(told) => lines.value(4, UNIT, &told.value, &told.from),
+fn write_unseen_unit(lines: &mut Lines, survey: &ClusterSurvey) {
+    match survey.facts.of(UNIT).first() {
+        Some(answered) => lines.value(4, UNIT, &answered.value, &answered.from),
         None => lines.value(4, UNIT, UNSEEN, WHAT_UNIT),
     }
 }
 
-fn write_groups(lines: &mut Lines, seen: &ClusterSurvey) {
+fn write_groups(lines: &mut Lines, survey: &ClusterSurvey) {
     lines.line("groups:");
-    for (name, group) in &seen.earlier.groups {
+    for (name, group) in &survey.earlier.groups {
         if name.0 != GROUP {
             lines.block(2, &name.0, group, EARLIER);
         }
@@ -391,20 +390,20 @@ fn write_groups(lines: &mut Lines, seen: &ClusterSurvey) {
     lines.line(&format!("  {GROUP}:"));
     let (common, own): (Vec<_>, Vec<_>) = OF_HOST
         .into_iter()
-        .partition(|(name, _)| seen.is_common(name));
+        .partition(|(name, _)| survey.is_common(name));
     if !common.is_empty() {
         lines.line("    vars:");
     }
     for variable in common {
-        write_variable(lines, 6, variable, seen.chosen(variable.0));
+        write_variable(lines, 6, variable, survey.chosen(variable.0));
     }
     lines.line("    hosts:");
-    for scheduler in &seen.schedulers {
+    for scheduler in &survey.schedulers {
         lines.host(&scheduler.name, &scheduler.reach, &scheduler.from);
         for &variable in &own {
             write_variable(lines, 10, variable, scheduler.facts.chosen(variable.0));
         }
-        if let (None, Some(unit)) = (seen.unit(), scheduler.unit()) {
+        if let (None, Some(unit)) = (survey.unit(), scheduler.unit()) {
             lines.value(10, UNIT, unit, WHAT_UNIT);
         }
         write_other_variables(lines, 10, &scheduler.facts);
@@ -469,31 +468,32 @@ mod tests {
     }
 
     fn west(schedulers: Vec<Scheduler>) -> ClusterSurvey {
-        let mut seen = ClusterSurvey {
+        let mut survey = ClusterSurvey {
             asked: "west".to_owned(),
             schedulers,
             ..ClusterSurvey::default()
         };
-        seen.facts
+        survey
+            .facts
             .add("master_url", "http://m1:5050", "ZooKeeper", Rank::Running);
-        seen.facts.add(
+        survey.facts.add(
             "prepared_master_address",
             "zk://localhost:1111/mesos/master",
             "dead",
             Rank::Running,
         );
-        seen
+        survey
     }
 
     #[test]
     fn hosts_that_agree_make_a_whole_inventory_and_no_finding() {
         let two = "-native_log_quorum_size=2";
-        let seen = west(
+        let survey = west(
             ["s1", "s2", "s3"]
                 .map(|name| scheduler(name, two, "0.22.0"))
                 .to_vec(),
         );
-        let draft = draft(&seen);
+        let draft = draft(&survey);
         assert_eq!(
             (draft.findings.as_slice(), draft.open.as_slice()),
             (&[][..], &[][..])
@@ -503,17 +503,17 @@ mod tests {
             "{}",
             draft.yaml
         );
-        let found = load_inventory("west.yaml", draft.yaml.as_bytes())
+        let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
             .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
         let runbook = &runbook::shipped::RUNBOOKS[0];
         let runbook = runbook::load_runbook(runbook.file, runbook.yaml.as_bytes()).unwrap();
-        runbook::inventory::check_against("west.yaml", &runbook, &found).unwrap();
+        runbook::inventory::check_against("west.yaml", &runbook, &inventory).unwrap();
         assert_eq!(
-            found.host_var(&HostName::from("s2"), "log_dir"),
+            inventory.host_var(&HostName::from("s2"), "log_dir"),
             Some("/db".into())
         );
         assert_eq!(
-            found.cluster_var("quorum"),
+            inventory.cluster_var("quorum"),
             Some(2.into()),
             "a comment ended its line:\n{}",
             draft.yaml
@@ -532,7 +532,7 @@ mod tests {
     #[test]
     fn a_restart_explains_a_missing_scheduler() {
         let two = "-native_log_quorum_size=2";
-        let mut seen = ClusterSurvey {
+        let mut survey = ClusterSurvey {
             asked: "west".to_owned(),
             schedulers: vec![
                 scheduler("s1", two, "0.22.0"),
@@ -540,19 +540,19 @@ mod tests {
             ],
             ..ClusterSurvey::default()
         };
-        let findings = draft(&seen).findings.join("\n");
+        let findings = draft(&survey).findings.join("\n");
         assert!(findings.contains("--scheduler"), "{findings}");
-        seen.restarted.insert("s3".to_owned());
-        let findings = draft(&seen).findings.join("\n");
-        let said = "s3 restarted while Firstlight read it. Run the same command again";
-        assert!(findings.contains(said), "{findings}");
+        survey.restarted.insert("s3".to_owned());
+        let findings = draft(&survey).findings.join("\n");
+        let expected = "s3 restarted while Firstlight read it. Run the same command again";
+        assert!(findings.contains(expected), "{findings}");
         assert!(!findings.contains("--scheduler"), "{findings}");
     }
 
     #[test]
     fn hosts_that_disagree_are_findings_and_the_most_count() {
         let (one, two) = ("-native_log_quorum_size=1", "-native_log_quorum_size=2");
-        for (schedulers, said) in [
+        for (schedulers, expected) in [
             (
                 vec![
                     ("s1", two, "0.22.0"),
@@ -598,8 +598,11 @@ mod tests {
                 .collect();
             let draft = draft(&west(all));
             assert!(
-                draft.findings.iter().any(|finding| finding.contains(said)),
-                "{said}: {:?}",
+                draft
+                    .findings
+                    .iter()
+                    .any(|finding| finding.contains(expected)),
+                "{expected}: {:?}",
                 draft.findings
             );
         }
@@ -615,24 +618,28 @@ mod tests {
     fn the_name_that_the_schedulers_have_is_told() {
         let mut down = scheduler("s1", "", "");
         down.flags = None;
-        let mut seen = west(vec![down]);
-        assert_eq!(seen.wrong_name(), None);
-        seen.others = ["prod".to_owned()].into();
-        let said = &draft(&seen).findings[0];
+        let mut survey = west(vec![down]);
+        assert_eq!(survey.wrong_name(), None);
+        survey.others = ["prod".to_owned()].into();
+        let expected = &draft(&survey).findings[0];
         assert!(
-            said.contains("on s1 belongs to the cluster west")
-                && said.contains("`firstlight discover prod`"),
-            "{said}"
+            expected.contains("on s1 belongs to the cluster west")
+                && expected.contains("`firstlight discover prod`"),
+            "{expected}"
         );
     }
 
     #[test]
     fn what_nobody_says_is_marked_and_refused() {
-        let mut seen = west(vec![scheduler("s1", "-native_log_quorum_size=1", "")]);
-        seen.schedulers[0].service = None;
-        let draft = draft(&seen);
+        let mut survey = west(vec![scheduler("s1", "-native_log_quorum_size=1", "")]);
+        survey.schedulers[0].service = None;
+        let draft = draft(&survey);
         assert_eq!(
-            draft.open.iter().map(|open| open.name).collect::<Vec<_>>(),
+            draft
+                .open
+                .iter()
+                .map(|missing| missing.name)
+                .collect::<Vec<_>>(),
             ["version", "unit"]
         );
         let problems = load_inventory("west.yaml", draft.yaml.as_bytes())
@@ -644,12 +651,13 @@ mod tests {
         );
         assert!(runbook::inventory::load_unfinished("west.yaml", draft.yaml.as_bytes()).is_ok());
         for (name, value) in [("version", "0.22.0"), ("unit", "aurora-west.service")] {
-            seen.facts
+            survey
+                .facts
                 .add(name, value, "said by the person who was asked", Rank::Told);
         }
-        let told = super::draft(&seen);
-        assert_eq!(told.open, []);
-        let inventory = load_inventory("west.yaml", told.yaml.as_bytes()).unwrap();
+        let answered = super::draft(&survey);
+        assert_eq!(answered.open, []);
+        let inventory = load_inventory("west.yaml", answered.yaml.as_bytes()).unwrap();
         let managed = inventory.services["scheduler"].managed.as_ref().unwrap();
         assert_eq!(managed.unit.as_str(), "aurora-west.service");
     }

@@ -80,7 +80,7 @@ for file in /etc/default/etcd /etc/etcd/etcd.conf /etc/etcd.env; do
 done
 "#;
 
-/// The values that Firstlight may not see.
+// Values that the user has to fill in if they are not found.
 const MEMBER: Variable = (
     "member",
     "its --name and its peer address, as in --initial-cluster",
@@ -125,14 +125,14 @@ enum Starts {
     Pod,
 }
 
-/// One member.
+/// An etcd member with the settings that it is started with.
 pub struct EtcdMember {
     reach: Reach,
     from: String,
     program: Option<String>,
-    /// True if its command line names its directory.
+    /// True if its command line has `--data-dir=`.
     names_directory: bool,
-    /// True if its command line has its name.
+    /// True if its command line has `--name=`.
     names_itself: bool,
     settings: Vec<(String, String)>,
     file: Option<String>,
@@ -143,9 +143,9 @@ pub struct EtcdMember {
 
 impl EtcdMember {
     /// Reads the output of [`SCRIPT`].
-    pub fn read(reach: &Reach, printed: &str) -> Vec<Self> {
+    pub fn read(reach: &Reach, stdout: &str) -> Vec<Self> {
         let mut members: Vec<Self> = Vec::new();
-        for line in printed.lines() {
+        for line in stdout.lines() {
             let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
             if word == "MEMBER" {
                 members.push(Self {
@@ -191,7 +191,7 @@ impl EtcdMember {
         }
     }
 
-    /// `--name=m1`, or `--name` with its value as the next word.
+    /// Adds a word of the command line: `--name=m1`, or `--name` with its value as the next word.
     fn argument(&mut self, word: &str) {
         self.names_directory |= word.starts_with("--data-dir=");
         self.names_itself |= word.starts_with("--name=");
@@ -211,7 +211,7 @@ impl EtcdMember {
         (!value.is_empty()).then_some(value)
     }
 
-    /// A setting that is a path, as its host sees it.
+    /// Returns a path setting, translated from the member's container to its host.
     fn path(&self, name: &str) -> Option<String> {
         let path = self.setting(name)?;
         let (outside, rest) = self
@@ -228,23 +228,22 @@ impl EtcdMember {
         Some(format!("{outside}{rest}"))
     }
 
-    /// Its name, `default` where nobody gave it one.
+    /// Returns its name; `default` if it has none.
     pub fn name(&self) -> &str {
         self.setting("name").unwrap_or("default")
     }
 
-    /// True if clients reach it at this port.
     pub fn is_at(&self, port: u16) -> bool {
         let client = self.address(CLIENT).unwrap_or_default();
         client.trim_end_matches('/').rsplit(':').next() == Some(port.to_string().as_str())
     }
 
-    /// Where clients reach it.
+    /// Returns its client URL, for messages.
     pub fn client(&self) -> &str {
         self.address(CLIENT).unwrap_or("an unknown address")
     }
 
-    /// The first of the addresses that it says of itself.
+    /// Returns the first URL in the first of these settings that it has.
     fn address(&self, names: [&str; 2]) -> Option<&str> {
         names
             .iter()
@@ -262,7 +261,7 @@ pub fn etcd_draft(
     snapshots: Option<&str>,
 ) -> Draft {
     let mut lines = Lines::default();
-    let mut open = Vec::new();
+    let mut missing = Vec::new();
     lines.comment(
         0,
         &format!("The etcd cluster {cluster}, as `firstlight discover` found it."),
@@ -285,7 +284,7 @@ pub fn etcd_draft(
         }
     }
     lines.ssh(ssh);
-    write_service(&mut lines, members, &mut open);
+    write_service(&mut lines, members, &mut missing);
     lines.line("groups:\n  members:\n    hosts:");
     for member in members {
         let name = member.name();
@@ -302,7 +301,7 @@ pub fn etcd_draft(
         ] {
             lines.value(10, variable.0, value.unwrap_or(UNSEEN), "");
             if value.is_none() {
-                open.push(MissingValue::new(Some(name), variable));
+                missing.push(MissingValue::new(Some(name), variable));
             }
         }
         for (key, flag) in &own {
@@ -322,16 +321,16 @@ pub fn etcd_draft(
         if let Some(file) = &member.file {
             lines.value(10, "settings_file", file, "its settings");
         }
-        if let Some((above, _)) = data.trim_end_matches('/').rsplit_once('/')
-            && !above.is_empty()
+        if let Some((parent, _)) = data.trim_end_matches('/').rsplit_once('/')
+            && !parent.is_empty()
         {
-            lines.value(10, "session_dir", above, "for the lock of a session");
+            lines.value(10, "session_dir", parent, "for the lock of a session");
         }
     }
     Draft {
         yaml: lines.0,
         findings: findings(members),
-        open,
+        open: missing,
     }
 }
 
@@ -345,7 +344,7 @@ fn is_shared(members: &[EtcdMember], flag: &str) -> bool {
 }
 
 /// Writes how members are started, stopped and recognised.
-fn write_service(lines: &mut Lines, members: &[EtcdMember], open: &mut Vec<MissingValue>) {
+fn write_service(lines: &mut Lines, members: &[EtcdMember], missing: &mut Vec<MissingValue>) {
     lines.line("services:\n  etcd:");
     match members
         .iter()
@@ -366,11 +365,11 @@ fn write_service(lines: &mut Lines, members: &[EtcdMember], open: &mut Vec<Missi
         None => {
             lines.line("    manager: systemd");
             lines.value(4, "unit", UNSEEN, "");
-            open.push(MissingValue::new(None, UNIT));
+            missing.push(MissingValue::new(None, UNIT));
         }
     }
     let matches = mark(members).unwrap_or_else(|| {
-        open.push(MissingValue::new(None, MATCHES));
+        missing.push(MissingValue::new(None, MATCHES));
         UNSEEN
     });
     lines.value(4, "matches", matches, "its process, as the host sees it");
@@ -388,9 +387,9 @@ fn mark(members: &[EtcdMember]) -> Option<&str> {
     }
     let program = members.first()?.program.as_deref()?;
     // If several members run on one host, they have the same program.
-    let is_distinct = members.iter().all(|one| {
-        let there = members.iter().filter(|other| other.reach == one.reach);
-        there.count() == 1 && one.program.as_deref() == Some(program)
+    let is_distinct = members.iter().all(|own| {
+        let neighbors = members.iter().filter(|other| other.reach == own.reach);
+        neighbors.count() == 1 && own.program.as_deref() == Some(program)
     });
     is_distinct.then_some(program)
 }
@@ -401,7 +400,7 @@ fn findings(members: &[EtcdMember]) -> Vec<String> {
         .iter()
         .filter_map(|member| member.setting("initial-cluster"))
         .flat_map(|list| list.split(','))
-        .filter_map(|one| one.split('=').next())
+        .filter_map(|entry| entry.split('=').next())
         .filter(|name| !name.is_empty() && members.iter().all(|member| member.name() != *name))
         .collect();
     missing
@@ -425,16 +424,16 @@ mod tests {
                    --initial-advertise-peer-urls=https://10.0.0.2:2380\nARG --listen-client-urls=https://10.0.0.2:2379,x\nARG \
                    --cert-file=/pki/server.crt\nARG --initial-cluster=e2=https://10.0.0.2:2380,e3=https://10.0.0.3:2380\nENV \
                    ETCD_NAME=other\nPOD yes\n";
-        for (printed, name, manager) in [
+        for (stdout, name, manager) in [
             (SERVICE, "e1", "unit: etcd.service"),
             (pod, "e2", "mkdir -p manifests.stopped"),
         ] {
-            let members = EtcdMember::read(&Reach::Local, printed);
+            let members = EtcdMember::read(&Reach::Local, stdout);
             let draft = etcd_draft("west", &members, &Ssh::default(), Some("/backups"));
             assert_eq!(draft.open, [], "{}", draft.yaml);
-            let found = load_inventory("west.yaml", draft.yaml.as_bytes())
+            let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
                 .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
-            let member = found.host_var(&name.into(), "member").unwrap();
+            let member = inventory.host_var(&name.into(), "member").unwrap();
             assert!(
                 member
                     .as_str()
@@ -448,7 +447,7 @@ mod tests {
                 .find(|runbook| runbook.name == "etcd-restore")
                 .unwrap();
             let runbook = runbook::load_runbook(runbook.file, &runbook.whole()).unwrap();
-            runbook::inventory::check_against("west.yaml", &runbook, &found).unwrap();
+            runbook::inventory::check_against("west.yaml", &runbook, &inventory).unwrap();
         }
         assert_eq!(
             findings(&EtcdMember::read(&Reach::Local, pod)).len(),
@@ -469,7 +468,7 @@ mod tests {
         };
         let members = EtcdMember::read(&Reach::Local, &(member("e1") + &member("e2")));
         let draft = etcd_draft("west", &members, &Ssh::default(), Some("/backups"));
-        let found = load_inventory("west.yaml", draft.yaml.as_bytes())
+        let inventory = load_inventory("west.yaml", draft.yaml.as_bytes())
             .unwrap_or_else(|why| panic!("{why}\n{}", draft.yaml));
         for (var, value) in [
             ("wal_dir", "/fast/wal"),
@@ -478,22 +477,22 @@ mod tests {
             ("key_file", "/pki/e2-key.pem"),
         ] {
             assert_eq!(
-                found.host_text(&"e2".into(), var).as_deref(),
+                inventory.host_text(&"e2".into(), var).as_deref(),
                 Some(value),
                 "{}",
                 draft.yaml
             );
         }
-        assert_eq!(found.cluster_var("cert_file"), None, "{}", draft.yaml);
+        assert_eq!(inventory.cluster_var("cert_file"), None, "{}", draft.yaml);
     }
 
     #[test]
     fn what_nobody_says_is_marked_and_refused() {
         let members = EtcdMember::read(&Reach::Local, "MEMBER running process 7\nARG etcd\n");
         let draft = etcd_draft("west", &members, &Ssh::default(), None);
-        let open: Vec<&str> = draft.open.iter().map(|open| open.name).collect();
+        let missing: Vec<&str> = draft.open.iter().map(|missing| missing.name).collect();
         assert_eq!(
-            open,
+            missing,
             [
                 "unit",
                 "matches",

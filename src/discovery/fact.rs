@@ -117,8 +117,8 @@ impl Facts {
 
     /// Chooses the value of a variable.
     pub(super) fn chosen(&self, name: &str) -> Option<ChosenValue> {
-        let said: Vec<_> = self.of(name).iter().map(|fact| (None, fact)).collect();
-        settle(&said)
+        let facts: Vec<_> = self.of(name).iter().map(|fact| (None, fact)).collect();
+        settle(&facts)
     }
 }
 
@@ -151,8 +151,8 @@ pub(super) struct ChosenValue {
 }
 
 /// Chooses a value among facts with their hosts: the best source counts, then the majority of hosts, then the first.
-pub(super) fn settle(said: &[(Option<&str>, &Fact)]) -> Option<ChosenValue> {
-    let facts = said.iter().map(|(_, fact)| *fact);
+pub(super) fn settle(candidates: &[(Option<&str>, &Fact)]) -> Option<ChosenValue> {
+    let facts = candidates.iter().map(|(_, fact)| *fact);
     let chosen = facts.clone().min_by_key(|fact| {
         let same = facts
             .clone()
@@ -160,7 +160,7 @@ pub(super) fn settle(said: &[(Option<&str>, &Fact)]) -> Option<ChosenValue> {
         (fact.rank, Reverse(same.count()))
     })?;
     let (mut sources, mut against) = (Vec::<(&str, Vec<&str>)>::new(), Vec::new());
-    for &(host, fact) in said {
+    for &(host, fact) in candidates {
         if fact.rank == chosen.rank && fact.agrees(chosen) {
             match sources.iter_mut().find(|(from, _)| *from == fact.from) {
                 Some((_, hosts)) => hosts.extend(host),
@@ -212,25 +212,25 @@ mod tests {
             fact("5", "/etc/x", Rank::File),
             fact("7", "the package", Rank::Package),
         );
-        let said = [
+        let candidates = [
             (Some("a"), &three),
             (Some("b"), &two),
             (Some("c"), &two),
             (Some("c"), &file),
             (Some("d"), &package),
         ];
-        let found = settle(&said).unwrap();
+        let chosen = settle(&candidates).unwrap();
         assert_eq!(
-            (found.value.as_str(), found.from.as_str()),
+            (chosen.value.as_str(), chosen.from.as_str()),
             (Some("2"), "b, c: command line")
         );
         assert_eq!(
-            found.against,
+            chosen.against,
             ["a says 3 (command line)", "c says 5 (/etc/x)"]
         );
-        let found = settle(&said[3..]).unwrap();
+        let chosen = settle(&candidates[3..]).unwrap();
         assert_eq!(
-            (found.value.as_str(), found.against.len()),
+            (chosen.value.as_str(), chosen.against.len()),
             (Some("5"), 0),
             "a general default contradicts nobody"
         );

@@ -10,7 +10,7 @@ use super::{
 };
 use runbook::inventory::scalar_text;
 
-/// The seconds that a clock may be wrong. The names of backups and the comparison of logs depend on clocks.
+/// Maximum offset of a clock, in seconds. The names of backups and the comparison of logs depend on clocks.
 pub const CLOCK_SECS_MAX: i64 = 5;
 
 /// Host variables that normally have the same value on all hosts.
@@ -23,76 +23,76 @@ const ALIKE: [&str; 5] = [
 ];
 
 /// Returns all problems.
-pub(super) fn all(seen: &ClusterSurvey) -> Vec<String> {
-    let mut found = Vec::from_iter(seen.wrong_name());
-    found.extend(seen.problems());
-    let (name, _) = seen.name();
-    if name != seen.asked {
-        found.push(format!(
+pub(super) fn all(survey: &ClusterSurvey) -> Vec<String> {
+    let mut findings = Vec::from_iter(survey.wrong_name());
+    findings.extend(survey.problems());
+    let (name, _) = survey.name();
+    if name != survey.asked {
+        findings.push(format!(
             "its schedulers call the cluster {name}, not {}: this inventory uses {name}",
-            seen.asked
+            survey.asked
         ));
     }
     for (name, _) in OF_CLUSTER {
-        found.extend(disagreement(name, seen.chosen(name), "but"));
+        findings.extend(disagreement(name, survey.chosen(name), "but"));
     }
     for (name, _) in OF_HOST {
-        for scheduler in &seen.schedulers {
+        for scheduler in &survey.schedulers {
             let subject = format!("{}: {name}", scheduler.name);
-            found.extend(disagreement(
+            findings.extend(disagreement(
                 &subject,
                 scheduler.facts.chosen(name),
                 "but it",
             ));
         }
     }
-    found.extend(differences(&seen.running()));
-    for scheduler in &seen.schedulers {
+    findings.extend(differences(&survey.running()));
+    for scheduler in &survey.schedulers {
         let name = &scheduler.name;
         if let Some(flags) = &scheduler.flags {
             if is_prepared(flags) {
-                found.push(format!("{name} is isolated from Mesos: its master address is not the real one, and is ignored"));
+                findings.push(format!("{name} is isolated from Mesos: its master address is not the real one, and is ignored"));
             }
             if flags
                 .get("mesos_master_address")
                 .unwrap_or_default()
                 .contains('@')
             {
-                found.push(format!(
+                findings.push(format!(
                     "the master address of {name} contains a password, and is not copied"
                 ));
             }
         }
         let ahead = scheduler.ahead_secs.unwrap_or(0);
         if ahead.abs() > CLOCK_SECS_MAX {
-            found.push(format!("the clock of {name} is {}", clock(ahead)));
+            findings.push(format!("the clock of {name} is {}", clock(ahead)));
         }
-        for said in &scheduler.facts.refused {
-            found.push(format!("{name}: {said}"));
+        for refusal in &scheduler.facts.refused {
+            findings.push(format!("{name}: {refusal}"));
         }
     }
-    found.extend_from_slice(&seen.facts.refused);
+    findings.extend_from_slice(&survey.facts.refused);
     // In a practice cluster, paths always differ.
-    if !seen.practice {
-        found.extend(ALIKE.iter().filter_map(|name| unlike(seen, name)));
+    if !survey.practice {
+        findings.extend(ALIKE.iter().filter_map(|name| unlike(survey, name)));
     }
-    if let Some((first, service)) = seen.service() {
-        for scheduler in &seen.schedulers {
+    if let Some((first, service)) = survey.service() {
+        for scheduler in &survey.schedulers {
             if scheduler
                 .service
                 .as_ref()
                 .is_some_and(|other| !service.has_manager_of(other))
             {
                 let name = &scheduler.name;
-                found.push(format!("{name} and {first} have different service managers, and an inventory can name only one: it names that of {first}"));
+                findings.push(format!("{name} and {first} have different service managers, and an inventory can name only one: it names that of {first}"));
             }
         }
     }
-    found.extend(count(seen));
-    found
+    findings.extend(count(survey));
+    findings
 }
 
-/// `59 s ahead of this machine's`.
+/// Describes the offset of a clock, such as `59 s ahead of this machine's`.
 pub fn clock(ahead_secs: i64) -> String {
     let side = if ahead_secs < 0 { "behind" } else { "ahead of" };
     format!("{} s {side} this machine's", ahead_secs.abs())
@@ -109,34 +109,34 @@ fn disagreement(subject: &str, chosen: Option<ChosenValue>, but: &str) -> Option
 }
 
 /// Reports a variable that differs between hosts.
-fn unlike(seen: &ClusterSurvey, name: &str) -> Option<String> {
+fn unlike(survey: &ClusterSurvey, name: &str) -> Option<String> {
     let mut values: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for scheduler in &seen.schedulers {
+    for scheduler in &survey.schedulers {
         if let Some(value) = scheduler.facts.text(name) {
             values.entry(value).or_default().push(&scheduler.name);
         }
     }
-    let words: Vec<_> = values
+    let parts: Vec<_> = values
         .iter()
         .map(|(value, hosts)| format!("{value} on {}", hosts.join(", ")))
         .collect();
-    (words.len() > 1).then(|| format!("{name} differs: {}", words.join("; ")))
+    (parts.len() > 1).then(|| format!("{name} differs: {}", parts.join("; ")))
 }
 
 /// Compares the number of schedulers with the quorum: a quorum of q belongs to 2q-1 schedulers. A missing one would
 /// keep running during a restore.
-fn count(seen: &ClusterSurvey) -> Option<String> {
-    let quorum: usize = seen.value("quorum")?.parse().ok()?;
-    let belong = quorum.checked_mul(2)?.checked_sub(1)?;
-    let found = seen.schedulers.len();
-    let way = if found < belong {
+fn count(survey: &ClusterSurvey) -> Option<String> {
+    let quorum: usize = survey.value("quorum")?.parse().ok()?;
+    let expected = quorum.checked_mul(2)?.checked_sub(1)?;
+    let found = survey.schedulers.len();
+    let advice = if found < expected {
         "if one is restarting, run the same command again. Name any other one with --scheduler, because a missing one would keep running while the log is replaced"
     } else {
         "with more replicas than that, two halves of the cluster could both write"
     };
-    (found != belong && seen.restarted.is_empty()).then(|| {
+    (found != expected && survey.restarted.is_empty()).then(|| {
         format!(
-            "a quorum of {quorum} belongs to {belong} schedulers, and {found} were found: {way}"
+            "a quorum of {quorum} belongs to {expected} schedulers, and {found} were found: {advice}"
         )
     })
 }

@@ -114,34 +114,34 @@ pub fn of_flags(flags: &Flags, from: &str, rank: Rank) -> Facts {
 }
 
 /// Describes flags that differ between the schedulers of a cluster, one line for each.
-pub(super) fn differences(all: &[(&str, &Flags)]) -> Vec<String> {
-    let names: BTreeSet<&str> = all
+pub(super) fn differences(schedulers: &[(&str, &Flags)]) -> Vec<String> {
+    let names: BTreeSet<&str> = schedulers
         .iter()
         .flat_map(|(_, flags)| &flags.flags)
         .map(|flag| flag.name.as_str())
         .filter(|name| !NOT_COMPARED.contains(name) && CARRIED.iter().all(|(flag, _)| flag != name))
         .collect();
-    let mut found = Vec::new();
+    let mut differences = Vec::new();
     for name in names {
         let mut values: BTreeMap<_, Vec<&str>> = BTreeMap::new();
-        for (host, flags) in all {
+        for (host, flags) in schedulers {
             values.entry(flags.get(name)).or_default().push(host);
         }
         let is_secret = SECRET.iter().any(|part| name.contains(part));
-        let mut words = Vec::new();
+        let mut parts = Vec::new();
         for (value, hosts) in values {
             let value = match value {
                 None => "not given",
                 Some(_) if is_secret => "another value",
                 Some(value) => value,
             };
-            words.push(format!("{value:.SHOWN_CHARS$} on {}", hosts.join(", ")));
+            parts.push(format!("{value:.SHOWN_CHARS$} on {}", hosts.join(", ")));
         }
-        if words.len() > 1 {
-            found.push(format!("-{name} differs: {}", words.join("; ")));
+        if parts.len() > 1 {
+            differences.push(format!("-{name} differs: {}", parts.join("; ")));
         }
     }
-    found
+    differences
 }
 
 #[cfg(test)]
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn flags_become_variables() {
-        for (name, wanted) in [
+        for (name, expected) in [
             ("quorum", "2"),
             ("zookeeper", "zk1:2181,zk2:2181/a"),
             ("serverset_path", "/aurora/scheduler"),
@@ -168,7 +168,7 @@ mod tests {
             ("backup_dir", "/backups"),
             ("mesos_master_address", "zk://zk1:2181/mesos"),
         ] {
-            assert_eq!(value(LINE, name).as_deref(), Some(wanted), "{name}");
+            assert_eq!(value(LINE, name).as_deref(), Some(expected), "{name}");
         }
         assert_eq!(
             http_at(&Flags::parse_line(LINE)),
@@ -221,11 +221,11 @@ mod tests {
             ),
             Flags::parse_line("-hostname=b -zk_digest_credentials=u:two"),
         );
-        let found = differences(&[("a", &one), ("b", &other), ("c", &one)]);
+        let lines = differences(&[("a", &one), ("b", &other), ("c", &one)]);
         assert_eq!(
-            found[0],
+            lines[0],
             "-dlog_snapshot_interval differs: not given on b; 1hrs on a, c"
         );
-        assert!(found.len() == 2 && !found[1].contains("u:"), "{found:?}");
+        assert!(lines.len() == 2 && !lines[1].contains("u:"), "{lines:?}");
     }
 }

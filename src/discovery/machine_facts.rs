@@ -47,17 +47,17 @@ const SERVICE_FILES: [&str; 10] = [
     "/etc/init.d/aurora-scheduler",
     "/etc/init.d/aurora",
 ];
-/// The most lines that are read. A machine has a few dozen.
+/// Maximum number of lines to read. A machine has a few dozen.
 const LINES_MAX: usize = 4_000;
 
 /// Facts about a machine by name.
 #[derive(Default)]
 pub struct MachineFacts(BTreeMap<String, String>);
 
-/// Returns a script that prints lines of the form `what<TAB>words`. `processes` are schedulers with their parents.
+/// Returns a script that prints lines of the form `key<TAB>value`. `processes` are schedulers with their parents.
 /// `root` is put before every path of a package: it is empty, or the directory of a simulated machine.
 pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
-    let places = [
+    let candidates = [
         &FLAGS_FILES[..],
         &SERVICE_FILES,
         &LOG_DIRS,
@@ -66,10 +66,11 @@ pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
         &MESOS_LOGS,
     ]
     .concat();
-    let places = places.iter().map(|place| {
-        shlex::try_quote(&format!("{root}{place}")).map_or_else(|_| "''".to_owned(), String::from)
+    let candidates = candidates.iter().map(|candidate| {
+        shlex::try_quote(&format!("{root}{candidate}"))
+            .map_or_else(|_| "''".to_owned(), String::from)
     });
-    let places = places.collect::<Vec<_>>().join(" ");
+    let candidates = candidates.collect::<Vec<_>>().join(" ");
     let mut text = "exec 2>/dev/null\n\
          LC_ALL=C; PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin; export LC_ALL PATH\n\
          say() { [ -n \"$2\" ] && printf '%s\\t%s\\n' \"$1\" \"$(printf %s \"$2\" | tr '\\n\\t' '  ')\"; }\n"
@@ -101,7 +102,7 @@ pub fn script(root: &str, processes: &[(i32, i32)]) -> String {
          say mesos-log \"$(command -v mesos-log)\"\n\
          say firewall \"$(if [ \"$(firewall-cmd --state 2> /dev/null)\" = running ]; then echo firewalld\n\
          elif command -v nft > /dev/null; then echo nftables; elif command -v iptables > /dev/null; then echo iptables; fi)\"\n\
-         for place in {places}; do [ -e \"$place\" ] && say \"there $place\" \"$(stat -c %U \"$place\" || echo yes)\"; done\n\
+         for place in {candidates}; do [ -e \"$place\" ] && say \"there $place\" \"$(stat -c %U \"$place\" || echo yes)\"; done\n\
          exit 0\n"
     );
     text
@@ -116,16 +117,16 @@ impl MachineFacts {
             .filter_map(|line| line.split_once('\t'));
         Self(
             lines
-                .map(|(what, words)| (what.to_owned(), words.trim().to_owned()))
+                .map(|(key, value)| (key.to_owned(), value.trim().to_owned()))
                 .collect(),
         )
     }
 
     /// Adds the facts about a process that an earlier run of the script found.
     pub fn add_process(&mut self, pid: i32, earlier: &Self) {
-        for (what, words) in &earlier.0 {
-            if what.ends_with(&format!(" {pid}")) {
-                self.0.insert(what.clone(), words.clone());
+        for (key, value) in &earlier.0 {
+            if key.ends_with(&format!(" {pid}")) {
+                self.0.insert(key.clone(), value.clone());
             }
         }
     }
@@ -136,16 +137,16 @@ impl MachineFacts {
     }
 
     /// Returns a fact about the machine.
-    pub fn of(&self, what: &str) -> Option<&str> {
+    pub fn of(&self, key: &str) -> Option<&str> {
         self.0
-            .get(what)
+            .get(key)
             .map(String::as_str)
-            .filter(|words| !words.is_empty())
+            .filter(|value| !value.is_empty())
     }
 
     /// Returns a fact about a process.
-    pub fn of_process(&self, what: &str, pid: i32) -> Option<&str> {
-        self.of(&format!("{what} {pid}"))
+    pub fn of_process(&self, key: &str, pid: i32) -> Option<&str> {
+        self.of(&format!("{key} {pid}"))
     }
 
     /// Returns whether a process has its own network, as in a container. Its addresses are then not the machine's.
@@ -154,8 +155,10 @@ impl MachineFacts {
     }
 
     /// Returns those of these paths that exist below `root`.
-    pub fn existing(&self, root: &str, places: &[&str]) -> Vec<String> {
-        let paths = places.iter().map(|place| format!("{root}{place}"));
+    pub fn existing(&self, root: &str, candidates: &[&str]) -> Vec<String> {
+        let paths = candidates
+            .iter()
+            .map(|candidate| format!("{root}{candidate}"));
         paths.filter(|path| self.owner_of(path).is_some()).collect()
     }
 
@@ -175,7 +178,7 @@ impl MachineFacts {
         Some(zone::of_jvm(zone).unwrap_or_else(|| UNSEEN.to_owned()))
     }
 
-    /// Returns the seconds that its clock is ahead of ours. Our clock showed these times before and after the question,
+    /// Returns the seconds that its clock is ahead of ours. Our clock showed these times before and after the script,
     /// so a smaller difference counts as none.
     pub fn ahead_secs(&self, before_ms: i64, after_ms: i64) -> Option<i64> {
         let clock_ms = self.of("clock")?.parse::<i64>().ok()?.checked_mul(1000)?;
@@ -197,24 +200,24 @@ mod tests {
 
     #[test]
     fn words_are_told_from_a_greeting() {
-        let said = MachineFacts::read(
+        let facts = MachineFacts::read(
             "Welcome!\nclock\t1000\nlocaltime\t/usr/share/zoneinfo/Europe/Berlin\nowner 7\taurora\nout 7\t\n",
         );
         assert_eq!(
             (
-                said.of("clock"),
-                said.of_process("owner", 7),
-                said.of_process("out", 7)
+                facts.of("clock"),
+                facts.of_process("owner", 7),
+                facts.of_process("out", 7)
             ),
             (Some("1000"), Some("aurora"), None)
         );
-        assert_eq!(said.zone(Some(7)).as_deref(), Some("Europe/Berlin"));
-        let said_of =
+        assert_eq!(facts.zone(Some(7)).as_deref(), Some("Europe/Berlin"));
+        let facts_with =
             |its: &str| MachineFacts::read(&format!("network\tnet:[1]\nnetwork 7\t{its}"));
         assert!(
-            said_of("net:[2]").is_apart(7)
-                && !said_of("net:[1]").is_apart(7)
-                && !said_of("").is_apart(7)
+            facts_with("net:[2]").is_apart(7)
+                && !facts_with("net:[1]").is_apart(7)
+                && !facts_with("").is_apart(7)
         );
         assert_eq!(
             MachineFacts::read("timezone\t$(reboot)")
@@ -236,7 +239,7 @@ mod tests {
 
     #[test]
     fn a_clock_is_off_only_by_what_the_asking_does_not_explain() {
-        let said = MachineFacts::read("clock\t1000");
+        let facts = MachineFacts::read("clock\t1000");
         for (before, after, ahead) in [
             (1_000_200, 1_000_400, 0),
             (998_000, 1_003_000, 0),
@@ -245,7 +248,7 @@ mod tests {
             (1_060_000, 1_060_100, -59),
         ] {
             assert_eq!(
-                said.ahead_secs(before, after),
+                facts.ahead_secs(before, after),
                 Some(ahead),
                 "{before} {after}"
             );

@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn releases_are_what_runbooks_compare() {
-        for (text, wanted) in [
+        for (text, expected) in [
             ("0.22.0", Some("0.22.0")),
             ("0.23.0-SNAPSHOT", Some("0.23.0")),
             ("0.20.0-1.debian", Some("0.20.0")),
@@ -115,7 +115,7 @@ mod tests {
             ("unknown", None),
             ("", None),
         ] {
-            assert_eq!(release(text).as_deref(), wanted, "{text:?}");
+            assert_eq!(release(text).as_deref(), expected, "{text:?}");
         }
     }
 

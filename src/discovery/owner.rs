@@ -25,14 +25,14 @@ pub enum Owner {
 }
 
 /// Finds the owner of a process in the facts about its machine.
-pub fn owner(said: &MachineFacts, pid: i32) -> Owner {
-    let (Some(name), Some(ids)) = (said.of_process("owner", pid), said.of_process("ids", pid))
+pub fn owner(facts: &MachineFacts, pid: i32) -> Owner {
+    let (Some(name), Some(ids)) = (facts.of_process("owner", pid), facts.of_process("ids", pid))
     else {
         return Owner::Unseen;
     };
     let mut ids = ids.split_whitespace();
     let first = ids.next();
-    let mode = said
+    let mode = facts
         .of_process("program", pid)
         .and_then(|mode| u32::from_str_radix(mode, 8).ok());
     if ids.any(|id| Some(id) != first) || mode.is_some_and(|mode| mode & SET_USER != 0) {
@@ -47,16 +47,16 @@ pub fn owner(said: &MachineFacts, pid: i32) -> Owner {
 }
 
 /// Returns whether this user owns a directory of the packages for the replicated log or for backups.
-pub fn has_directories(said: &MachineFacts, user: &str) -> bool {
+pub fn has_directories(facts: &MachineFacts, user: &str) -> bool {
     PACKAGED
         .iter()
-        .any(|place| said.owner_of(place) == Some(user))
+        .any(|path| facts.owner_of(path) == Some(user))
 }
 
 /// Returns whether a unit runs Aurora as this user, by the output of `systemctl show -p Id -p User -p ExecStart`.
-pub fn unit_runs_as(shown: &str, user: &str) -> bool {
+pub fn unit_runs_as(properties: &str, user: &str) -> bool {
     let [id, start, runs_as] = ["Id=", "ExecStart=", "User="]
-        .map(|name| shown.lines().find_map(|line| line.strip_prefix(name)));
+        .map(|name| properties.lines().find_map(|line| line.strip_prefix(name)));
     let mut names = id.into_iter().chain(start);
     runs_as == Some(user) && names.any(|name| name.to_ascii_lowercase().contains("aurora"))
 }
@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn rights_that_are_lent_make_nobody_root() {
         let is = |name: &str| Owner::Is(name.to_owned());
-        for (said, wanted, why) in [
+        for (facts, expected, why) in [
             (
                 "owner 7\troot\nids 7\t0 0 0 0\nprogram 7\t755",
                 is("root"),
@@ -100,22 +100,23 @@ mod tests {
                 "it is gone",
             ),
         ] {
-            assert_eq!(owner(&MachineFacts::read(said), 7), wanted, "{why}");
+            assert_eq!(owner(&MachineFacts::read(facts), 7), expected, "{why}");
         }
     }
 
     #[test]
     fn only_root_can_have_named_a_scheduler_s_user() {
-        let said = MachineFacts::read(
+        let facts = MachineFacts::read(
             "there /var/lib/aurora/scheduler/db\taurora\nthere /etc/init.d/aurora\tgames",
         );
         assert!(
-            has_directories(&said, "aurora")
-                && !has_directories(&said, "games")
-                && !has_directories(&said, "yes")
+            has_directories(&facts, "aurora")
+                && !has_directories(&facts, "games")
+                && !has_directories(&facts, "yes")
         );
-        let shown = "Id=aurora-scheduler.service\nUser=aurora\nExecStart={ path=/x ; argv[]=/x }\n";
-        assert!(unit_runs_as(shown, "aurora") && !unit_runs_as(shown, "games"));
+        let properties =
+            "Id=aurora-scheduler.service\nUser=aurora\nExecStart={ path=/x ; argv[]=/x }\n";
+        assert!(unit_runs_as(properties, "aurora") && !unit_runs_as(properties, "games"));
         assert!(
             !unit_runs_as("Id=web.service\nUser=www\nExecStart={ path=/x }\n", "www"),
             "a service of something else"

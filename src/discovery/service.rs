@@ -111,25 +111,25 @@ impl Service {
     }
 }
 
-/// Finds the service manager of a running scheduler. `above` are the command lines of its parents, the nearest first.
+/// Finds the service manager of a running scheduler. `parents` are their command lines, the nearest first.
 /// For the name in supervisord see [`supervised_as`].
 pub fn of_process(
     pid: i32,
     args: &[String],
-    above: &[&[String]],
-    said: &MachineFacts,
+    parents: &[&[String]],
+    facts: &MachineFacts,
 ) -> Option<Service> {
-    let mut service = if let Some([program, rest @ ..]) = above.first()
+    let mut service = if let Some([program, rest @ ..]) = parents.first()
         && base(program) == "runsv"
     {
         // `sv` accepts a path, and then does not need its directory of services.
-        let unit = said
+        let unit = facts
             .of_process("above", pid)
             .filter(|dir| dir.starts_with('/'))
             .or(rest.first().map(String::as_str))
             .filter(|unit| is_plain(unit))?;
         Service::new(Manager::Runit, unit, Vec::new(), "its parent is runsv")
-    } else if let Some(supervisord) = above
+    } else if let Some(supervisord) = parents
         .iter()
         .find(|args| args.iter().take(3).any(|arg| base(arg) == "supervisord"))
     {
@@ -141,7 +141,7 @@ pub fn of_process(
             program.unwrap_or_default(),
             "it runs below supervisord",
         )
-    } else if let Some(unit) = unit_of_process(said, pid) {
+    } else if let Some(unit) = unit_of_process(facts, pid) {
         Service::new(
             Manager::Systemd,
             unit,
@@ -149,7 +149,7 @@ pub fn of_process(
             "the control group of its process",
         )
     } else {
-        of_files(said)?
+        of_files(facts)?
     };
     if !args
         .iter()
@@ -161,12 +161,12 @@ pub fn of_process(
 }
 
 /// Finds the service manager of a stopped scheduler from the files on the machine.
-pub fn of_files(said: &MachineFacts) -> Option<Service> {
-    let has_systemd = said.of("first").is_none_or(|first| first == "systemd");
+pub fn of_files(facts: &MachineFacts) -> Option<Service> {
+    let has_systemd = facts.of("first").is_none_or(|first| first == "systemd");
     for name in NAMES {
         for (manager, file) in FILES {
             let file = file.replace('*', name);
-            if said.owner_of(&file).is_some() && (has_systemd || manager != Manager::Systemd) {
+            if facts.owner_of(&file).is_some() && (has_systemd || manager != Manager::Systemd) {
                 return Some(Service::new(
                     manager,
                     name,
@@ -191,8 +191,8 @@ pub fn supervised_as(status: &str, pids: &[i32]) -> Option<String> {
 
 /// Returns the files that may contain the scheduler's flags: the unit, its drop-ins, and its environment files, from
 /// the output of `systemctl show`.
-pub fn files_of_unit(shown: &str) -> Vec<String> {
-    shown
+pub fn files_of_unit(properties: &str) -> Vec<String> {
+    properties
         .lines()
         .filter_map(|line| line.split_once('='))
         .flat_map(|(_, value)| value.split_whitespace())
@@ -225,8 +225,9 @@ fn config_of(supervisord: &[String]) -> Option<&str> {
 
 /// Returns the systemd unit of a process, from a control group such as `0::/system.slice/aurora-scheduler.service`. A
 /// login session or a container is no unit.
-pub fn unit_of_process(said: &MachineFacts, pid: i32) -> Option<&str> {
-    said.of_process("cgroup", pid)?
+pub fn unit_of_process(facts: &MachineFacts, pid: i32) -> Option<&str> {
+    facts
+        .of_process("cgroup", pid)?
         .split_whitespace()
         .filter_map(|line| line.splitn(3, ':').nth(2)?.strip_prefix("/system.slice/"))
         .filter_map(|path| {
@@ -245,20 +246,20 @@ mod tests {
     }
 
     fn managed(
-        above: &[&str],
+        parents: &[&str],
         parent_dir: Option<&str>,
         cgroup: &str,
-        said: &str,
+        facts: &str,
     ) -> Option<(Manager, String, Vec<String>)> {
         let own =
             args("java org.apache.aurora.scheduler.app.SchedulerMain -native_log_file_path=/db");
-        let above: Vec<Vec<String>> = above.iter().map(|line| args(line)).collect();
-        let above: Vec<&[String]> = above.iter().map(Vec::as_slice).collect();
+        let parents: Vec<Vec<String>> = parents.iter().map(|line| args(line)).collect();
+        let parents: Vec<&[String]> = parents.iter().map(Vec::as_slice).collect();
         let parent_dir = parent_dir.unwrap_or_default();
-        let said = format!("above 7\t{parent_dir}\ncgroup 7\t{cgroup}\n{said}");
-        let found = of_process(7, &own, &above, &MachineFacts::read(&said))?;
-        assert_eq!(found.matches, BY_LOG);
-        match found.control {
+        let facts = format!("above 7\t{parent_dir}\ncgroup 7\t{cgroup}\n{facts}");
+        let service = of_process(7, &own, &parents, &MachineFacts::read(&facts))?;
+        assert_eq!(service.matches, BY_LOG);
+        match service.control {
             ServiceControl::Managed {
                 manager,
                 unit,
@@ -342,7 +343,7 @@ mod tests {
 
     #[test]
     fn a_manager_is_seen_from_its_files() {
-        for (said, manager, name) in [
+        for (facts, manager, name) in [
             (
                 "first\tsystemd\nthere /lib/systemd/system/aurora-scheduler.service\troot",
                 Manager::Systemd,
@@ -359,27 +360,27 @@ mod tests {
                 "aurora-scheduler",
             ),
         ] {
-            let found = of_files(&MachineFacts::read(said)).unwrap();
-            let wanted = ServiceControl::Managed {
+            let service = of_files(&MachineFacts::read(facts)).unwrap();
+            let expected = ServiceControl::Managed {
                 manager,
                 unit: name.to_owned(),
                 program: Vec::new(),
             };
-            assert_eq!(found.control, wanted, "{said}");
+            assert_eq!(service.control, expected, "{facts}");
         }
         assert_eq!(of_files(&MachineFacts::default()), None);
     }
 
     #[test]
     fn files_of_a_unit() {
-        let shown = "FragmentPath=/lib/systemd/system/a.service\nDropInPaths=/etc/systemd/system/a.service.d/x.conf\n\
+        let properties = "FragmentPath=/lib/systemd/system/a.service\nDropInPaths=/etc/systemd/system/a.service.d/x.conf\n\
                      EnvironmentFiles=/etc/default/aurora-scheduler (ignore_errors=yes)\n";
-        let wanted = [
+        let expected = [
             "/lib/systemd/system/a.service",
             "/etc/systemd/system/a.service.d/x.conf",
             "/etc/default/aurora-scheduler",
         ];
-        assert_eq!(files_of_unit(shown), wanted);
+        assert_eq!(files_of_unit(properties), expected);
     }
 
     #[test]

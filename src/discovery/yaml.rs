@@ -53,9 +53,9 @@ impl Lines {
         let line = " ".repeat(indent) + text;
         let from = one_line(from);
         if !from.is_empty() {
-            let behind = format!("{line:<VALUE_WIDTH$}  # {from}");
-            if behind.chars().count() <= WIDTH {
-                return self.line(&behind);
+            let commented = format!("{line:<VALUE_WIDTH$}  # {from}");
+            if commented.chars().count() <= WIDTH {
+                return self.line(&commented);
             }
             self.comment(indent, &from);
         }

@@ -163,14 +163,14 @@ impl Spec for Aurora {
                 }
             }
             Self::Unload { url, cluster } => {
-                let happened = Self::Staged {
+                let check = Self::Staged {
                     url: url.clone(),
                     cluster: cluster.clone(),
                     tasks: Some(Text::from("none")),
                     digest: None,
                 };
                 Change {
-                    happened: Some(happened.into()),
+                    happened: Some(check.into()),
                     ..Change::new("discards the staged backup")
                 }
             }
@@ -335,7 +335,7 @@ impl Action for Aurora {
     }
 }
 
-/// A backup is staged in the memory of one process.
+/// The message for a scheduler that refuses connections: a backup is staged only in the memory of its process.
 const GONE: &str = "that scheduler is not running, so its staged backup is gone";
 
 /// Creates a client for one scheduler with the remaining time.
@@ -379,14 +379,14 @@ fn not_begun(error: ClientError) -> ActionError {
 
 /// Converts the error of a changing call.
 fn call_failed(error: ClientError) -> ActionError {
-    let lost = match error {
+    let is_in_doubt = match error {
         ClientError::Status { status, .. } => status >= 500,
         ClientError::NotThrift { .. }
         | ClientError::NoResult { .. }
         | ClientError::TooLarge { .. } => true,
         _ => error.sent() == Sent::Maybe,
     };
-    if lost {
+    if is_in_doubt {
         return ActionError::InDoubt(format!("{error}; it may have happened"));
     }
     ActionError::Failed(error.to_string())
@@ -480,11 +480,11 @@ impl Caller<'_> {
             return failed("nothing is staged; nothing was sent");
         };
         if let Selection::Ids(ids) = &selection {
-            let there = ids_of(&staged);
+            let staged_ids = ids_of(&staged);
             let missing: Vec<&str> = ids
                 .iter()
                 .map(String::as_str)
-                .filter(|id| !there.contains(id))
+                .filter(|id| !staged_ids.contains(id))
                 .take(MISSING_SHOWN)
                 .collect();
             if !missing.is_empty() {
@@ -494,28 +494,28 @@ impl Caller<'_> {
                 ));
             }
         }
-        let meant: Vec<&str> = staged
+        let selected: Vec<&str> = staged
             .iter()
             .filter(|task| selection.fits(task))
             .map(ScheduledTask::id)
             .collect();
-        if meant.is_empty() {
+        if selected.is_empty() {
             return failed("no staged task matches; nothing was sent");
         }
-        let batches = meant.len().div_ceil(DELETE_BATCH);
-        for (at, batch) in meant.chunks(DELETE_BATCH).enumerate() {
+        let batches = selected.len().div_ceil(DELETE_BATCH);
+        for (index, batch) in selected.chunks(DELETE_BATCH).enumerate() {
             // If this is interrupted, the next run with the same selection deletes the rest.
             self.not_stopped()?;
             self.delete_batch(batch).await?;
             self.context.sink.note(&format!(
                 "deleted {} tasks (batch {} of {batches})",
                 batch.len(),
-                at + 1
+                index + 1
             ));
         }
         Ok(Report::holds(format!(
             "deleted {} of {} tasks from the staged backup",
-            meant.len(),
+            selected.len(),
             staged.len()
         )))
     }
@@ -532,10 +532,10 @@ impl Caller<'_> {
             .await
             .map_err(call_failed)?;
         match self.staged(&query).await {
-            Ok(Some(left)) if left.is_empty() => Ok(()),
-            Ok(Some(left)) => failed(format!(
+            Ok(Some(remaining)) if remaining.is_empty() => Ok(()),
+            Ok(Some(remaining)) => failed(format!(
                 "{} of {} tasks are still staged",
-                left.len(),
+                remaining.len(),
                 ids.len()
             )),
             Ok(None) => failed("nothing is staged any more"),
@@ -546,7 +546,7 @@ impl Caller<'_> {
     }
 
     async fn commit(&self, tasks: &str, digest: Option<&Text>) -> ActionResult {
-        let Ok(wanted) = tasks.trim().parse::<usize>() else {
+        let Ok(confirmed) = tasks.trim().parse::<usize>() else {
             return refused(format!(
                 "{tasks:?} is not a number of tasks; nothing was sent"
             ));
@@ -554,14 +554,14 @@ impl Caller<'_> {
         let Some(staged) = self.staged(&TaskQuery::default()).await? else {
             return refused("nothing is staged; nothing was sent");
         };
-        if staged.len() != wanted {
+        if staged.len() != confirmed {
             let why = format!(
-                "{} tasks are staged, not the {wanted} that were confirmed; nothing was sent",
+                "{} tasks are staged, not the {confirmed} that were confirmed; nothing was sent",
                 staged.len()
             );
             return refused(why);
         }
-        if digest.is_some_and(|wanted| wanted.as_str() != digest_of(&staged)) {
+        if digest.is_some_and(|confirmed| confirmed.as_str() != digest_of(&staged)) {
             let why = "the number of staged tasks is the confirmed one, but they are other tasks: someone else has \
                        staged something; nothing was sent";
             return refused(why);
@@ -573,7 +573,7 @@ impl Caller<'_> {
         ));
         match self.client.commit_recovery().await {
             Commit::Committed => Ok(Report::holds(format!(
-                "committed {wanted} tasks; the leader steps down"
+                "committed {confirmed} tasks; the leader steps down"
             ))),
             Commit::NotCommitted { text } => failed(format!("not committed: {text}")),
             Commit::Unknown { why } => in_doubt(format!(
@@ -595,21 +595,21 @@ async fn staged(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
-    wanted: Option<&Text>,
+    expected: Option<&Text>,
     digest: Option<&Text>,
 ) -> CheckResult {
-    let none_wanted = wanted.is_some_and(|text| text.as_str() == "none");
+    let expects_none = expected.is_some_and(|text| text.as_str() == "none");
     let answer = match query_staged(context, url).await {
         Ok(answer) => answer,
         Err(error) if is_nothing_staged(&error) => {
-            return Ok(passes_if(none_wanted, "nothing is staged"));
+            return Ok(passes_if(expects_none, "nothing is staged"));
         }
-        Err(error) if none_wanted && error.is_refused() => return Ok(Report::holds(GONE)),
+        Err(error) if expects_none && error.is_refused() => return Ok(Report::holds(GONE)),
         Err(error) => return Err(error.to_string()),
     };
     of_cluster(&answer, cluster)?;
     let tasks = &answer.value;
-    let mut report = judged(tasks.len(), wanted, "staged", "staged tasks")?;
+    let mut report = judged(tasks.len(), expected, "staged", "staged tasks")?;
     let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
     ids.sort_unstable();
     let mut outputs = StagedTasks {
@@ -618,12 +618,12 @@ async fn staged(
         digest: digest_of(tasks),
         ..StagedTasks::default()
     };
-    if digest.is_some_and(|wanted| wanted.0 != outputs.digest) {
+    if digest.is_some_and(|expected| expected.0 != outputs.digest) {
         report.finding = Finding::Fails;
         report.seen += "; these are not the tasks that you saw: something else was staged";
     }
     // A check that only compares the number of tasks keeps no evidence.
-    if wanted.is_none() {
+    if expected.is_none() {
         let details = &mut report.details;
         let bytes = serde_json::to_vec(&json!({ "ids": ids_of(tasks) })).unwrap_or_default();
         outputs.evidence = Some(context.keep_as_output("staged.json", bytes, details).await);
@@ -692,18 +692,21 @@ pub(super) async fn staged_tasks(
 }
 
 /// Compares a number of tasks with the expected number.
-fn judged(count: usize, wanted: Option<&Text>, verb: &str, noun: &str) -> CheckResult {
-    let Some(wanted) = wanted else {
+fn judged(count: usize, expected: Option<&Text>, verb: &str, noun: &str) -> CheckResult {
+    let Some(expected) = expected else {
         return Ok(Report::holds(format!("{count} {noun}")));
     };
-    if wanted.as_str() == "none" {
+    if expected.as_str() == "none" {
         return Ok(Report::fails(format!(
             "{count} tasks are {verb}; there must be none"
         )));
     }
-    let number: usize = parse_number(wanted.as_str(), "a number of tasks")?;
-    let not = text_if(number != count, format!(", not {number}"));
-    Ok(passes_if(number == count, format!("{count} {noun}{not}")))
+    let number: usize = parse_number(expected.as_str(), "a number of tasks")?;
+    let mismatch = text_if(number != count, format!(", not {number}"));
+    Ok(passes_if(
+        number == count,
+        format!("{count} {noun}{mismatch}"),
+    ))
 }
 
 fn count(tasks: &[ScheduledTask]) -> TaskCounts {
@@ -725,7 +728,7 @@ async fn ready(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
-    wanted: Option<&Text>,
+    expected: Option<&Text>,
 ) -> CheckResult {
     let client = client(context, url)?;
     let roles = match client.get_role_summary().await {
@@ -741,7 +744,7 @@ async fn ready(
         .await?;
     let report = judged(
         tasks.value.len(),
-        wanted,
+        expected,
         "stored",
         "tasks in the storage, which is ready",
     )?;

@@ -52,19 +52,17 @@ pub(crate) async fn check_here(context: &Context<'_>, backup: &Backup) -> CheckR
         .sha256
         .as_deref()
         .unwrap_or("unknown, because the file could not be read completely");
-    let same = backup
+    let has_digest = backup
         .sha256
         .as_ref()
-        .is_none_or(|wanted| wanted.as_str().eq_ignore_ascii_case(sha256));
+        .is_none_or(|expected| expected.as_str().eq_ignore_ascii_case(sha256));
     let stale = max_age.is_some_and(|limit| is_stale(report.age_ms, limit));
     let mut outputs = entry(context, &report, "");
     add_member(&mut outputs, "stale", yes_no(stale).into());
     let changed = text_if(
-        !same,
+        !has_digest,
         format!("; the file has changed since it was listed (SHA-256 {sha256})"),
     );
-    let checked = passes_if(same && report.fit, line(&report) + &changed);
-    Ok(checked
-        .with_details(problems(&report))
-        .with_outputs(outputs))
+    let result = passes_if(has_digest && report.fit, line(&report) + &changed);
+    Ok(result.with_details(problems(&report)).with_outputs(outputs))
 }

@@ -76,7 +76,7 @@ const COMPARED_MAX: usize = 3;
 const WITHOUT_TASKS: i64 = 1 << 60;
 /// Maximum number of reasons per backup.
 const REASONS_MAX: usize = 8;
-/// Size of one piece, and number of pieces that wait for the decoder.
+/// Size of one chunk, and number of chunks that wait for the decoder.
 const PIECE_BYTES: usize = 256 << 10;
 const PIECES_WAITING: usize = 4;
 
@@ -98,10 +98,10 @@ pub(crate) async fn check_here(context: &Context<'_>, backups: &Backups) -> Chec
         );
     }
     let (paths, skipped, _) = paths_in(&*context.host, directory).await?;
-    let (mut found, mut unread) = (Vec::new(), Vec::new());
+    let (mut reports, mut unread) = (Vec::new(), Vec::new());
     for path in paths {
         match report_of(&*context.host, &path).await {
-            Ok(report) => found.push(report.to_be_staged()),
+            Ok(report) => reports.push(report.to_be_staged()),
             // If the connection is lost, the other files cannot be read either.
             Err(error @ (HostError::Lost { .. } | HostError::NotReached { .. })) => {
                 return Err(error.to_string());
@@ -109,44 +109,53 @@ pub(crate) async fn check_here(context: &Context<'_>, backups: &Backups) -> Chec
             Err(error) => unread.push(clean::line(format!("not read: {error}"))),
         }
     }
-    found.sort_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
-    let fit: Vec<&BackupReport> = found.iter().filter(|report| report.fit).collect();
+    reports.sort_by_key(|report| std::cmp::Reverse(report.timestamp_ms));
+    let usable_reports: Vec<&BackupReport> = reports.iter().filter(|report| report.fit).collect();
     let newest = phrase(
         ", newest ",
-        fit.first().map(|report| words::age(report.age_ms)),
+        usable_reports
+            .first()
+            .map(|report| words::age(report.age_ms)),
         " old",
     );
-    let usable = text_if(fit.len() < found.len(), format!(", {} usable", fit.len()));
-    let older = text_if(skipped > 0, format!("; {skipped} older ones were not read"));
-    let left = text_if(
+    let usable_note = text_if(
+        usable_reports.len() < reports.len(),
+        format!(", {} usable", usable_reports.len()),
+    );
+    let older_note = text_if(skipped > 0, format!("; {skipped} older ones were not read"));
+    let unread_note = text_if(
         !unread.is_empty(),
         format!("; {} could not be read", unread.len()),
     );
-    let all = if found.is_empty() {
+    let total = if reports.is_empty() {
         "no backups".to_owned()
     } else {
-        words::count(found.len() as u64, "backup")
+        words::count(reports.len() as u64, "backup")
     };
-    let said = format!("{all}{usable}{newest}{older}{left}");
-    let mut changed = BTreeMap::new();
-    for (after, before) in fit.iter().zip(fit.iter().skip(1)).take(COMPARED_MAX) {
+    let message = format!("{total}{usable_note}{newest}{older_note}{unread_note}");
+    let mut changes_by_path = BTreeMap::new();
+    for (after, before) in usable_reports
+        .iter()
+        .zip(usable_reports.iter().skip(1))
+        .take(COMPARED_MAX)
+    {
         let summary = changes(context, &before.path, &after.path).await;
-        changed.insert(&after.path, summary);
+        changes_by_path.insert(&after.path, summary);
     }
     let (mut entries, mut details) = (Vec::new(), Vec::new());
-    for report in &found {
-        let changes = changed.get(&report.path).map_or("", String::as_str);
+    for report in &reports {
+        let changes = changes_by_path.get(&report.path).map_or("", String::as_str);
         entries.push(entry(context, report, changes));
         let since = format!("; changes since the previous one: {changes}");
         details.push(line(report) + &text_if(!changes.is_empty(), since));
     }
     details.extend(unread);
-    Ok(Report::holds(said)
+    Ok(Report::holds(message)
         .with_details(details)
         .with_outputs(Outputs { backups: entries }.into()))
 }
 
-/// Reads a file of a host for the decoders, piece by piece, so that a large file needs no more memory.
+/// Reads a file of a host for the decoders, chunk by chunk, so that a large file needs no more memory.
 pub(super) struct Pieces {
     from: mpsc::Receiver<io::Result<Vec<u8>>>,
     piece: Vec<u8>,
@@ -154,14 +163,14 @@ pub(super) struct Pieces {
 }
 
 impl Read for Pieces {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.at >= self.piece.len() {
             match self.from.blocking_recv() {
                 Some(piece) => (self.piece, self.at) = (piece?, 0),
                 None => return Ok(0),
             }
         }
-        let count = Read::read(&mut self.piece.get(self.at..).unwrap_or_default(), into)?;
+        let count = Read::read(&mut self.piece.get(self.at..).unwrap_or_default(), buffer)?;
         self.at += count;
         Ok(count)
     }
@@ -174,8 +183,8 @@ pub(super) async fn through<T: Send + 'static>(
     decode: impl FnOnce(Pieces) -> T + Send + 'static,
 ) -> Result<T, HostError> {
     let mut file = host.reader(path).await?;
-    let (to, from) = mpsc::channel(PIECES_WAITING);
-    let decoded = tokio::task::spawn_blocking(move || {
+    let (sender, from) = mpsc::channel(PIECES_WAITING);
+    let decoder = tokio::task::spawn_blocking(move || {
         decode(Pieces {
             from,
             piece: Vec::new(),
@@ -188,17 +197,17 @@ pub(super) async fn through<T: Send + 'static>(
             Ok(0) => break,
             Ok(count) => piece.truncate(count),
             Err(error) => {
-                drop(to.send(Err(error)).await);
+                drop(sender.send(Err(error)).await);
                 break;
             }
         }
         // The decoder stops reading once it has seen enough.
-        if to.send(Ok(piece)).await.is_err() {
+        if sender.send(Ok(piece)).await.is_err() {
             break;
         }
     }
-    drop(to);
-    decoded.await.map_err(|error| HostError::Io {
+    drop(sender);
+    decoder.await.map_err(|error| HostError::Io {
         doing: "decode",
         path: path.to_owned(),
         why: error.to_string(),
@@ -213,32 +222,32 @@ struct Hashing<R> {
 }
 
 impl<R: Read> Read for Hashing<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let count = self.inner.read(into)?;
-        self.ended |= count == 0 && !into.is_empty();
-        self.sha256.update(into.get(..count).unwrap_or_default());
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.inner.read(buffer)?;
+        self.ended |= count == 0 && !buffer.is_empty();
+        self.sha256.update(buffer.get(..count).unwrap_or_default());
         Ok(count)
     }
 }
 
 /// Reads the data once for both `read` and the digest; no digest if `read` stops early.
 pub(super) fn digested<R: Read, T>(
-    from: R,
+    reader: R,
     read: impl FnOnce(&mut dyn Read) -> T,
 ) -> (T, Option<String>) {
     let mut hashing = Hashing {
-        inner: from,
+        inner: reader,
         sha256: Sha256::new(),
         ended: false,
     };
-    let made = read(&mut hashing);
+    let result = read(&mut hashing);
     let digest = hashing.ended.then(|| hashing.sha256.hex());
-    (made, digest)
+    (result, digest)
 }
 
 /// Reads the summary and the digest of a backup.
-pub fn read_and_digest(from: impl Read) -> (BackupSummary, Option<String>) {
-    digested(from, |reader| read_backup_from(reader))
+pub fn read_and_digest(source: impl Read) -> (BackupSummary, Option<String>) {
+    digested(source, |reader| read_backup_from(reader))
 }
 
 /// Reads a backup on a host.
@@ -264,14 +273,14 @@ pub async fn paths_in(
     host: &dyn Host,
     directory: &str,
 ) -> Result<(Vec<String>, usize, usize), HostError> {
-    let names = host.list(directory, NAMES_MAX).await?;
-    let ours = names.iter().filter(|entry| {
+    let entries = host.list(directory, NAMES_MAX).await?;
+    let backups = entries.iter().filter(|entry| {
         entry.stat.kind == FileKind::File && entry.name.starts_with(BACKUP_NAME_PREFIX)
     });
-    let mut paths: Vec<String> = ours
+    let mut paths: Vec<String> = backups
         .map(|entry| format!("{directory}/{}", entry.name))
         .collect();
-    let others = names.len() - paths.len();
+    let others = entries.len() - paths.len();
     let skipped = paths.len().saturating_sub(BACKUPS_MAX);
     Ok((paths.split_off(skipped), skipped, others))
 }
@@ -287,11 +296,11 @@ async fn changes(context: &Context<'_>, before: &str, after: &str) -> String {
     let compared = async {
         let read = through(&*context.host, before, Before::read);
         let before = read.await?.map_err(error_text)?;
-        let walked = through(&*context.host, after, move |pieces| diff(&before, pieces));
-        walked.await?.map_err(error_text)
+        let differences = through(&*context.host, after, move |pieces| diff(&before, pieces));
+        differences.await?.map_err(error_text)
     };
     match compared.await {
-        Ok(found) => found.headline(),
+        Ok(difference) => difference.headline(),
         Err(why) => format!("not compared: {why}"),
     }
 }
@@ -305,7 +314,7 @@ pub(super) fn known(count: Option<u64>) -> Value {
 pub(super) fn problems(report: &BackupReport) -> Vec<String> {
     let all = report.problems.iter().chain(&report.warnings);
     all.take(REASONS_MAX)
-        .map(|said| clean::line(&said.message))
+        .map(|problem| clean::line(&problem.message))
         .collect()
 }
 
@@ -335,16 +344,16 @@ pub(super) fn entry(context: &Context<'_>, report: &BackupReport, changes: &str)
         "rank": rank})
 }
 
-fn describe_count(number: Option<u64>, one: &str) -> String {
+fn describe_count(number: Option<u64>, noun: &str) -> String {
     number.map_or_else(
-        || format!("{one}s unknown"),
-        |number| words::count(number, one),
+        || format!("{noun}s unknown"),
+        |number| words::count(number, noun),
     )
 }
 
 pub(super) fn line(report: &BackupReport) -> String {
     let name = clean::line(file_name(&report.path));
-    let problem = report.problems.first().map(|said| &said.message);
+    let problem = report.problems.first().map(|first| &first.message);
     let problem = clean::line(phrase("; not usable: ", problem, ""));
     format!(
         "{name}: {} old, {}, {}, {}{problem}",

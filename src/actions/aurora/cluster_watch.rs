@@ -44,11 +44,11 @@ impl ClusterWatch {
         (!ports.is_empty() || masters.is_some()).then_some(Self { ports, masters })
     }
 
-    /// Counts until it is dropped, and passes each result as text. `again` requests a count immediately.
-    pub async fn run(&self, again: &Notify, mut tell: impl FnMut(String)) {
+    /// Counts until it is dropped, and passes each result as text. `refresh` requests a count immediately.
+    pub async fn run(&self, refresh: &Notify, mut on_count: impl FnMut(String)) {
         loop {
-            tell(self.count().await);
-            drop(timeout(EVERY, again.notified()).await);
+            on_count(self.count().await);
+            drop(timeout(EVERY, refresh.notified()).await);
         }
     }
 
@@ -59,13 +59,13 @@ impl ClusterWatch {
             .map(|(host, port)| host_if_down(host, port));
         let (down, tasks) = tokio::join!(join_all(checks), self.tasks());
         let down: Vec<&str> = down.into_iter().flatten().collect();
-        let (all, up) = (self.ports.len(), self.ports.len() - down.len());
+        let (total, up) = (self.ports.len(), self.ports.len() - down.len());
         // If most schedulers are down, they were stopped on purpose, and their names are not useful.
-        let named = text_if(
+        let down_names = text_if(
             up > down.len() && !down.is_empty(),
             format!(", {} DOWN", down.join(", ")),
         );
-        let schedulers = (all > 0).then(|| format!("{up} of {all} up{named}"));
+        let schedulers = (total > 0).then(|| format!("{up} of {total} up{down_names}"));
         schedulers.into_iter().chain(tasks).joined(", ")
     }
 

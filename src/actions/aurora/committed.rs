@@ -25,7 +25,7 @@ enum Log {
     Unread,
 }
 
-pub(super) async fn check(context: &Context<'_>, asked: &Aurora) -> CheckResult {
+pub(super) async fn check(context: &Context<'_>, action: &Aurora) -> CheckResult {
     let Aurora::Committed {
         url,
         cluster,
@@ -35,7 +35,7 @@ pub(super) async fn check(context: &Context<'_>, asked: &Aurora) -> CheckResult 
         among,
         path_var,
         quorum,
-    } = asked
+    } = action
     else {
         return not_a_check();
     };
@@ -47,15 +47,15 @@ pub(super) async fn check(context: &Context<'_>, asked: &Aurora) -> CheckResult 
     };
     let staging = staging(context, url, cluster, digest).await;
     let hosts = context.hosts_of(among);
-    let read = join_all(
+    let replicas = join_all(
         hosts
             .iter()
             .map(|host| log_fits::read(context, host, path_var)),
     )
     .await;
-    let logs: Vec<(&str, Log)> = read
+    let logs: Vec<(&str, Log)> = replicas
         .iter()
-        .map(|one| (one.host.as_str(), log(one, snapshot, after)))
+        .map(|replica| (replica.host.as_str(), log(replica, snapshot, after)))
         .collect();
     Ok(judge(
         &logs,
@@ -72,8 +72,10 @@ fn log(replica: &Replica, snapshot: i64, after: Option<u64>) -> Log {
     else {
         return Log::Unread;
     };
-    let mut found = summary.content.snapshots.iter();
-    if found.any(|one| one.timestamp_ms == Some(snapshot) && Some(one.positions.last) > after) {
+    let mut snapshots = summary.content.snapshots.iter();
+    if snapshots.any(|written| {
+        written.timestamp_ms == Some(snapshot) && Some(written.positions.last) > after
+    }) {
         Log::New
     } else if summary.mesos_view.end > after {
         Log::Grown
@@ -83,9 +85,9 @@ fn log(replica: &Replica, snapshot: i64, after: Option<u64>) -> Log {
 }
 
 /// Returns the hosts whose log is in this state.
-fn hosts_with<'a>(logs: &[(&'a str, Log)], wanted: Log) -> Vec<&'a str> {
-    let found = logs.iter().filter(|(_, log)| *log == wanted);
-    found.map(|(host, _)| *host).collect()
+fn hosts_with<'a>(logs: &[(&'a str, Log)], state: Log) -> Vec<&'a str> {
+    let matching = logs.iter().filter(|(_, log)| *log == state);
+    matching.map(|(host, _)| *host).collect()
 }
 
 fn judge(logs: &[(&str, Log)], quorum: usize, staging: &Staging) -> Report {
@@ -140,7 +142,7 @@ mod tests {
         use Log::{AsBefore, Grown, New, Unread};
         let gone = || Staging::Gone("nothing is staged".to_owned());
         let silent = || Staging::Unknown("no answer".to_owned());
-        for (logs, staging, wanted) in [
+        for (logs, staging, expected) in [
             ([New, New, AsBefore], silent(), Finding::Holds),
             ([New, New, Unread], Staging::Same, Finding::Holds),
             // One replica is no quorum: an election may pass it over.
@@ -161,7 +163,7 @@ mod tests {
         ] {
             let logs: Vec<(&str, Log)> = ["s1", "s2", "s3"].into_iter().zip(logs).collect();
             let report = judge(&logs, 2, &staging);
-            assert_eq!(report.finding, wanted, "{logs:?}: {}", report.seen);
+            assert_eq!(report.finding, expected, "{logs:?}: {}", report.seen);
         }
     }
 }

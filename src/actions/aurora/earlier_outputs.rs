@@ -25,16 +25,16 @@ pub(super) async fn replicas(
     }
     let mut hosts = hosts_beside(context, register);
     hosts.retain(|host| !context.is_left_out(host));
-    let (mut found, mut notes) = (Vec::new(), Vec::new());
+    let (mut replicas, mut notes) = (Vec::new(), Vec::new());
     for host in &hosts {
         let summary = summary_of(context, register, host)?;
-        let [holder, kept] = ["lock_holder", "values"].map(|name| {
+        let [holder, saved] = ["lock_holder", "values"].map(|name| {
             context
                 .output_of(register, host, name)
                 .filter(|value| !value.is_null())
         });
-        let values = match kept {
-            Some(kept) => context.kept(kept).await.map_err(error_text),
+        let values = match saved {
+            Some(saved) => context.kept(saved).await.map_err(error_text),
             None => Err("its values were not saved".to_owned()),
         };
         let values = values.and_then(|bytes| Values::from_bytes(&bytes).map_err(error_text));
@@ -44,17 +44,17 @@ pub(super) async fn replicas(
             ));
         }
         let (values, live) = (values.ok(), holder.is_some());
-        found.push(verdict::Replica {
+        replicas.push(verdict::Replica {
             host: host.0.clone(),
             summary,
             values,
             live,
         });
     }
-    if found.iter().all(|replica| replica.values.is_none()) {
+    if replicas.iter().all(|replica| replica.values.is_none()) {
         notes.truncate(1);
     }
-    Ok((found, notes))
+    Ok((replicas, notes))
 }
 
 /// Returns the hosts of a register and all other hosts of their groups.
@@ -82,12 +82,13 @@ pub(super) fn summary_of(
 
 /// Returns where the replicas of a register end, including those on excluded hosts.
 pub(super) fn old_ends(context: &Context<'_>, register: &str) -> Result<OldEnds, String> {
-    let mut all = Vec::new();
+    let mut summaries = Vec::new();
     for host in hosts_beside(context, register) {
-        all.push((host.0.clone(), summary_of(context, register, &host)?));
+        summaries.push((host.0.clone(), summary_of(context, register, &host)?));
     }
     Ok(OldEnds::of(
-        all.iter()
+        summaries
+            .iter()
             .map(|(host, summary)| (host.as_str(), summary.as_ref())),
     ))
 }
@@ -117,7 +118,7 @@ pub(super) fn path_of<'a>(context: &Context<'a>, replicas: &str, host: &str) -> 
     context.output_of(replicas, &host.into(), "path")?.as_str()
 }
 
-/// Returns what the log of each host says.
+/// Returns a summary of each host's scheduler log.
 pub(super) fn logs_of(context: &Context<'_>, register: &str) -> Vec<HostLogSummary> {
     context
         .results(register)
@@ -150,7 +151,7 @@ pub(super) fn own_stops(context: &Context<'_>) -> Vec<(i64, i64)> {
 fn read<T: DeserializeOwned + Default>(outputs: &Value, name: &str) -> T {
     outputs
         .get(name)
-        .and_then(|found| T::deserialize(found).ok())
+        .and_then(|value| T::deserialize(value).ok())
         .unwrap_or_default()
 }
 
@@ -161,8 +162,8 @@ pub(super) fn with_watched(
     context: &Context<'_>,
     watched: Option<&str>,
 ) -> Leadership {
-    let word = watched_output(context, watched, "watched");
-    match (by_logs, word.as_str()) {
+    let observed = watched_output(context, watched, "watched");
+    match (by_logs, observed.as_str()) {
         (Leadership::Stable | Leadership::Unknown, "changing") => Leadership::Flapping,
         (by_logs, _) => by_logs,
     }
@@ -170,10 +171,10 @@ pub(super) fn with_watched(
 
 /// Reads an output of `leadership`; empty if nobody watched.
 pub(super) fn watched_output(context: &Context<'_>, register: Option<&str>, name: &str) -> String {
-    let found = register.and_then(|register| {
+    let output = register.and_then(|register| {
         context
             .results(register)
             .find_map(|(_, outputs)| outputs.get(name)?.as_str())
     });
-    found.unwrap_or_default().to_owned()
+    output.unwrap_or_default().to_owned()
 }

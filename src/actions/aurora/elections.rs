@@ -58,69 +58,70 @@ const STORY: usize = 40;
 #[async_trait]
 impl Probe for Elections {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let Some(known) = context.register(&self.logs) else {
+        let Some(results) = context.register(&self.logs) else {
             return Err(format!("{} has no result yet", self.logs));
         };
-        let mut all: Vec<(&HostName, Election)> = Vec::new();
-        for (host, outputs) in known {
+        let mut elections: Vec<(&HostName, Election)> = Vec::new();
+        for (host, outputs) in results {
             for election in elections_in(context, outputs) {
-                all.push((host, election));
+                elections.push((host, election));
             }
         }
-        all.sort_by_key(|(_, election)| election.started_ms);
-        let said = logs_of(context, &self.logs);
-        let (by_logs, _) = leadership(&said);
+        elections.sort_by_key(|(_, election)| election.started_ms);
+        let summaries = logs_of(context, &self.logs);
+        let (by_logs, _) = leadership(&summaries);
         let leadership = with_watched(by_logs, context, self.watched.as_deref());
-        let recent = recent_elections(&said);
+        let recent = recent_elections(&summaries);
         let watched = watched_output(context, self.watched.as_deref(), "says");
-        let mut story = story(&all);
+        let mut timeline = story(&elections);
         if !watched.is_empty() {
-            story.push(format!("ZooKeeper, watched: {watched}"));
+            timeline.push(format!("ZooKeeper, watched: {watched}"));
         }
-        let leader = phrase("", all.last().map(|(host, _)| host), "");
-        let says = match leadership {
+        let leader = phrase("", elections.last().map(|(host, _)| host), "");
+        let headline = match leadership {
             Leadership::Stable => "one stable leader",
             Leadership::Flapping => "the leader keeps changing",
             Leadership::NotRegistering => "leaders stop because they cannot register with Mesos",
             Leadership::Unknown => "the leader is unknown",
         };
-        let words = format!(
-            "{says}: {} elections in the logs of {} hosts, {recent} of them recent",
-            all.len(),
-            known.len()
+        let message = format!(
+            "{headline}: {} elections in the logs of {} hosts, {recent} of them recent",
+            elections.len(),
+            results.len()
         );
         let outputs = Outputs {
             leadership: json!(leadership),
             recent: json!(recent),
             leader,
-            story: story.clone(),
-            page: story.clone(),
+            story: timeline.clone(),
+            page: timeline.clone(),
         };
-        Ok(Report::holds(words)
-            .with_details(story)
+        Ok(Report::holds(message)
+            .with_details(timeline)
             .with_outputs(outputs.into()))
     }
 }
 
 /// Returns the newest leaderships, one per line, oldest first.
-fn story(all: &[(&HostName, Election)]) -> Vec<String> {
-    all.iter()
+fn story(elections: &[(&HostName, Election)]) -> Vec<String> {
+    elections
+        .iter()
         .enumerate()
-        .skip(all.len().saturating_sub(STORY))
-        .map(|(at, (host, election))| {
+        .skip(elections.len().saturating_sub(STORY))
+        .map(|(index, (host, election))| {
             // Only the newest leader can still lead.
-            let lasts = if at + 1 == all.len() {
+            let without_end = if index + 1 == elections.len() {
                 "still leads"
             } else {
                 "its log does not show its end"
             };
-            clean::line(election_line(host, election, lasts))
+            clean::line(election_line(host, election, without_end))
         })
         .collect()
 }
 
-/// Describes one leadership; `lasts` is the text if it has no end.
-fn election_line(host: &HostName, election: &Election, lasts: &str) -> String {
+/// Describes one leadership; `without_end` is the text if it has no end.
+fn election_line(host: &HostName, election: &Election, without_end: &str) -> String {
     let started = election
         .started_ms
         .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok())
@@ -138,7 +139,7 @@ fn election_line(host: &HostName, election: &Election, lasts: &str) -> String {
         _ => String::new(),
     };
     let end = match election.end {
-        None => lasts,
+        None => without_end,
         Some(End::Commit) => "ended by a commit",
         Some(End::Quit) => "was told to quit",
         Some(End::RegistrationTimeout) => "ended: Mesos did not register it in time",
@@ -176,9 +177,9 @@ mod tests {
             committed_nothing: false,
         };
         let [s1, s2] = ["s1", "s2"].map(|name| HostName(name.to_owned()));
-        let told = story(&[(&s1, led(0)), (&s2, led(60_000))]);
+        let lines = story(&[(&s1, led(0)), (&s2, led(60_000))]);
         assert_eq!(
-            told,
+            lines,
             [
                 "1970-01-01 00:00:00 UTC s1 led, its log does not show its end",
                 "1970-01-01 00:01:00 UTC s2 led, still leads"

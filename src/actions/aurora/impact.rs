@@ -123,8 +123,8 @@ impl Spec for Impact {
             ),
             None => self.backup.to_string(),
         };
-        let most = phrase(", at most ", &self.kills_at_most, " killed");
-        format!("compare {tasks} with GET {}/state{most}", self.master)
+        let limit = phrase(", at most ", &self.kills_at_most, " killed");
+        format!("compare {tasks} with GET {}/state{limit}", self.master)
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -206,12 +206,12 @@ async fn backup(
     let read = through(&*context.host, path, |pieces| {
         digested(pieces, |reader| BackupSide::read(reader))
     });
-    let (side, found) = read.await?;
+    let (side, actual) = read.await?;
     let side = side.map_err(|error| format!("{path}: {error}"))?;
-    let found = found.ok_or_else(|| format!("{path} could not be read completely"))?;
+    let actual = actual.ok_or_else(|| format!("{path} could not be read completely"))?;
     match sha256 {
-        Some(wanted) if !found.eq_ignore_ascii_case(wanted) => {
-            Err(format!("the SHA-256 of {path} is {found}, not {wanted}"))
+        Some(expected) if !actual.eq_ignore_ascii_case(expected) => {
+            Err(format!("the SHA-256 of {path} is {actual}, not {expected}"))
         }
         _ => Ok(side),
     }
@@ -259,7 +259,7 @@ async fn keep(
     }
 }
 
-/// Summarizes the result in one line, the worst first.
+/// Creates the report with the most serious result in one line. `at_most` is the confirmed number of kills.
 fn judged(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
     let headline = clean::line(impact.headline());
     if impact.verdict == Verdict::MustNotRestore || impact.framework.fate.is_stop() {
@@ -277,11 +277,11 @@ fn judged(impact: &Assessment, at_most: Option<&str>) -> CheckResult {
         return Ok(Report::unknown(headline + &phrase(" ", why, "")));
     }
     if let Some(at_most) = at_most {
-        let most: u64 = parse_number(at_most, "a number of tasks")?;
+        let limit: u64 = parse_number(at_most, "a number of tasks")?;
         let kills = impact.kills();
-        if kills > most {
+        if kills > limit {
             return Ok(Report::fails(format!(
-                "{kills} tasks would be killed, but {most} were confirmed"
+                "{kills} tasks would be killed, but {limit} were confirmed"
             )));
         }
     }
@@ -302,11 +302,11 @@ fn outputs(impact: &Assessment) -> Outputs {
         .filter(|role| role.counts.kills() > 0)
         .collect();
     roles.sort_by_key(|role| Reverse(role.counts.kills()));
-    let told = to_tell(impact);
+    let affected = to_tell(impact);
     let reverted = serde_json::to_value(&impact.reverted)
         .map(bounded)
         .unwrap_or_default();
-    let owners = by_owner(&told);
+    let owners = by_owner(&affected);
     let owner_list: Vec<Value> = owners
         .iter()
         .take(GROUPS_MAX)
@@ -330,7 +330,7 @@ fn outputs(impact: &Assessment) -> Outputs {
         besides: clean::line(format!("{later}{going_on}").trim()),
         gone: gone.iter().take(GROUPS_MAX).cloned().collect(),
         gone_text: gone_in_words(&gone),
-        killed_jobs: killed_jobs(&told, &gone),
+        killed_jobs: killed_jobs(&affected, &gone),
         verdict: json!(impact.verdict),
         headline: clean::line(impact.headline()),
         kills: impact.kills(),
@@ -344,7 +344,7 @@ fn outputs(impact: &Assessment) -> Outputs {
         roles: roles.collect(),
         jobs: jobs.collect(),
         owners: owner_list,
-        owners_text: owners_in_words(&told),
+        owners_text: owners_in_words(&affected),
         framework_id: impact.framework.id.clone().unwrap_or_default(),
         warnings: impact
             .warnings
@@ -357,15 +357,15 @@ fn outputs(impact: &Assessment) -> Outputs {
 }
 
 /// Returns the jobs whose tasks will be killed, at the first implicit reconciliation or later, with the number
-/// of kills, most first. Their owners must be told. All lists of people to tell use this function.
+/// of kills, most first. All lists of owners to notify are based on this function.
 pub(super) fn to_tell(impact: &Assessment) -> Vec<(&JobGroup, u64)> {
-    let mut told: Vec<_> = impact
+    let mut affected: Vec<_> = impact
         .affected_jobs()
         .map(|job| (job, job.counts.kills() + job.counts.of(Fate::PendingRuns)))
         .filter(|(_, kills)| *kills > 0)
         .collect();
-    told.sort_by_key(|&(job, kills)| (Reverse(kills), &job.job));
-    told
+    affected.sort_by_key(|&(job, kills)| (Reverse(kills), &job.job));
+    affected
 }
 
 /// Returns the jobs that were created after the backup: Aurora will not know them.
@@ -387,18 +387,20 @@ fn gone_in_words(gone: &[String]) -> String {
     match gone.len() {
         0 => String::new(),
         1 => format!("{names} will be GONE: someone has to create it again."),
-        all => {
-            format!("{all} jobs will be GONE, and someone has to create them again: {names}{more}.")
+        count => {
+            format!(
+                "{count} jobs will be GONE, and someone has to create them again: {names}{more}."
+            )
         }
     }
 }
 
-/// Returns the jobs to tell owners about as an output, with the number of kills. Lost jobs come first.
-pub(super) fn killed_jobs(told: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
+/// Converts the jobs with kills to the output `killed_jobs`. Lost jobs come first.
+pub(super) fn killed_jobs(affected: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Value> {
     let is_gone = |job: &JobGroup| gone.contains(&clean::line(&job.job));
-    let mut told = told.to_vec();
-    told.sort_by_key(|(job, _)| !is_gone(job));
-    let listed = told.iter().take(GROUPS_MAX).map(|(job, kills)| {
+    let mut affected = affected.to_vec();
+    affected.sort_by_key(|(job, _)| !is_gone(job));
+    let listed = affected.iter().take(GROUPS_MAX).map(|(job, kills)| {
         json!({
             "job": clean::line(&job.job),
             "after": text_if(is_gone(job), "GONE"),
@@ -413,19 +415,22 @@ pub(super) fn killed_jobs(told: &[(&JobGroup, u64)], gone: &[String]) -> Vec<Val
 }
 
 /// Returns the owners in one line, each with the number of tasks.
-pub(super) fn owners_in_words(told: &[(&JobGroup, u64)]) -> String {
-    let nobody = told.iter().filter(|(job, _)| job.owners.is_empty()).count();
-    let owners: Vec<String> = by_owner(told)
+pub(super) fn owners_in_words(affected: &[(&JobGroup, u64)]) -> String {
+    let without_owner = affected
+        .iter()
+        .filter(|(job, _)| job.owners.is_empty())
+        .count();
+    let owners: Vec<String> = by_owner(affected)
         .iter()
         .map(|(owner, (tasks, _))| format!("{owner} ({tasks})"))
         .collect();
-    owners_text(owners, nobody)
+    owners_text(owners, without_owner)
 }
 
 /// Groups by owner: number of tasks and names of jobs.
-fn by_owner(told: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTreeSet<String>)> {
+fn by_owner(affected: &[(&JobGroup, u64)]) -> BTreeMap<String, (u64, BTreeSet<String>)> {
     let mut owners: BTreeMap<String, (u64, BTreeSet<String>)> = BTreeMap::new();
-    for (job, kills) in told {
+    for (job, kills) in affected {
         for owner in &job.owners {
             let (tasks, jobs) = owners.entry(clean::line(owner)).or_default();
             *tasks += kills;
@@ -440,30 +445,33 @@ fn bounded(mut reverted: Value) -> Value {
     for section in reverted
         .as_object_mut()
         .into_iter()
-        .flat_map(|all| all.values_mut())
+        .flat_map(|sections| sections.values_mut())
     {
         let Some(items) = section.get_mut("items").and_then(Value::as_array_mut) else {
             continue;
         };
-        let cut = items.len().saturating_sub(ITEMS_MAX);
+        let omitted = items.len().saturating_sub(ITEMS_MAX);
         items.truncate(ITEMS_MAX);
-        section["more"] = json!(section["more"].as_u64().unwrap_or(0) + cut as u64);
+        section["more"] = json!(section["more"].as_u64().unwrap_or(0) + omitted as u64);
     }
     reverted
 }
 
 /// Returns the owners in one line; jobs without a known owner are counted.
-pub(super) fn owners_text(mut owners: Vec<String>, nobody: usize) -> String {
+pub(super) fn owners_text(mut owners: Vec<String>, without_owner: usize) -> String {
     let more = owners.len().saturating_sub(OWNERS_SHOWN);
     owners.truncate(OWNERS_SHOWN);
     owners.extend((more > 0).then(|| format!("{more} more")));
-    owners.extend((nobody > 0).then(|| format!("the owners of {nobody} jobs without a contact")));
+    owners.extend(
+        (without_owner > 0)
+            .then(|| format!("the owners of {without_owner} jobs without a contact")),
+    );
     owners.iter().joined_or(", ", "nobody")
 }
 
 /// Adds to the list of backups what restoring each of the newest ones would do.
-pub(super) async fn beside(context: &Context<'_>, asked: &Backups, mut report: Report) -> Report {
-    let Some(master) = &asked.master else {
+pub(super) async fn beside(context: &Context<'_>, backups: &Backups, mut report: Report) -> Report {
+    let Some(master) = &backups.master else {
         return report;
     };
     let Some(entries) = report

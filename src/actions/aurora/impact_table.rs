@@ -7,8 +7,8 @@ use text::table::{self, Column, ColumnKind, Table};
 /// Returns the table in the saved format, or the reason why there is none.
 pub(super) fn bytes(csv: &str) -> Result<Vec<u8>, String> {
     let mut rows = csv::Reader::from_reader(csv.as_bytes());
-    let head = rows.headers().map_err(error_text)?.clone();
-    let columns = head.iter().skip(1).map(|name| match name {
+    let headers = rows.headers().map_err(error_text)?.clone();
+    let columns = headers.iter().skip(1).map(|name| match name {
         "instance" | "cpus" | "ram_mb" | "disk_mb" => {
             Column::of(name, &title(name), ColumnKind::Number)
         }
@@ -16,17 +16,17 @@ pub(super) fn bytes(csv: &str) -> Result<Vec<u8>, String> {
     });
     let mut table =
         Table::new("what happens to each task", columns.collect()).map_err(error_text)?;
-    let fate = head.iter().position(|name| name == "fate");
+    let fate = headers.iter().position(|name| name == "fate");
     for row in rows.records() {
         let row = row.map_err(error_text)?;
         let cells: Vec<&str> = row.iter().skip(1).collect();
-        let named = fate.and_then(|at| row.get(at));
+        let fate_name = fate.and_then(|at| row.get(at));
         let fate = Fate::ALL
             .into_iter()
-            .find(|fate| Some(fate.name()) == named);
-        let means = fate.map(|fate| format!("{}: {}", fate.name(), fate.words()));
+            .find(|fate| Some(fate.name()) == fate_name);
+        let meaning = fate.map(|fate| format!("{}: {}", fate.name(), fate.words()));
         table
-            .push(row.get(0).unwrap_or_default(), &cells, means)
+            .push(row.get(0).unwrap_or_default(), &cells, meaning)
             .map_err(error_text)?;
     }
     let mut bytes = Vec::new();

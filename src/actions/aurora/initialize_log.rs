@@ -84,12 +84,12 @@ impl Spec for InitializeLog {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        let written_out = self
+        let is_literal = self
             .begin
             .as_ref()
             .is_some_and(|begin| !begin.as_str().contains("{{"));
         if let Err(why) = self.position()
-            && written_out
+            && is_literal
         {
             checker.report(&path.key("begin"), why, None);
         }
@@ -138,22 +138,22 @@ impl Action for InitializeLog {
             remove_blank_log(context, self, path).await?;
             return fill(context, self, path, &files).await;
         }
-        let made = match must_be_empty(context, path).await {
+        let result = match must_be_empty(context, path).await {
             Ok(()) if begin.is_some() || self.with.0 == OURSELVES => {
                 write(context, self, path, begin).await
             }
             Ok(()) => run(context, self, path).await,
             Err(error) => Err(error),
         };
-        let report = match made {
+        let report = match result {
             Err(error @ (ActionError::Refused(_) | ActionError::Failed(_))) => {
-                let Some(found) = initialized(context, self, begin).await else {
+                let Some(existing) = initialized(context, self, begin).await else {
                     return Err(error);
                 };
-                context.sink.note(&found.seen);
-                found
+                context.sink.note(&existing.seen);
+                existing
             }
-            made => made?,
+            result => result?,
         };
         let begin = begin.map_or(0, Begin::position);
         Ok(report.with_outputs(Outputs { begin }.into()))
@@ -186,82 +186,85 @@ fn moves_aside(kind: &Kind, path: &str) -> bool {
 }
 
 /// Refuses the request if it cannot succeed after the earlier actions.
-async fn possible(context: &Context<'_>, asked: &InitializeLog) -> Result<(), ActionError> {
-    let path = asked.path.as_str().trim_end_matches('/');
+async fn possible(context: &Context<'_>, action: &InitializeLog) -> Result<(), ActionError> {
+    let path = action.path.as_str().trim_end_matches('/');
     if !context
         .before
         .is_some_and(|before| before.on(context.name).any(|kind| moves_aside(kind, path)))
     {
         must_be_empty(context, path).await?;
     }
-    if asked.log.is_none() && asked.with.as_str() != OURSELVES && matches!(begin(asked), Ok(None)) {
+    if action.log.is_none()
+        && action.with.as_str() != OURSELVES
+        && matches!(begin(action), Ok(None))
+    {
         needs::met(
             context,
             &[
-                Need::Program(asked.with.as_str()),
-                Need::As(asked.user.as_str()),
+                Need::Program(action.with.as_str()),
+                Need::As(action.user.as_str()),
             ],
         )
         .await?;
     }
     // A directory that replaces another one gets its owner, a new one the owner of its parent.
-    let found = match context.stat(path).await? {
-        Some(found) => found,
+    let stat = match context.stat(path).await? {
+        Some(stat) => stat,
         None => directory_above(context, path).await?,
     };
-    must_belong(path, &found, asked)
+    must_belong(path, &stat, action)
 }
 
 async fn directory_above(context: &Context<'_>, path: &str) -> Result<Stat, ActionError> {
     let parent = above(path);
-    let found = context.stat(parent).await?;
-    found.ok_or_else(|| HostError::NotFound(parent.to_owned()).into())
+    let stat = context.stat(parent).await?;
+    stat.ok_or_else(|| HostError::NotFound(parent.to_owned()).into())
 }
 
 /// Returns where the log must begin, if not at the start.
-fn begin(asked: &InitializeLog) -> Result<Option<Begin>, String> {
-    asked
+fn begin(action: &InitializeLog) -> Result<Option<Begin>, String> {
+    action
         .position()?
         .map(Begin::at)
         .transpose()
         .map_err(error_text)
 }
 
-fn describe_plan(asked: &InitializeLog, begin: Option<Begin>) -> String {
-    let InitializeLog { path, user, .. } = asked;
+fn describe_plan(action: &InitializeLog, begin: Option<Begin>) -> String {
+    let InitializeLog { path, user, .. } = action;
     if let Some(begin) = begin.map(Begin::position) {
         return format!(
             "write the files of a log that begins at position {begin} to {path}, owned by {user}"
         );
     }
-    if asked.log.is_some() {
+    if action.log.is_some() {
         return format!("write the recovered log to {path}, owned by {user}");
     }
-    if asked.with.as_str() == OURSELVES {
+    if action.with.as_str() == OURSELVES {
         return format!("write the files of an initialized log to {path}, owned by {user}");
     }
     format!(
         "run as {user}: {} initialize {}",
-        quoted(asked.with.as_str()),
+        quoted(action.with.as_str()),
         quoted(&format!("--path={path}"))
     )
 }
 
 /// `mesos-log` treats a database that was opened but never initialized like an empty directory.
 async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionError> {
-    let Some(found) = context.stat(path).await? else {
+    let Some(existing) = context.stat(path).await? else {
         return Ok(());
     };
-    if found.kind != FileKind::Directory {
+    if existing.kind != FileKind::Directory {
         return refused(format!("{path} is not a directory"));
     }
     let source = context.host.log_source(path);
     let read = tokio::task::spawn_blocking(move || inspect(&*source).summary).await;
-    let found =
+    let existing =
         read.map_err(|error| ActionError::Failed(format!("could not read {path}: {error}")))?;
-    let (view, salvage) = (&found.mesos_view, &found.salvage);
+    let (view, salvage) = (&existing.mesos_view, &existing.salvage);
     let is_blank = view.certain && view.status == Some(Status::Empty) && view.actions == 0;
-    let is_damaged = found.findings.iter().any(|finding| {
+    let is_damaged = existing.findings.iter().any(|finding| {
         finding.severity == Severity::Damage
             && !matches!(
                 finding.code.as_str(),
@@ -273,31 +276,31 @@ async fn must_be_empty(context: &Context<'_>, path: &str) -> Result<(), ActionEr
     }
     refused(format!(
         "the log in {path} is not empty ({}): rename it first",
-        one_line(&found)
+        one_line(&existing)
     ))
 }
 
 /// Returns a message if another program has already created exactly this log.
 async fn initialized(
     context: &Context<'_>,
-    asked: &InitializeLog,
+    action: &InitializeLog,
     begin: Option<Begin>,
 ) -> Option<Report> {
-    let at = begin.map_or_else(|| "none".to_owned(), |begin| begin.position().to_string());
-    let wanted = Replica {
+    let position = begin.map_or_else(|| "none".to_owned(), |begin| begin.position().to_string());
+    let expected = Replica {
         status: Some(ReplicaStatus::Voting),
         blank: true,
-        begins: Some(Text::from(at)),
+        begins: Some(Text::from(position)),
         unlocked: true,
         sound: true,
-        owner: Some(asked.user.clone()),
-        ..Replica::at(asked.path.as_str())
+        owner: Some(action.user.clone()),
+        ..Replica::at(action.path.as_str())
     };
-    let found = Probe::check(&wanted, context)
+    let report = Probe::check(&expected, context)
         .await
         .ok()
-        .filter(|found| found.finding == Finding::Holds)?;
-    let promised = found
+        .filter(|report| report.finding == Finding::Holds)?;
+    let promised = report
         .outputs
         .pointer("/summary/mesos_view/promised")?
         .as_u64()?;
@@ -306,19 +309,19 @@ async fn initialized(
             "another program has already initialized the log in {path}, with the same result: VOTING, blank, owned \
              by {user}. Nothing was written. STOP THAT PROGRAM (Puppet, Chef, a cron job) until the restore is over, \
              or it may initialize a log again",
-            path = asked.path,
-            user = asked.user
+            path = action.path,
+            user = action.user
         ))
     })
 }
 
-/// Removes an empty log that another program has created, to make room for a recovered one.
+/// Removes an empty log that another program has created, to make space for a recovered one.
 async fn remove_blank_log(
     context: &Context<'_>,
-    asked: &InitializeLog,
+    action: &InitializeLog,
     path: &str,
 ) -> Result<(), ActionError> {
-    if initialized(context, asked, None).await.is_none() {
+    if initialized(context, action, None).await.is_none() {
         return Ok(());
     }
     context.sink.note(&format!(
@@ -334,16 +337,16 @@ async fn remove_blank_log(
     Ok(())
 }
 
-async fn run(context: &Context<'_>, asked: &InitializeLog, path: &str) -> ActionResult {
+async fn run(context: &Context<'_>, action: &InitializeLog, path: &str) -> ActionResult {
     if context.stat(path).await?.is_none() {
-        make_directory(context, asked, path).await?;
+        make_directory(context, action, path).await?;
     }
     let mut argv = vec![
-        asked.with.as_str().to_owned(),
+        action.with.as_str().to_owned(),
         "initialize".to_owned(),
         format!("--path={path}"),
     ];
-    let user = asked.user.as_str();
+    let user = action.user.as_str();
     if whoami(context).await? != user {
         let sudo = ["sudo", "-n", "-u", user, "--"].map(str::to_owned);
         argv.splice(0..0, sudo);
@@ -398,7 +401,7 @@ async fn recovered(context: &Context<'_>, register: &str) -> Result<NewFiles, Ac
 
 async fn write(
     context: &Context<'_>,
-    asked: &InitializeLog,
+    action: &InitializeLog,
     path: &str,
     begin: Option<Begin>,
 ) -> ActionResult {
@@ -407,7 +410,7 @@ async fn write(
     if !names_in(context, path).await?.is_empty() {
         return refused(format!("{path} is not empty: rename it first"));
     }
-    fill(context, asked, path, &files).await
+    fill(context, action, path, &files).await
 }
 
 /// Lists a directory; empty if it does not exist.
@@ -427,7 +430,7 @@ async fn names_in(context: &Context<'_>, path: &str) -> Result<Vec<Entry>, Actio
 /// Writes each file completely and checks its SHA-256. An identical file is kept.
 async fn fill(
     context: &Context<'_>,
-    asked: &InitializeLog,
+    action: &InitializeLog,
     path: &str,
     files: &NewFiles,
 ) -> ActionResult {
@@ -442,22 +445,22 @@ async fn fill(
             "{path} already contains something else ({name}): rename it first"
         ));
     }
-    let like = match context.stat(path).await? {
-        Some(found) => {
-            must_belong(path, &found, asked)?;
-            found.attributes
+    let directory = match context.stat(path).await? {
+        Some(stat) => {
+            must_belong(path, &stat, action)?;
+            stat.attributes
         }
-        None => make_directory(context, asked, path).await?,
+        None => make_directory(context, action, path).await?,
     };
-    let file = with_mode(like, FILE_MODE);
+    let file = with_mode(directory, FILE_MODE);
     let mut written = Vec::new();
-    let left = format!("the contents of {path} are incomplete, and can be renamed");
+    let leftover = format!("the contents of {path} are incomplete, and can be renamed");
     for (name, bytes) in files {
-        let (at, sha256) = (format!("{path}/{name}"), sha256_hex(bytes));
+        let (file_path, sha256) = (format!("{path}/{name}"), sha256_hex(bytes));
         if names.iter().any(|entry| entry.name == *name) {
             // A file gets its name only when it is complete, so different content means another log.
-            let existing = host.sha256(&at).await;
-            if existing.map_err(|error| partly_done(error, &left))? != sha256 {
+            let existing = host.sha256(&file_path).await;
+            if existing.map_err(|error| partly_done(error, &leftover))? != sha256 {
                 return refused(format!(
                     "{path} already contains another log: rename it first"
                 ));
@@ -466,9 +469,9 @@ async fn fill(
             continue;
         }
         let done = host
-            .write_atomic(&at, &mut bytes.as_slice(), &file, Some(&sha256))
+            .write_atomic(&file_path, &mut bytes.as_slice(), &file, Some(&sha256))
             .await
-            .map_err(|error| partly_done(error, &left))?;
+            .map_err(|error| partly_done(error, &leftover))?;
         written.push(format!(
             "{name}: {} bytes, SHA-256 {}",
             done.len, done.sha256
@@ -479,8 +482,8 @@ async fn fill(
 
 /// Checks the owner: the files get the owner of the directory, and a scheduler cannot open the files of another
 /// user.
-fn must_belong(path: &str, found: &Stat, asked: &InitializeLog) -> Result<(), ActionError> {
-    let (owner, user) = (&found.owner, asked.user.as_str());
+fn must_belong(path: &str, stat: &Stat, action: &InitializeLog) -> Result<(), ActionError> {
+    let (owner, user) = (&stat.owner, action.user.as_str());
     if owner == user {
         return Ok(());
     }
@@ -492,12 +495,12 @@ fn must_belong(path: &str, found: &Stat, asked: &InitializeLog) -> Result<(), Ac
 /// Creates a directory with the owner of its parent.
 async fn make_directory(
     context: &Context<'_>,
-    asked: &InitializeLog,
+    action: &InitializeLog,
     path: &str,
 ) -> Result<Attributes, ActionError> {
-    let found = directory_above(context, path).await?;
-    must_belong(above(path), &found, asked)?;
-    let like = with_mode(found.attributes, DIR_MODE);
-    context.host.make_dir(path, &like).await?;
-    Ok(like)
+    let parent = directory_above(context, path).await?;
+    must_belong(above(path), &parent, action)?;
+    let attributes = with_mode(parent.attributes, DIR_MODE);
+    context.host.make_dir(path, &attributes).await?;
+    Ok(attributes)
 }

@@ -104,62 +104,68 @@ impl Probe for Leader {
         let vars = ask_schedulers(context, self, &hosts).await?;
         let logs = read_logs(context, self, &hosts).await;
         // If a host that is excluded as dead leads anyway, the message must name it.
-        let all = context.all_hosts_of(&self.among);
-        let (ballots, members) = ask_ensemble(context, self, &all).await;
-        let mut sights = vec![(Source::Vars, by_vars(&vars))];
-        sights.extend(ballots.map(|sight| (Source::Ballots, sight)));
-        sights.extend(logs.map(|logs| (Source::Logs, by_logs(&logs))));
+        let all_hosts = context.all_hosts_of(&self.among);
+        let (ballots, members) = ask_ensemble(context, self, &all_hosts).await;
+        let mut observations = vec![(Source::Vars, by_vars(&vars))];
+        observations.extend(ballots.map(|observation| (Source::Ballots, observation)));
+        observations.extend(logs.map(|logs| (Source::Logs, by_logs(&logs))));
         // An isolated leader is not advertised, so a missing advertisement means nothing.
-        let members = members.filter(|sight| !(self.prepared && *sight == Sight::Nobody));
-        sights.extend(members.map(|sight| (Source::Members, sight)));
-        let by_source = sights
+        let members =
+            members.filter(|observation| !(self.prepared && *observation == Sight::Nobody));
+        observations.extend(members.map(|observation| (Source::Members, observation)));
+        let by_source = observations
             .iter()
-            .map(|(source, sight)| format!("{source}: {}", words(sight)));
+            .map(|(source, observation)| format!("{source}: {}", words(observation)));
         let by_host = vars
             .iter()
-            .map(|(host, sight)| format!("{host} says: {}", vars_words(sight)));
+            .map(|(host, observation)| format!("{host} says: {}", vars_words(observation)));
         let lines: Vec<String> = by_source.chain(by_host).map(clean::line).collect();
-        let said = lines.get(..sights.len()).unwrap_or_default().join("; ");
-        let report = match agreement(&outweighed(&sights)) {
-            Agreement::Agree(name) => agreed(context, self, &name, &sights, &said).await?,
-            Agreement::Disagree(_) => Report::fails(disagreed(&sights, &said)),
+        let answers = lines
+            .get(..observations.len())
+            .unwrap_or_default()
+            .join("; ");
+        let report = match agreement(&outweighed(&observations)) {
+            Agreement::Agree(name) => agreed(context, self, &name, &observations, &answers).await?,
+            Agreement::Disagree(_) => Report::fails(disagreed(&observations, &answers)),
             Agreement::None => {
                 // A scheduler that gave up because it found no master keeps running, but is useless.
-                let shut: Vec<&str> = vars
+                let refusing: Vec<&str> = vars
                     .iter()
-                    .filter(|(_, sight)| *sight == VarsSight::Refused)
+                    .filter(|(_, observation)| *observation == VarsSight::Refused)
                     .map(|(host, _)| host.as_str())
                     .collect();
-                let shut = text_if(
-                    !shut.is_empty(),
-                    format!("; nothing listens on {}", shut.join(", ")),
+                let refusing = text_if(
+                    !refusing.is_empty(),
+                    format!("; nothing listens on {}", refusing.join(", ")),
                 );
-                Report::fails(format!("no scheduler leads{shut} ({said})"))
+                Report::fails(format!("no scheduler leads{refusing} ({answers})"))
             }
-            Agreement::Unknown(why) => Report::unknown(format!("{why} ({said})")),
+            Agreement::Unknown(why) => Report::unknown(format!("{why} ({answers})")),
         };
         Ok(report.with_details(lines))
     }
 }
 
 /// Ignores the logs if the schedulers and ZooKeeper agree on another leader: the log file may be old.
-fn outweighed(sights: &[(Source, Sight)]) -> Vec<(Source, Sight)> {
-    let [vars, ballots, logs] = [Source::Vars, Source::Ballots, Source::Logs].map(|wanted| {
-        let found = sights.iter().find(|(source, _)| *source == wanted);
-        found.map(|(_, sight)| sight)
+fn outweighed(observations: &[(Source, Sight)]) -> Vec<(Source, Sight)> {
+    let [vars, ballots, logs] = [Source::Vars, Source::Ballots, Source::Logs].map(|expected| {
+        let entry = observations.iter().find(|(source, _)| *source == expected);
+        entry.map(|(_, observation)| observation)
     });
-    let is_alone = matches!(vars, Some(Sight::Leader(_))) && vars == ballots && logs != vars;
-    sights
+    let is_outvoted = matches!(vars, Some(Sight::Leader(_))) && vars == ballots && logs != vars;
+    observations
         .iter()
-        .filter(|(source, _)| !(is_alone && *source == Source::Logs))
+        .filter(|(source, _)| !(is_outvoted && *source == Source::Logs))
         .cloned()
         .collect()
 }
 
-fn join_answers(sights: &[(Source, Sight)], wanted: &[Source]) -> String {
-    let found = sights.iter().filter(|(source, _)| wanted.contains(source));
-    found
-        .map(|(_, sight)| words(sight))
+fn join_answers(observations: &[(Source, Sight)], sources: &[Source]) -> String {
+    let matching = observations
+        .iter()
+        .filter(|(source, _)| sources.contains(source));
+    matching
+        .map(|(_, observation)| words(observation))
         .joined_or(", ", "not asked")
 }
 
@@ -167,43 +173,43 @@ async fn agreed(
     context: &Context<'_>,
     leader: &Leader,
     name: &str,
-    sights: &[(Source, Sight)],
-    said: &str,
+    observations: &[(Source, Sight)],
+    answers: &str,
 ) -> CheckResult {
     let url = Text(required_var(context.world, &name.into(), &leader.url_var)?);
-    let telling: Vec<&Source> = sights
+    let confirming: Vec<&Source> = observations
         .iter()
-        .filter(|(_, sight)| matches!(sight, Sight::Leader(_)))
+        .filter(|(_, observation)| matches!(observation, Sight::Leader(_)))
         .map(|(source, _)| source)
         .collect();
-    let alone = match telling.as_slice() {
+    let alone = match confirming.as_slice() {
         [only] => format!("; only {only} says so"),
         _ => String::new(),
     };
     let outputs = Outputs {
         name: name.to_owned(),
         url: url.0.clone(),
-        by_vars: join_answers(sights, &[Source::Vars]),
-        by_log: join_answers(sights, &[Source::Logs]),
-        by_zookeeper: join_answers(sights, &[Source::Members, Source::Ballots]),
+        by_vars: join_answers(observations, &[Source::Vars]),
+        by_log: join_answers(observations, &[Source::Logs]),
+        by_zookeeper: join_answers(observations, &[Source::Members, Source::Ballots]),
     };
-    if let Some(wanted) = &leader.is
-        && wanted.as_str() != name
+    if let Some(expected) = &leader.is
+        && expected.as_str() != name
     {
         return Ok(Report::fails(format!(
-            "{name} leads, not {wanted} ({said})"
+            "{name} leads, not {expected} ({answers})"
         )));
     }
-    if !leader.prepared && sights.contains(&(Source::Members, Sight::Nobody)) {
+    if !leader.prepared && observations.contains(&(Source::Members, Sight::Nobody)) {
         return Ok(Report::fails(format!(
-            "{name} leads, but is not advertised, because it has not registered yet ({said})"
+            "{name} leads, but is not advertised, because it has not registered yet ({answers})"
         )));
     }
     match client(context, &url)?.get_role_summary().await {
         Ok(_) => {
-            let but_for = context.but_for();
+            let excluded_note = context.but_for();
             Ok(Report::holds(format!(
-                "{name} leads, and its storage answers{alone}{but_for}"
+                "{name} leads, and its storage answers{alone}{excluded_note}"
             ))
             .with_outputs(outputs.into()))
         }
@@ -215,29 +221,29 @@ async fn agreed(
 }
 
 /// Describes a disagreement, and says if it is probably temporary.
-fn disagreed(sights: &[(Source, Sight)], said: &str) -> String {
-    let several: Vec<Source> = sights
+fn disagreed(observations: &[(Source, Sight)], answers: &str) -> String {
+    let several: Vec<Source> = observations
         .iter()
-        .filter(|(_, sight)| matches!(sight, Sight::Several(_)))
+        .filter(|(_, observation)| matches!(observation, Sight::Several(_)))
         .map(|(source, _)| *source)
         .collect();
     if several.contains(&Source::Vars) {
         return format!(
             "more than one scheduler says that it leads. This is normal for some seconds after a commit, while the \
-             old leader shuts down. If it does not end, the schedulers are split: {said}"
+             old leader shuts down. If it does not end, the schedulers are split: {answers}"
         );
     }
     if several.contains(&Source::Members) {
         return format!(
             "more than one scheduler is advertised, which counts as none. The entry of a dead scheduler disappears \
-             after some seconds, with its session: {said}"
+             after some seconds, with its session: {answers}"
         );
     }
-    format!("the sources do not agree: {said}")
+    format!("the sources do not agree: {answers}")
 }
 
-fn words(sight: &Sight) -> String {
-    match sight {
+fn words(observation: &Sight) -> String {
+    match observation {
         Sight::Leader(name) => name.clone(),
         Sight::Stranger(name) => format!("{name}, which is not in the inventory"),
         Sight::Nobody => "nobody".to_owned(),
@@ -246,8 +252,8 @@ fn words(sight: &Sight) -> String {
     }
 }
 
-fn vars_words(sight: &VarsSight) -> String {
-    match sight {
+fn vars_words(observation: &VarsSight) -> String {
+    match observation {
         VarsSight::Answered(Ok(state)) => state.to_string(),
         VarsSight::Answered(Err(why)) => why.to_string(),
         VarsSight::Refused => "nothing listens".to_owned(),
@@ -260,22 +266,22 @@ async fn ask_schedulers(
     leader: &Leader,
     hosts: &[HostName],
 ) -> Result<Vec<(String, VarsSight)>, String> {
-    let mut asked = Vec::new();
+    let mut clients = Vec::new();
     for host in hosts {
         let url = Text(required_var(context.world, host, &leader.url_var)?);
-        asked.push((host.0.clone(), client(context, &url)?));
+        clients.push((host.0.clone(), client(context, &url)?));
     }
     // A scheduler that does not answer must leave time for the logs and for ZooKeeper.
-    let within = context.time_left().mul_f32(0.4);
-    let answers = asked.into_iter().map(|(host, client)| {
+    let timeout = context.time_left().mul_f32(0.4);
+    let answers = clients.into_iter().map(|(host, client)| {
         tokio::spawn(async move {
-            let sight = match tokio::time::timeout(within, client.vars()).await {
+            let observation = match tokio::time::timeout(timeout, client.vars()).await {
                 Ok(Ok(vars)) => VarsSight::Answered(vars.lifecycle()),
                 Ok(Err(error)) if error.is_refused() => VarsSight::Refused,
                 Ok(Err(error)) => VarsSight::Silent(error.to_string()),
                 Err(_) => VarsSight::Silent("no answer in time".to_owned()),
             };
-            (host, sight)
+            (host, observation)
         })
     });
     try_join_all(answers).await.map_err(error_text)
@@ -287,11 +293,11 @@ async fn read_logs(
     hosts: &[HostName],
 ) -> Option<Vec<(String, Option<LogSight>)>> {
     let var = leader.log_var.as_ref()?;
-    let mut seen = Vec::new();
+    let mut observations = Vec::new();
     for name in hosts {
-        seen.push((name.0.clone(), read_log(context, name, var).await));
+        observations.push((name.0.clone(), read_log(context, name, var).await));
     }
-    Some(seen)
+    Some(observations)
 }
 
 /// Returns the newest election in the log of a host; `None` if the log cannot be read.
@@ -342,7 +348,7 @@ async fn members(roster: &mut Roster, nodes: &[Znode]) -> Sight {
                 "{name} is advertised, but this machine cannot resolve that name"
             ))
         }
-        sight => sight,
+        observation => observation,
     }
 }
 
@@ -353,11 +359,11 @@ pub async fn advertised(world: &World, hosts: &[HostName], nodes: &[Znode]) -> S
         Sight::Stranger(_) | Sight::Unknown(_) => {
             members(&mut roster(world, hosts, "api_url").await, nodes).await
         }
-        sight => sight,
+        observation => observation,
     }
 }
 
-/// Returns whether a name, with or without a port, belongs to this host.
+/// Compares two host names, ignoring their ports.
 fn is_named(name: &str, host: &str) -> bool {
     text::units::host::split(name).0 == text::units::host::split(host).0
 }

@@ -96,78 +96,78 @@ impl Probe for Leadership {
         let hosts = context.all_hosts_of(&self.among);
         let mut history =
             History::new(roster(context.world, &hosts, &self.url_var).await, ENDPOINT);
-        let (to, from) = unbounded_channel();
-        let watching = sight(&access, self.path.as_str(), system_clock, to);
+        let (sender, receiver) = unbounded_channel();
+        let watching = sight(&access, self.path.as_str(), system_clock, sender);
         tokio::select! {
             never = watching => match never {},
-            () = gather(context, &mut history, from, window) => {}
+            () = gather(context, &mut history, receiver, window) => {}
         }
         Ok(report(&history, window))
     }
 }
 
-/// Follows the nodes and adds a time to each reading. The receiver runs in parallel, so the times are exact.
+/// Follows the nodes and sends each observation with its time. The receiver runs in parallel, so the times are exact.
 async fn sight(
     access: &EnsembleAccess,
     path: &str,
     clock: fn() -> Stamp,
-    to: UnboundedSender<(Sighting, Stamp)>,
+    sender: UnboundedSender<(Sighting, Stamp)>,
 ) -> Infallible {
     // The receiver only ends when this future is dropped.
-    follow(access, path, move |sighting| {
-        drop(to.send((sighting, clock())));
+    follow(access, path, move |observation| {
+        drop(sender.send((observation, clock())));
     })
     .await
 }
 
-/// Adds a reading to the history, after resolving unknown names.
-async fn take(history: &mut History, sighting: &Sighting, at: Stamp) {
-    if let Sighting::Nodes { nodes, .. } = sighting {
+/// Adds an observation to the history, after resolving unknown names.
+async fn take(history: &mut History, observation: &Sighting, at: Stamp) {
+    if let Sighting::Nodes { nodes, .. } = observation {
         learn(history.roster_mut(), nodes, ENDPOINT).await;
     }
-    history.take(sighting, at);
+    history.take(observation, at);
 }
 
-/// Collects the readings of a period that begins with the first reading.
+/// Records the observations of a period that begins with the first successful one.
 async fn gather(
     context: &Context<'_>,
     history: &mut History,
-    mut from: Sightings,
+    mut receiver: Sightings,
     window: Duration,
 ) {
-    let mut ends = context.deadline.min(Instant::now() + FIRST_MAX);
-    let mut first = true;
+    let mut deadline = context.deadline.min(Instant::now() + FIRST_MAX);
+    let mut is_first = true;
     loop {
         tokio::select! {
             biased;
-            Some((sighting, at)) = from.recv() => {
-                if first && !matches!(sighting, Sighting::Blind(_)) {
-                    first = false;
-                    ends = context.deadline.min(Instant::now() + window);
+            Some((observation, at)) = receiver.recv() => {
+                if is_first && !matches!(observation, Sighting::Blind(_)) {
+                    is_first = false;
+                    deadline = context.deadline.min(Instant::now() + window);
                 }
-                take(history, &sighting, at).await;
+                take(history, &observation, at).await;
             }
-            () = sleep_until(ends) => break,
+            () = sleep_until(deadline) => break,
         }
     }
 }
 
 fn report(history: &History, window: Duration) -> Report {
-    let mut story: Vec<String> = history.story().iter().map(clean::line).collect();
-    story.drain(..story.len().saturating_sub(STORY));
+    let mut timeline: Vec<String> = history.story().iter().map(clean::line).collect();
+    timeline.drain(..timeline.len().saturating_sub(STORY));
     let Some(last) = history.now() else {
-        return Report::unknown("ZooKeeper did not answer in time").with_details(story);
+        return Report::unknown("ZooKeeper did not answer in time").with_details(timeline);
     };
     if history
         .spans()
         .all(|span| matches!(span.standing, LeaderStanding::Unknown(_)))
     {
-        return Report::unknown(clean::line(last.standing.words())).with_details(story);
+        return Report::unknown(clean::line(last.standing.words())).with_details(timeline);
     }
     let elections = history.elections();
-    let blind = Duration::from_millis(history.blind_ms());
+    let no_contact = Duration::from_millis(history.blind_ms());
     let watched = watched(history, &last.standing);
-    let how = match watched {
+    let headline = match watched {
         "changing" => format!("the leader keeps changing: {elections} changes"),
         "handed_over" => "the leader changed once".to_owned(),
         "nobody" => "no scheduler stood for election".to_owned(),
@@ -175,11 +175,11 @@ fn report(history: &History, window: Duration) -> Report {
         _ => "it is unknown who led all the time".to_owned(),
     };
     let gap = text_if(
-        !blind.is_zero(),
-        format!(", no contact for {}", time_text(blind)),
+        !no_contact.is_zero(),
+        format!(", no contact for {}", time_text(no_contact)),
     );
     let says = format!(
-        "{how}, in {} of watching ZooKeeper{gap}; now: {}",
+        "{headline}, in {} of watching ZooKeeper{gap}; now: {}",
         time_text(window),
         last.standing.words()
     );
@@ -193,11 +193,11 @@ fn report(history: &History, window: Duration) -> Report {
         elections,
         leader,
         says: says.clone(),
-        story: story.clone(),
-        page: story.clone(),
+        story: timeline.clone(),
+        page: timeline.clone(),
     };
     Report::holds(says)
-        .with_details(story)
+        .with_details(timeline)
         .with_outputs(outputs.into())
 }
 
@@ -253,8 +253,8 @@ impl LeaderWatch {
         }))
     }
 
-    /// Watches until it is dropped, and passes the history after each reading.
-    pub async fn run(&self, clock: fn() -> Stamp, tell: impl FnMut(&History)) {
+    /// Watches until it is dropped, and passes the history after each observation.
+    pub async fn run(&self, clock: fn() -> Stamp, on_change: impl FnMut(&History)) {
         let hosts: Vec<HostName> = self
             .world
             .host_names()
@@ -262,18 +262,22 @@ impl LeaderWatch {
             .cloned()
             .collect();
         let history = History::new(roster(&self.world, &hosts, URL_VAR).await, ENDPOINT);
-        let (to, from) = unbounded_channel();
-        let watching = sight(&self.access, &self.path, clock, to);
+        let (sender, receiver) = unbounded_channel();
+        let watching = sight(&self.access, &self.path, clock, sender);
         tokio::select! {
             never = watching => match never {},
-            () = keep_telling(history, from, tell) => {}
+            () = keep_telling(history, receiver, on_change) => {}
         }
     }
 }
 
-async fn keep_telling(mut history: History, mut from: Sightings, mut tell: impl FnMut(&History)) {
-    while let Some((sighting, at)) = from.recv().await {
-        take(&mut history, &sighting, at).await;
-        tell(&history);
+async fn keep_telling(
+    mut history: History,
+    mut receiver: Sightings,
+    mut on_change: impl FnMut(&History),
+) {
+    while let Some((observation, at)) = receiver.recv().await {
+        take(&mut history, &observation, at).await;
+        on_change(&history);
     }
 }

@@ -77,14 +77,15 @@ impl Probe for LogBegin {
             })
             .map(|host| format!("{host}, whose old log was not renamed"))
             .collect();
-        let counted = self
+        let quorum_outputs = self
             .quorum
             .as_deref()
             .and_then(|register| context.first_result(register));
-        let strangers = strangers(context, counted, &hosts).await;
-        let only_ours = strangers.is_empty();
+        let strangers = strangers(context, quorum_outputs, &hosts).await;
+        let all_in_inventory = strangers.is_empty();
         old.extend(strangers);
-        let quorum = counted.and_then(|outputs| usize::try_from(outputs["quorum"].as_u64()?).ok());
+        let quorum =
+            quorum_outputs.and_then(|outputs| usize::try_from(outputs["quorum"].as_u64()?).ok());
         let unnamed = quorum.map_or(0, |quorum| group_size(quorum).saturating_sub(hosts.len()));
         if unnamed > 0 {
             old.push(format!(
@@ -92,14 +93,14 @@ impl Probe for LogBegin {
             ));
         }
         if old.is_empty() {
-            let words = "at the start: every old log was renamed";
+            let message = "at the start: every old log was renamed";
             let outputs = Outputs {
                 at: "none".into(),
                 old: "nowhere".into(),
                 sure: true,
-                page: vec![words.into()],
+                page: vec![message.into()],
             };
-            return Ok(Report::holds(words).with_outputs(outputs.into()));
+            return Ok(Report::holds(message).with_outputs(outputs.into()));
         }
         let written = last_written(context, self.logs.as_deref());
         let mut ends: OldEnds = old_ends(context, &self.replicas)?;
@@ -107,17 +108,19 @@ impl Probe for LogBegin {
         // A quorum accepted every write, and any two quorums share a host. Therefore the included hosts know,
         // together, every position that the others can have, and the new log can begin right after. If an
         // excluded replica returns and becomes leader, it fills the gap position by position before it leads.
-
-        let heard = hosts
+        let all_logged_writes = hosts
             .iter()
             .all(|host| context.is_left_out(host) || written.contains_key(host));
-        if only_ours && heard && quorum.is_none_or(|quorum| written.len() >= quorum) {
+        if all_in_inventory
+            && all_logged_writes
+            && quorum.is_none_or(|quorum| written.len() >= quorum)
+        {
             ends.unread.clear();
         }
         let begin = ends.begin().map_err(|error| {
             format!("{error}: make sure that the old replicas cannot start, and rename their logs")
         })?;
-        let (at, left) = (begin.position(), clean::line(old.join("; ")));
+        let (at, old_replicas) = (begin.position(), clean::line(old.join("; ")));
         let sure = ends.highest.is_some();
         let ends = match ends.highest {
             Some(end) => format!("the highest known position is {end}"),
@@ -125,20 +128,21 @@ impl Probe for LogBegin {
                      its scheduler starts"
                 .to_owned(),
         };
-        let words =
-            format!("at position {at}, because an old replica may still exist: {left}; {ends}");
+        let message = format!(
+            "at position {at}, because an old replica may still exist: {old_replicas}; {ends}"
+        );
         let page = vec![
             format!("the new log begins at position {at}"),
-            format!("an old replica may still exist: {left}"),
+            format!("an old replica may still exist: {old_replicas}"),
             ends,
         ];
         let outputs = Outputs {
             at: at.to_string(),
-            old: left,
+            old: old_replicas,
             sure,
             page,
         };
-        Ok(Report::holds(words).with_outputs(outputs.into()))
+        Ok(Report::holds(message).with_outputs(outputs.into()))
     }
 }
 

@@ -87,8 +87,8 @@ const READING: f64 = 0.8;
 impl Probe for LogFits {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
-        if let Some(back) = returned(context, &self.service, &self.among).await {
-            return Ok(Report::fails(back));
+        if let Some(message) = returned(context, &self.service, &self.among).await {
+            return Ok(Report::fails(message));
         }
         let path = required_var(context.world, context.name, &self.path_var)?;
         if let Some(pid) = context.host.lock_holder(&replica::lock_of(&path)).await? {
@@ -123,7 +123,7 @@ impl Probe for LogFits {
                 || evidence
                     .replicas
                     .iter()
-                    .any(|one| one.live && one.host == *host)
+                    .any(|replica| replica.live && replica.host == *host)
         }) {
             let why = format!("the log on {host} could undo what the others have: {reason}");
             return Ok(not_started(&why));
@@ -131,11 +131,11 @@ impl Probe for LogFits {
         if let Some(why) = disputed(&evidence, own) {
             return Ok(not_started(&why));
         }
-        let as_judged = hosts
+        let is_unchanged = hosts
             .iter()
             .zip(&unchanged)
             .any(|(host, same)| host == context.name && *same);
-        Ok(if as_judged {
+        Ok(if is_unchanged {
             Report::holds(
                 "its log is unchanged since it was checked, and no running scheduler contradicts it",
             )
@@ -168,12 +168,18 @@ fn tell_states_apart(own: &verdict::Replica, other: &verdict::Replica) -> bool {
 /// Returns the reason if a running scheduler has a different state and the replica that would show which state
 /// is right cannot be read. A new scheduler could take over the wrong state or spread its own.
 fn disputed(evidence: &Evidence, own: &str) -> Option<String> {
-    let unread = evidence.replicas.iter().find(|one| one.summary.is_none())?;
-    let own = evidence.replicas.iter().find(|one| one.host == own)?;
+    let unread = evidence
+        .replicas
+        .iter()
+        .find(|replica| replica.summary.is_none())?;
+    let own = evidence
+        .replicas
+        .iter()
+        .find(|replica| replica.host == own)?;
     let other = evidence
         .replicas
         .iter()
-        .filter(|one| one.live && one.host != own.host)
+        .filter(|replica| replica.live && replica.host != own.host)
         .find(|other| tell_states_apart(own, other))?;
     Some(format!(
         "the scheduler on {} runs with another state, and the log on {}, which would show which state is right, \
@@ -182,7 +188,7 @@ fn disputed(evidence: &Evidence, own: &str) -> Option<String> {
     ))
 }
 
-/// Refuses the start, with the advice for a log that does not fit.
+/// Refuses the start, and tells the engineer how to check all logs again.
 fn not_started(why: &str) -> Report {
     Report::fails(format!(
         "{why}. Nothing is started: go back (b) to the step that stops every scheduler. From there, all logs are \
@@ -203,11 +209,12 @@ fn replica_of(
 }
 
 /// Returns whether the files of a host's log have not changed since the verdict.
-async fn is_as_judged(fits: &LogFits, context: &Context<'_>, name: &HostName) -> bool {
+async fn is_as_judged(check: &LogFits, context: &Context<'_>, name: &HostName) -> bool {
     let judged = context
-        .output_of(&fits.judged, name, "state")
+        .output_of(&check.judged, name, "state")
         .and_then(Value::as_str);
-    let Some((judged, (host, path))) = judged.zip(replica_of(context, name, &fits.path_var)) else {
+    let Some((judged, (host, path))) = judged.zip(replica_of(context, name, &check.path_var))
+    else {
         return false;
     };
     replica::state(&*host, &path)
@@ -228,20 +235,20 @@ pub(super) async fn read(
     let Some((host, path)) = replica_of(context, name, path_var) else {
         return unread;
     };
-    let mut there = Context::new(
+    let mut remote = Context::new(
         context.world,
         name,
         host,
         context.known,
         context.time_left().mul_f64(READING),
     );
-    there.stop = context.stop.clone();
-    let found = remote_check::read(&there, FileProbe::Replica(Replica::at(&path))).await;
-    let outputs = &found.report.outputs;
+    remote.stop = context.stop.clone();
+    let result = remote_check::read(&remote, FileProbe::Replica(Replica::at(&path))).await;
+    let outputs = &result.report.outputs;
     let summary = outputs
         .get("summary")
         .and_then(|summary| serde_json::from_value(summary.clone()).ok());
-    let values = found
+    let values = result
         .values
         .and_then(|bytes| Values::from_bytes(&bytes).ok());
     let live = !outputs["lock_holder"].is_null();

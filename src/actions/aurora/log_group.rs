@@ -60,10 +60,10 @@ impl Spec for LogGroup {
     }
 
     fn describe(&self) -> String {
-        let most = phrase(", at most ", &self.at_most, "");
+        let limit = phrase(", at most ", &self.at_most, "");
         let among = phrase(", only those of ", &self.among, "");
         format!(
-            "count the replicas registered under {} in ZooKeeper at {}{most}{among}",
+            "count the replicas registered under {} in ZooKeeper at {}{limit}{among}",
             self.path, self.connect
         )
     }
@@ -82,40 +82,42 @@ const NAMED: usize = 9;
 impl Probe for LogGroup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
-        let most = self
+        let limit = self
             .at_most
             .as_ref()
-            .map(|most| parse_number::<usize>(most.as_str(), "a number"));
-        let most = most.transpose()?;
-        let part = self
+            .map(|limit| parse_number::<usize>(limit.as_str(), "a number"));
+        let limit = limit.transpose()?;
+        let included = self
             .among
             .as_ref()
             .map(|group| context.hosts_of(group).len());
-        let found = registered(context, self.connect.as_str(), path).await?;
-        let count = found.addresses.len() + found.odd.len();
-        let strangers = part.filter(|part| found.addresses.len() > *part);
-        let words = match (count, strangers) {
+        let replicas = registered(context, self.connect.as_str(), path).await?;
+        let count = replicas.addresses.len() + replicas.odd.len();
+        let strangers = included.filter(|included| replicas.addresses.len() > *included);
+        let message = match (count, strangers) {
             (0, _) => format!("no replica is registered under {path}"),
-            (_, Some(part)) => format!(
-                "{} replicas are registered under {path}, but this session has only {part} ({}): another scheduler \
+            (_, Some(included)) => format!(
+                "{} replicas are registered under {path}, but this session has only {included} ({}): another scheduler \
                  is running, and it votes. Its log may have data that the others lost. Stop it, and read that log \
                  before you do anything else",
-                found.addresses.len(),
-                found.named()
+                replicas.addresses.len(),
+                replicas.named()
             ),
-            _ if found.odd.is_empty() => format!("registered under {path}: {}", found.named()),
+            _ if replicas.odd.is_empty() => {
+                format!("registered under {path}: {}", replicas.named())
+            }
             _ => format!(
                 "registered under {path}: {}; the purpose of {} is unknown",
-                found.named(),
-                found.odd.join(", ")
+                replicas.named(),
+                replicas.odd.join(", ")
             ),
         };
         let outputs = Outputs {
             count,
-            registered: found.addresses,
+            registered: replicas.addresses,
         };
-        let holds = strangers.is_none() && most.is_none_or(|most| count <= most);
-        Ok(passes_if(holds, words).with_outputs(outputs.into()))
+        let passes = strangers.is_none() && limit.is_none_or(|limit| count <= limit);
+        Ok(passes_if(passes, message).with_outputs(outputs.into()))
     }
 }
 
@@ -131,21 +133,21 @@ struct RegisteredReplicas {
 impl RegisteredReplicas {
     /// Reads the nodes. A scheduler that was killed and restarted has two nodes for some time.
     fn of(nodes: &[Znode]) -> Self {
-        let mut found = Self::default();
+        let mut replicas = Self::default();
         for node in nodes {
             let text = String::from_utf8_lossy(&node.data);
             match text.trim().split_once('@') {
                 Some((name, address))
                     if name.starts_with("log-replica(") && address.contains(':') =>
                 {
-                    found.addresses.push(clean::line(address));
+                    replicas.addresses.push(clean::line(address));
                 }
-                _ => found.odd.push(clean::line(&node.name)),
+                _ => replicas.odd.push(clean::line(&node.name)),
             }
         }
-        found.addresses.sort();
-        found.addresses.dedup();
-        found
+        replicas.addresses.sort();
+        replicas.addresses.dedup();
+        replicas
     }
 
     /// Describes them in one line.
@@ -172,26 +174,26 @@ pub(super) async fn beside(
     context: &Context<'_>,
     connect: &str,
     path: &str,
-    belong: usize,
+    expected: usize,
 ) -> (String, Group) {
-    let found = match registered(context, connect, path).await {
-        Ok(found) => found,
+    let replicas = match registered(context, connect, path).await {
+        Ok(replicas) => replicas,
         Err(why) => {
             let text = format!("it is unknown who is registered in ZooKeeper: {why}");
             return (text, Group::without_replicas("unknown"));
         }
     };
-    let count = found.addresses.len();
+    let count = replicas.addresses.len();
     let named = if count == 0 {
         "none".to_owned()
     } else {
-        found.named()
+        replicas.named()
     };
-    let (group, text) = match count.cmp(&belong) {
+    let (group, text) = match count.cmp(&expected) {
         Ordering::Greater => (
             "strangers",
             format!(
-                "DANGER: {count} replicas are registered under {path}, but only {belong} belong there ({named}): an \
+                "DANGER: {count} replicas are registered under {path}, but only {expected} belong there ({named}): an \
                  unknown replica votes. An old host is still running, or another cluster uses the same path. Find \
                  and stop it before you initialize a new log"
             ),
@@ -203,12 +205,12 @@ pub(super) async fn beside(
         Ordering::Less => (
             "part",
             format!(
-                "{count} of {belong} replicas are registered under {path} ({named}): the others are down, or cannot \
+                "{count} of {expected} replicas are registered under {path} ({named}): the others are down, or cannot \
                  reach ZooKeeper"
             ),
         ),
     };
-    let registered = found.addresses.into();
+    let registered = replicas.addresses.into();
     (text, Group { group, registered })
 }
 
@@ -222,7 +224,7 @@ mod tests {
             name: name.to_owned(),
             data: data.as_bytes().to_vec(),
         };
-        let found = RegisteredReplicas::of(&[
+        let replicas = RegisteredReplicas::of(&[
             node("0000000001", "log-replica(1)@10.0.0.2:8083"),
             node("0000000002", "log-replica(1)@10.0.0.1:8083"),
             node("0000000003", "log-replica(1)@10.0.0.2:8083"),
@@ -231,10 +233,10 @@ mod tests {
             node("member_1", "{}"),
         ]);
         assert_eq!(
-            found.addresses,
+            replicas.addresses,
             ["10.0.0.1:8083", "10.0.0.2:8083", "10.0.0.3:8083"]
         );
-        assert_eq!(found.odd, ["0000000005", "member_1"]);
+        assert_eq!(replicas.odd, ["0000000005", "member_1"]);
         let many = RegisteredReplicas {
             addresses: (0..12).map(|n| format!("h:{n}")).collect(),
             odd: Vec::new(),

@@ -61,20 +61,20 @@ impl Spec for LogLines {
         let since = phrase(" since ", &self.since, "");
         let bounds = match (self.at_least, self.at_most) {
             (None, None) => String::new(),
-            (Some(least), None) => format!(", at least {least}"),
-            (None, Some(most)) => format!(", at most {most}"),
-            (Some(least), Some(most)) => format!(", {least} to {most}"),
+            (Some(min), None) => format!(", at least {min}"),
+            (None, Some(max)) => format!(", at most {max}"),
+            (Some(min), Some(max)) => format!(", {min} to {max}"),
         };
         format!("count {what} of {}{since}{bounds}", self.file)
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        if let (Some(least), Some(most)) = (self.at_least, self.at_most)
-            && least > most
+        if let (Some(min), Some(max)) = (self.at_least, self.at_most)
+            && min > max
         {
             checker.report(
                 path,
-                format!("`at_least` {least} is more than `at_most` {most}"),
+                format!("`at_least` {min} is more than `at_most` {max}"),
                 None,
             );
         }
@@ -104,8 +104,8 @@ impl Probe for LogLines {
 }
 
 /// Reads the log on the host of the context.
-pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> CheckResult {
-    let since_ms = match &lines.since {
+pub(crate) async fn check_here(context: &Context<'_>, check: &LogLines) -> CheckResult {
+    let since_ms = match &check.since {
         Some(text) => {
             let time = text.0.parse::<jiff::Timestamp>();
             let time = time.map_err(|error| format!("{:?} is not a time: {error}", text.0))?;
@@ -115,20 +115,20 @@ pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> Check
     };
     let clock = clock(log_source::zone_of(&context.world.inventory, context.name)?);
     let LogSources { sources, mut notes } =
-        log_source::sources(&*context.host, lines.file.as_str()).await?;
-    if lines.contains.is_none() && lines.snapshot.is_none() {
+        log_source::sources(&*context.host, check.file.as_str()).await?;
+    if check.contains.is_none() && check.snapshot.is_none() {
         let mut scanner = Scanner::new(clock);
         scanner.within(since_ms, None);
-        for place in &sources {
-            scanner.file(&place.name(), place.written_ms());
+        for source in &sources {
+            scanner.file(&source.name(), source.written_ms());
             notes.extend(
-                log_source::read(context, place, since_ms, &mut |bytes| scanner.feed(bytes))
+                log_source::read(context, source, since_ms, &mut |bytes| scanner.feed(bytes))
                     .await?,
             );
         }
-        return Ok(counted(lines, &scanner.finish(), since_ms, &notes));
+        return Ok(counted(check, &scanner.finish(), since_ms, &notes));
     }
-    let contains = lines.contains.as_ref().map(|text| text.0.clone());
+    let contains = check.contains.as_ref().map(|text| text.0.clone());
     let mut finder = Finder {
         clock,
         contains,
@@ -140,15 +140,15 @@ pub(crate) async fn check_here(context: &Context<'_>, lines: &LogLines) -> Check
         matches: Vec::new(),
         snapshot: None,
     };
-    for place in &sources {
+    for source in &sources {
         notes.extend(
-            log_source::read(context, place, since_ms, &mut |bytes| finder.feed(bytes)).await?,
+            log_source::read(context, source, since_ms, &mut |bytes| finder.feed(bytes)).await?,
         );
         finder.flush();
     }
-    match &lines.snapshot {
-        Some(wanted) => snapshot(wanted.as_str(), finder.snapshot.as_deref()),
-        None => Ok(contained(lines, finder, &notes)),
+    match &check.snapshot {
+        Some(expected) => snapshot(expected.as_str(), finder.snapshot.as_deref()),
+        None => Ok(contained(check, finder, &notes)),
     }
 }
 
@@ -162,12 +162,12 @@ fn clock(zone: jiff::tz::TimeZone) -> Clock {
 /// Scans the end of a log.
 pub(super) async fn scan_end(
     host: &dyn Host,
-    named: &str,
+    log_name: &str,
     zone: jiff::tz::TimeZone,
     bytes: u64,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Scan, String> {
-    let tail = log_source::end(host, named, bytes, within).await?;
+    let tail = log_source::end(host, log_name, bytes, timeout).await?;
     let mut scanner = Scanner::new(clock(zone));
     scanner.feed(&tail);
     Ok(scanner.finish())
@@ -204,14 +204,14 @@ impl Finder {
         self.carry_on(rest);
     }
 
-    /// The beginning of a line is enough to recognize it.
+    /// Keeps at most [`LINE_BYTES_MAX`] bytes: the beginning of a line is enough to recognize it.
     fn carry_on(&mut self, bytes: &[u8]) {
-        let room = LINE_BYTES_MAX.saturating_sub(self.carry.len());
+        let space = LINE_BYTES_MAX.saturating_sub(self.carry.len());
         self.carry
-            .extend_from_slice(bytes.get(..bytes.len().min(room)).unwrap_or_default());
+            .extend_from_slice(bytes.get(..bytes.len().min(space)).unwrap_or_default());
     }
 
-    /// Ends a source.
+    /// Processes the incomplete line, if there is one.
     fn flush(&mut self) {
         if !self.carry.is_empty() {
             let line = std::mem::take(&mut self.carry);
@@ -220,8 +220,8 @@ impl Finder {
     }
 
     fn line(&mut self, bytes: &[u8]) {
-        let whole = String::from_utf8_lossy(bytes);
-        let (time_ms, text) = timed(&whole, &self.clock);
+        let line = String::from_utf8_lossy(bytes);
+        let (time_ms, text) = timed(&line, &self.clock);
         // A line without a time has the time of the line before it.
         self.time_ms = time_ms.or(self.time_ms);
         if self.since_ms.is_some() && self.time_ms < self.since_ms {
@@ -234,7 +234,7 @@ impl Finder {
         if self
             .contains
             .as_ref()
-            .is_some_and(|wanted| text.contains(wanted.as_str()))
+            .is_some_and(|needle| text.contains(needle.as_str()))
         {
             self.matched += 1;
             if self.matches.len() == MATCHES {
@@ -245,56 +245,59 @@ impl Finder {
     }
 }
 
-fn within(lines: &LogLines, count: u64) -> bool {
-    lines.at_least.is_none_or(|least| count >= least)
-        && lines.at_most.is_none_or(|most| count <= most)
+fn within(check: &LogLines, count: u64) -> bool {
+    check.at_least.is_none_or(|min| count >= min) && check.at_most.is_none_or(|max| count <= max)
 }
 
-fn with_notes(words: String, notes: &[String]) -> String {
+fn with_notes(message: String, notes: &[String]) -> String {
     if notes.is_empty() {
-        words
+        message
     } else {
-        clean::line(format!("{words}; {}", notes.join("; ")))
+        clean::line(format!("{message}; {}", notes.join("; ")))
     }
 }
 
 /// Reports the number of known lines and what they mean.
-fn counted(lines: &LogLines, scan: &Scan, since_ms: Option<i64>, notes: &[String]) -> Report {
+fn counted(check: &LogLines, scan: &Scan, since_ms: Option<i64>, notes: &[String]) -> Report {
     let from_ms = since_ms.or(HostLogSummary::of(scan).from_ms);
-    let words = with_notes(story(scan), notes);
-    let report = passes_if(within(lines, scan.matched), words).with_details(details(scan));
+    let message = with_notes(story(scan), notes);
+    let report = passes_if(within(check, scan.matched), message).with_details(details(scan));
     report.with_outputs(outputs(scan, from_ms))
 }
 
 /// Reports how many lines contain the text.
-fn contained(lines: &LogLines, found: Finder, notes: &[String]) -> Report {
-    let wanted = found.contains.unwrap_or_default();
-    let words = with_notes(
+fn contained(check: &LogLines, finder: Finder, notes: &[String]) -> Report {
+    let needle = finder.contains.unwrap_or_default();
+    let message = with_notes(
         format!(
-            "{} of {} lines contain {wanted:?}",
-            found.matched, found.lines
+            "{} of {} lines contain {needle:?}",
+            finder.matched, finder.lines
         ),
         notes,
     );
-    let outputs = json!({ "count": found.matched, "lines": found.lines });
-    passes_if(within(lines, found.matched), words)
-        .with_details(found.matches)
+    let outputs = json!({ "count": finder.matched, "lines": finder.lines });
+    passes_if(within(check, finder.matched), message)
+        .with_details(finder.matches)
         .with_outputs(outputs)
 }
 
 /// Compares the date of the last applied snapshot with the expected time.
-fn snapshot(wanted: &str, applied: Option<&str>) -> CheckResult {
-    let at_ms = parse_number(wanted, "a number of milliseconds")?;
+fn snapshot(expected: &str, applied: Option<&str>) -> CheckResult {
+    let at_ms = parse_number(expected, "a number of milliseconds")?;
     let at = jiff::Timestamp::from_millisecond(at_ms).map_err(error_text)?;
     let Some(date) = applied else {
         return Ok(Report::fails("no line shows that a snapshot was applied"));
     };
-    let read = JavaDate::parse(date).ok_or_else(|| format!("{date:?} is not a date"))?;
-    let so = read.may_be(at_ms);
-    let words = if so { "which is" } else { "which is NOT" };
+    let parsed = JavaDate::parse(date).ok_or_else(|| format!("{date:?} is not a date"))?;
+    let is_expected = parsed.may_be(at_ms);
+    let relation = if is_expected {
+        "which is"
+    } else {
+        "which is NOT"
+    };
     Ok(passes_if(
-        so,
-        format!("the newest snapshot that was applied is of {date}, {words} {at}"),
+        is_expected,
+        format!("the newest snapshot that was applied is of {date}, {relation} {at}"),
     ))
 }
 
@@ -309,11 +312,11 @@ fn story(scan: &Scan) -> String {
 }
 
 fn details(scan: &Scan) -> Vec<String> {
-    let diagnoses = scan.diagnoses().into_iter().map(|found| found.message);
+    let diagnoses = scan.diagnoses().into_iter().map(|item| item.message);
     let counts = scan
         .counts
         .iter()
-        .map(|(kind, found)| format!("{} {kind}: {}", found.count, found.meaning));
+        .map(|(kind, item)| format!("{} {kind}: {}", item.count, item.meaning));
     diagnoses.chain(counts).map(clean::line).collect()
 }
 
@@ -329,10 +332,10 @@ fn sample_line(sample: &Sample) -> String {
 /// Returns what to read first: diagnoses with their lines, then the kinds of lines with the last examples.
 fn page(scan: &Scan) -> Vec<String> {
     let mut lines = Vec::new();
-    for found in scan.diagnoses() {
-        let sign = if found.bad { "BAD" } else { "note" };
-        lines.push(format!("{sign} {}: {}", found.code, found.message));
-        lines.extend(found.evidence.iter().take(SAMPLES).map(sample_line));
+    for diagnosis in scan.diagnoses() {
+        let sign = if diagnosis.bad { "BAD" } else { "note" };
+        lines.push(format!("{sign} {}: {}", diagnosis.code, diagnosis.message));
+        lines.extend(diagnosis.evidence.iter().take(SAMPLES).map(sample_line));
     }
     let mut kinds: Vec<_> = scan
         .counts
@@ -363,8 +366,8 @@ fn outputs(scan: &Scan, from_ms: Option<i64>) -> Value {
     let samples: Map<String, Value> = scan
         .counts
         .iter()
-        .map(|(kind, found)| {
-            let lines = last(&found.samples, SAMPLES).iter();
+        .map(|(kind, count)| {
+            let lines = last(&count.samples, SAMPLES).iter();
             (
                 kind.clone(),
                 lines.map(|sample| clean::line(&sample.text)).collect(),

@@ -70,25 +70,27 @@ pub(super) struct LogSources {
 }
 
 /// Finds the sources of a configured name.
-pub(super) async fn sources(host: &dyn Host, named: &str) -> Result<LogSources, String> {
-    if let Some(unit) = named.strip_prefix(JOURNAL) {
+pub(super) async fn sources(host: &dyn Host, log_name: &str) -> Result<LogSources, String> {
+    if let Some(unit) = log_name.strip_prefix(JOURNAL) {
         return Ok(LogSources {
             sources: vec![LogSource::Journal(unit.to_owned())],
             notes: Vec::new(),
         });
     }
-    let found = host.stat(named).await?;
-    match found.as_ref().map(|stat| stat.kind) {
-        Some(FileKind::Directory) => return in_directory(host, named).await,
-        Some(FileKind::Other) => return Err(format!("{named} is neither a file nor a directory")),
-        Some(FileKind::Link) if host.list(named, NAMES_MAX).await.is_ok() => {
-            return in_directory(host, named).await;
+    let metadata = host.stat(log_name).await?;
+    match metadata.as_ref().map(|stat| stat.kind) {
+        Some(FileKind::Directory) => return in_directory(host, log_name).await,
+        Some(FileKind::Other) => {
+            return Err(format!("{log_name} is neither a file nor a directory"));
+        }
+        Some(FileKind::Link) if host.list(log_name, NAMES_MAX).await.is_ok() => {
+            return in_directory(host, log_name).await;
         }
         Some(FileKind::File | FileKind::Link) | None => {}
     }
-    let (directory, name) = named
+    let (directory, name) = log_name
         .rsplit_once('/')
-        .ok_or_else(|| format!("{named} is not an absolute path"))?;
+        .ok_or_else(|| format!("{log_name} is not an absolute path"))?;
     let directory = if directory.is_empty() { "/" } else { directory };
     let mut entries = host.list(directory, NAMES_MAX).await?;
     // Files with other names may be copies that somebody made.
@@ -99,7 +101,7 @@ pub(super) async fn sources(host: &dyn Host, named: &str) -> Result<LogSources, 
     let sources = chosen(directory, entries);
     // A missing file must be reported.
     if sources.sources.is_empty() {
-        Err(HostError::NotFound(named.to_owned()).to_string())
+        Err(HostError::NotFound(log_name.to_owned()).to_string())
     } else {
         Ok(sources)
     }
@@ -121,7 +123,7 @@ fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
     let sets: BTreeSet<String> = entries.iter().map(|entry| rotated(&entry.name).0).collect();
     let mut files: Vec<Entry> = entries
         .into_iter()
-        .filter(|entry| whole_log(&entry.name).is_none_or(|whole| !sets.contains(&whole)))
+        .filter(|entry| whole_log(&entry.name).is_none_or(|complete| !sets.contains(&complete)))
         .filter(|entry| matches!(entry.stat.kind, FileKind::File | FileKind::Link))
         .collect();
     files.sort_by_cached_key(|entry| rotated(&entry.name));
@@ -131,14 +133,14 @@ fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
     let kept = newest
         .iter()
         .enumerate()
-        .take_while(|(at, entry)| {
-            let larger = if packed(&entry.name).is_some() {
+        .take_while(|(index, entry)| {
+            let ratio = if packed(&entry.name).is_some() {
                 PACKED
             } else {
                 1
             };
-            bytes = bytes.saturating_add(entry.stat.len.saturating_mul(larger));
-            *at == 0 || *at < FILES_MAX && bytes <= BYTES_MAX
+            bytes = bytes.saturating_add(entry.stat.len.saturating_mul(ratio));
+            *index == 0 || *index < FILES_MAX && bytes <= BYTES_MAX
         })
         .count();
     let oldest = newest.get(kept..).unwrap_or_default();
@@ -161,25 +163,25 @@ fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
     LogSources { sources, notes }
 }
 
-/// Reads a whole source. Returns a description of what was not read.
+/// Passes all bytes of a source to `consume`. Returns a note about what was not read.
 pub(super) async fn read(
     context: &Context<'_>,
-    place: &LogSource,
+    source: &LogSource,
     since_ms: Option<i64>,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
-    let note = match place {
-        LogSource::File { path, .. } => file(context, path, take).await?,
-        LogSource::Journal(unit) => read_journal(context, unit, since_ms, take).await?,
+    let note = match source {
+        LogSource::File { path, .. } => file(context, path, consume).await?,
+        LogSource::Journal(unit) => read_journal(context, unit, since_ms, consume).await?,
     };
-    Ok(note.map(|note| format!("{}: {note}", place.name())))
+    Ok(note.map(|note| format!("{}: {note}", source.name())))
 }
 
 async fn read_journal(
     context: &Context<'_>,
     unit: &str,
     since_ms: Option<i64>,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
     let mut argv = journal(unit, ENTRIES_MAX);
     argv.extend(since_ms.map(|ms| format!("--since=@{}", ms.div_euclid(1000))));
@@ -191,7 +193,7 @@ async fn read_journal(
         &context.stop,
         &mut |bytes: &[u8]| {
             lines += memchr::memchr_iter(b'\n', bytes).count();
-            take(bytes);
+            consume(bytes);
         },
     )
     .await?;
@@ -209,7 +211,7 @@ async fn read_journal(
 async fn file(
     context: &Context<'_>,
     path: &str,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
     let host = &*context.host;
     let mut reader = host.reader(path).await?;
@@ -220,7 +222,7 @@ async fn file(
             .read(&mut bytes)
             .await
             .map_err(|error| format!("read {path}: {error}"))?;
-        if count == 0 || !unpack.feed(bytes.get(..count).unwrap_or_default(), take) {
+        if count == 0 || !unpack.feed(bytes.get(..count).unwrap_or_default(), consume) {
             break;
         }
     }
@@ -232,57 +234,63 @@ async fn file(
         .flatten()
         .map_or(0, |stat| stat.len);
     let Some(program) = unpack.program(len) else {
-        return Ok(unpack.finish(take));
+        return Ok(unpack.finish(consume));
     };
-    let mut given = 0;
+    let mut unpacked_bytes = 0;
     let ran = ask(
         host,
         program.argv(path),
         context.time_left(),
         &context.stop,
         &mut |bytes: &[u8]| {
-            given += bytes.len() as u64;
-            take(bytes);
+            unpacked_bytes += bytes.len() as u64;
+            consume(bytes);
         },
     )
     .await?;
-    Ok(program.finish(given, &ran.stderr))
+    Ok(program.finish(unpacked_bytes, &ran.stderr))
 }
 
 /// Returns the last bytes of the newest log; for a journal only the messages.
 pub(super) async fn end(
     host: &dyn Host,
-    named: &str,
+    log_name: &str,
     bytes: u64,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Vec<u8>, String> {
-    if let Some(unit) = named.strip_prefix(JOURNAL) {
+    if let Some(unit) = log_name.strip_prefix(JOURNAL) {
         let mut argv = journal(unit, ENTRIES_END);
         argv.push("--output=cat".to_owned());
-        let most = usize::try_from(bytes).unwrap_or(usize::MAX);
-        let mut kept = Vec::new();
-        ask(host, argv, within, &Stop::never(), &mut |bytes: &[u8]| {
-            kept.extend_from_slice(bytes);
-            if kept.len() / 2 > most {
-                kept.drain(..kept.len() - most);
-            }
-        })
+        let limit = usize::try_from(bytes).unwrap_or(usize::MAX);
+        let mut tail = Vec::new();
+        ask(
+            host,
+            argv,
+            timeout,
+            &Stop::never(),
+            &mut |bytes: &[u8]| {
+                tail.extend_from_slice(bytes);
+                if tail.len() / 2 > limit {
+                    tail.drain(..tail.len() - limit);
+                }
+            },
+        )
         .await?;
-        kept.drain(..kept.len().saturating_sub(most));
-        return Ok(kept);
+        tail.drain(..tail.len().saturating_sub(limit));
+        return Ok(tail);
     }
-    let found = host.stat(named).await?;
-    if found.is_some_and(|stat| stat.kind == FileKind::Directory) {
-        let newest = in_directory(host, named)
+    let metadata = host.stat(log_name).await?;
+    if metadata.is_some_and(|stat| stat.kind == FileKind::Directory) {
+        let newest = in_directory(host, log_name)
             .await?
             .sources
             .into_iter()
             .rev()
             .max_by_key(LogSource::written_ms);
-        let newest = newest.map(|place| place.name()).unwrap_or_default();
+        let newest = newest.map(|source| source.name()).unwrap_or_default();
         return Ok(host.read_end(&newest, bytes).await?);
     }
-    Ok(host.read_end(named, bytes).await?)
+    Ok(host.read_end(log_name, bytes).await?)
 }
 
 fn journal(unit: &str, entries: usize) -> Vec<String> {
@@ -316,13 +324,16 @@ impl Output for Tap<'_> {
 async fn ask(
     host: &dyn Host,
     argv: Vec<String>,
-    within: Duration,
+    timeout: Duration,
     stop: &Stop,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Ran, String> {
-    let mut run = Run::new(argv, within);
+    let mut run = Run::new(argv, timeout);
     run.keep_bytes = 0;
-    let tap = Tap(Mutex::new(Tapped { take, begun: false }));
+    let tap = Tap(Mutex::new(Tapped {
+        take: consume,
+        begun: false,
+    }));
     let ran = host.exec(&run, &tap, stop).await?;
     if ran.end == End::Exited(0) {
         return Ok(ran);

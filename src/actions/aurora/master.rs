@@ -96,25 +96,25 @@ const SAMPLE: usize = 200;
 impl Probe for Master {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let state = state(context, self.url.as_str()).await?;
-        let found = meant(self, &state)?;
-        let registered: Vec<&Framework> = found
+        let frameworks = meant(self, &state)?;
+        let registered: Vec<&Framework> = frameworks
             .iter()
             .copied()
             .filter(|framework| is_active(framework))
             .collect();
-        let chosen = match (found.as_slice(), registered.as_slice()) {
+        let chosen = match (frameworks.as_slice(), registered.as_slice()) {
             ([], _) => None,
             ([only], _) | (_, [only]) => Some(*only),
             _ => {
                 return Err(format!(
                     "it is unclear which of {} frameworks is Aurora's; give its id",
-                    found.len()
+                    frameworks.len()
                 ));
             }
         };
         let is_registered = !registered.is_empty();
         let (ids, by_job) = chosen.map(running).unwrap_or_default();
-        let mut words = match chosen {
+        let mut message = match chosen {
             Some(_) if is_registered => {
                 format!("{} tasks run; a scheduler is registered", ids.len())
             }
@@ -128,13 +128,13 @@ impl Probe for Master {
         let framework = chosen.map(|framework| format!("framework {}", clean::line(&framework.id)));
         let jobs = by_job.iter().map(|(job, count)| format!("{count} {job}"));
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
-        let (mut all, mut changes) = (json!({}), None);
+        let (mut evidence, mut changes) = (json!({}), None);
         if let Some(register) = &self.since {
-            let then = ids_of(context, register).await?;
-            let (lost, new) = (&then - &ids, &ids - &then);
-            words = format!("{words}; {} lost, {} new", lost.len(), new.len());
+            let earlier = ids_of(context, register).await?;
+            let (lost, new) = (&earlier - &ids, &ids - &earlier);
+            message = format!("{message}; {} lost, {} new", lost.len(), new.len());
             details.splice(..0, lost.iter().take(SHOWN).map(|id| format!("lost: {id}")));
-            all = json!({ "lost": lost, "new": new });
+            evidence = json!({ "lost": lost, "new": new });
             changes = Some((lost, new));
         }
         let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
@@ -148,8 +148,8 @@ impl Probe for Master {
         };
         // A check that only asks whether a scheduler is registered keeps no evidence.
         if self.registered.is_none() || self.since.is_some() {
-            add_member(&mut all, "ids", json!(ids));
-            let bytes = serde_json::to_vec(&all).unwrap_or_default();
+            add_member(&mut evidence, "ids", json!(ids));
+            let bytes = serde_json::to_vec(&evidence).unwrap_or_default();
             now.evidence = Some(
                 context
                     .keep_as_output("running.json", bytes, &mut details)
@@ -167,8 +167,10 @@ impl Probe for Master {
             .into(),
             None => now.into(),
         };
-        let so = self.registered.is_none_or(|wanted| wanted == is_registered);
-        Ok(passes_if(so, words)
+        let passes = self
+            .registered
+            .is_none_or(|expected| expected == is_registered);
+        Ok(passes_if(passes, message)
             .with_details(details)
             .with_outputs(outputs))
     }
@@ -180,23 +182,23 @@ fn is_active(framework: &Framework) -> bool {
 
 /// Returns the frameworks with the given id, or else those of Aurora. It is an error if Aurora's framework may
 /// be among the unknown or hidden ones.
-fn meant<'s>(asked: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework>, String> {
-    let there = state
+fn meant<'s>(check: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework>, String> {
+    let listed = state
         .frameworks
         .iter()
         .filter(|framework| framework.standing != Standing::Removed);
-    if let Some(id) = &asked.framework_id {
-        return Ok(there
+    if let Some(id) = &check.framework_id {
+        return Ok(listed
             .filter(|framework| framework.id == id.as_str())
             .collect());
     }
     let known: Vec<&Framework> = state.aurora().collect();
-    let perhaps: Vec<&Framework> = there
+    let possible: Vec<&Framework> = listed
         .filter(|framework| is_active(framework) && framework.is_aurora().is_none())
         .collect();
-    match perhaps.as_slice() {
+    match possible.as_slice() {
         [first, ..]
-            if asked.registered == Some(false)
+            if check.registered == Some(false)
                 && !known.iter().any(|framework| is_active(framework)) =>
         {
             let (name, id) = (clean::line(&first.name), clean::line(&first.id));
@@ -204,9 +206,9 @@ fn meant<'s>(asked: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework
                 "framework {id} is registered as {name:?}, which may be Aurora (-framework_name)"
             ))
         }
-        [_, ..] if known.is_empty() => Ok(perhaps),
+        [_, ..] if known.is_empty() => Ok(possible),
         // Hidden tasks do not matter for the question whether a framework is registered.
-        _ if asked.registered == Some(false) && (!known.is_empty() || state.shows_all_active()) => {
+        _ if check.registered == Some(false) && (!known.is_empty() || state.shows_all_active()) => {
             Ok(known)
         }
         _ => state.hides().map_or(Ok(known), Err),
@@ -215,29 +217,29 @@ fn meant<'s>(asked: &Master, state: &'s MasterState) -> Result<Vec<&'s Framework
 
 /// Returns the state of the first master that answers, or of the leader that it names; the error says why there
 /// is none. `bases` are base URLs, separated by commas, because the first master may be down.
-pub async fn master_state(bases: &str, within: Duration) -> Result<MasterState, String> {
-    let until = Instant::now() + within;
-    let mut silent = Vec::new();
+pub async fn master_state(bases: &str, timeout: Duration) -> Result<MasterState, String> {
+    let deadline = Instant::now() + timeout;
+    let mut errors = Vec::new();
     for base in bases.split(',').map(str::trim) {
-        let left = until
+        let time_left = deadline
             .saturating_duration_since(Instant::now())
             .max(Duration::from_millis(1));
         let options = MasterOptions::default();
         // A master that accepts connections but never answers must leave time for the others.
         let options = MasterOptions {
-            read_timeout: options.read_timeout.min(left),
-            total_timeout: left,
+            read_timeout: options.read_timeout.min(time_left),
+            total_timeout: time_left,
             ..options
         };
         match fetch_state(base, &options).await {
             Ok(fetched) => return Ok(fetched.state),
-            Err(error) => silent.push(error.to_string()),
+            Err(error) => errors.push(error.to_string()),
         }
     }
-    Err(silent.join("; "))
+    Err(errors.join("; "))
 }
 
-/// Does the same within the remaining time of a check.
+/// Calls [`master_state`] with the remaining time of a check.
 pub(super) async fn state(context: &Context<'_>, base: &str) -> Result<MasterState, String> {
     master_state(base, context.time_left().mul_f32(0.9)).await
 }
@@ -272,10 +274,10 @@ async fn ids_of(context: &Context<'_>, register: &str) -> Result<BTreeSet<String
         .is_some_and(|count| count != shown)
     {
         let bytes = context.kept(&outputs["evidence"]).await.map_err(error_text);
-        let all =
+        let evidence =
             bytes.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).map_err(error_text));
-        let all = all.map_err(|error| format!("the tasks of {register}: {error}"))?;
-        ids = all.get("ids").cloned().unwrap_or_default();
+        let evidence = evidence.map_err(|error| format!("the tasks of {register}: {error}"))?;
+        ids = evidence.get("ids").cloned().unwrap_or_default();
     }
     let ids = ids.as_array().into_iter().flatten();
     Ok(ids

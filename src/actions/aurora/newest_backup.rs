@@ -36,14 +36,14 @@ outputs! {
 }
 
 /// Reports that there is no backup to compare.
-fn without_backup(answer: &'static str, seen: &str, warning: &str) -> CheckResult {
+fn without_backup(answer: &'static str, message: &str, warning: &str) -> CheckResult {
     let outputs = Outputs {
         usable: answer,
         stale: answer,
         warning: Some(warning.to_owned()),
         ..Outputs::default()
     };
-    Ok(Report::holds(seen).with_outputs(outputs.into()))
+    Ok(Report::holds(message).with_outputs(outputs.into()))
 }
 
 impl Spec for NewestBackup {
@@ -64,13 +64,15 @@ impl Spec for NewestBackup {
 impl Probe for NewestBackup {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let limit = text::units::duration::read(self.max_age.as_str())?;
-        let Some(known) = context.register(&self.backups) else {
+        let Some(results) = context.register(&self.backups) else {
             // If that step was skipped, this check passes with a warning.
-            let words =
+            let advice =
                 "No list of backups was read, so it is unknown whether there is a usable one.";
-            return without_backup("unknown", "no list of backups was read", words);
+            return without_backup("unknown", "no list of backups was read", advice);
         };
-        let listed = known.iter().filter(|(host, _)| !context.is_left_out(host));
+        let listed = results
+            .iter()
+            .filter(|(host, _)| !context.is_left_out(host));
         let listed = listed
             .filter_map(|(_, outputs)| outputs.get("backups")?.as_array())
             .flatten();
@@ -79,8 +81,8 @@ impl Probe for NewestBackup {
             .filter(|entry| is_fit(entry))
             .min_by_key(|entry| entry["rank"].as_i64().unwrap_or(i64::MAX))
         else {
-            let words = "No scheduler host has a usable backup, so nothing can be restored. Look for one elsewhere first.";
-            return without_backup("no", "no host has a usable backup", words);
+            let advice = "No scheduler host has a usable backup, so nothing can be restored. Look for one elsewhere first.";
+            return without_backup("no", "no host has a usable backup", advice);
         };
         let now_ms = jiff::Timestamp::now().as_millisecond();
         let age_ms = newest["timestamp_ms"].as_i64().map(|then| now_ms - then);
@@ -92,8 +94,10 @@ impl Probe for NewestBackup {
             "The newest usable backup is {age} old, past your limit of {limit}. Look for a newer one before you \
              restore: tasks started since then are killed."
         );
-        let word = if stale { "more than" } else { "within" };
-        let report = Report::holds(format!("{age} old, on {host}: {word} the limit of {limit}"));
+        let relation = if stale { "more than" } else { "within" };
+        let report = Report::holds(format!(
+            "{age} old, on {host}: {relation} the limit of {limit}"
+        ));
         let outputs = Outputs {
             usable: "yes",
             host: Some(host),

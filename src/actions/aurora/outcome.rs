@@ -119,10 +119,10 @@ impl Probe for Outcome {
             Err(_) => BTreeMap::new(),
         };
         let registered = observed.framework == outcome::FrameworkSeen::AsPredicted;
-        let so = registered && observed.still_alive.count == 0;
+        let passes = registered && observed.still_alive.count == 0;
         let mut details: Vec<String> = observed.words().iter().map(clean::line).collect();
         let mut outputs = observed_outputs(&observed, &prediction, &owners);
-        if so {
+        if passes {
             let bytes = serde_json::to_vec(&observed).unwrap_or_default();
             outputs.evidence = Some(
                 context
@@ -130,7 +130,7 @@ impl Probe for Outcome {
                     .await,
             );
         }
-        Ok(passes_if(so, in_short(&observed))
+        Ok(passes_if(passes, in_short(&observed))
             .with_details(details)
             .with_outputs(outputs.into()))
     }
@@ -140,25 +140,25 @@ impl Probe for Outcome {
 fn in_short(observed: &Observed) -> String {
     let gone = match (observed.lost(), observed.lost_in_words()) {
         (0, _) => "no task is gone".to_owned(),
-        (1, how) => format!("1 task is gone ({how})"),
-        (count, how) => format!("{count} tasks are gone ({how})"),
+        (1, reasons) => format!("1 task is gone ({reasons})"),
+        (count, reasons) => format!("{count} tasks are gone ({reasons})"),
     };
     let again = match observed.lost_sum(|job| job.again) {
         0 => String::new(),
         1 => ", 1 of them is running again".to_owned(),
         count => format!(", {count} of them are running again"),
     };
-    let seen = format!("{gone}{again}; {} were kept", observed.kept);
+    let summary = format!("{gone}{again}; {} were kept", observed.kept);
     if observed.is_as_predicted() {
-        return format!("as predicted: {seen}");
+        return format!("as predicted: {summary}");
     }
-    let differs = observed
+    let difference = observed
         .words()
         .first()
-        .map(|words| clean::line(words.trim_end_matches('.')));
+        .map(|sentence| clean::line(sentence.trim_end_matches('.')));
     format!(
-        "this differs from the prediction: {}; {seen}",
-        differs.unwrap_or_default()
+        "this differs from the prediction: {}; {summary}",
+        difference.unwrap_or_default()
     )
 }
 
@@ -175,26 +175,26 @@ fn observed_outputs(
     prediction: &Prediction,
     owners: &BTreeMap<String, Vec<String>>,
 ) -> Outputs {
-    let differ: BTreeSet<&str> = [
+    let differing: BTreeSet<&str> = [
         &observed.gone_unpredicted,
         &observed.still_alive,
         &observed.not_restarted,
     ]
     .into_iter()
-    .flat_map(|seen| seen.ids.iter().map(String::as_str))
+    .flat_map(|tasks| tasks.ids.iter().map(String::as_str))
     .collect();
     let mut jobs: BTreeSet<String> = BTreeSet::new();
     prediction.each(|job, id, _| {
-        if differ.contains(id) {
+        if differing.contains(id) {
             jobs.insert(job.to_owned());
         }
     });
-    let named: BTreeSet<&String> = jobs
+    let contacts: BTreeSet<&String> = jobs
         .iter()
         .filter_map(|job| owners.get(job))
         .flatten()
         .collect();
-    let nobody = jobs
+    let without_owner = jobs
         .iter()
         .filter(|job| owners.get(*job).is_none_or(Vec::is_empty))
         .count();
@@ -210,7 +210,7 @@ fn observed_outputs(
     let differences: Vec<String> = if observed.is_as_predicted() {
         Vec::new()
     } else {
-        let gone = differ.iter().take(IDS_MAX).map(clean::line);
+        let gone = differing.iter().take(IDS_MAX).map(clean::line);
         observed.words().into_iter().chain(gone).collect()
     };
     let lost_jobs = observed.lost_jobs.iter().take(JOBS_MAX).map(|lost| {
@@ -243,7 +243,7 @@ fn observed_outputs(
         new: observed.new.count,
         lost,
         differences,
-        owners_text: owners_text(named.into_iter().cloned().collect(), nobody),
+        owners_text: owners_text(contacts.into_iter().cloned().collect(), without_owner),
         evidence: None,
     }
 }

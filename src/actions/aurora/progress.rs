@@ -58,9 +58,9 @@ impl Source for WithProgress {
     }
 
     fn list(&self) -> Result<Vec<FileEntry>, SourceError> {
-        let found = self.inner.list()?;
-        self.all.set(found.iter().map(|entry| entry.len).sum());
-        Ok(found)
+        let entries = self.inner.list()?;
+        self.all.set(entries.iter().map(|entry| entry.len).sum());
+        Ok(entries)
     }
 
     fn read_at(&self, name: &str, offset: u64, len: u64) -> Result<Vec<u8>, SourceError> {
@@ -78,10 +78,10 @@ impl Source for WithProgress {
         name: &str,
         offset: u64,
         len: u64,
-        into: &mut Vec<u8>,
+        buffer: &mut Vec<u8>,
     ) -> Result<(), SourceError> {
-        self.inner.read_into(name, offset, len, into)?;
-        self.tell(into.len());
+        self.inner.read_into(name, offset, len, buffer)?;
+        self.tell(buffer.len());
         Ok(())
     }
 }

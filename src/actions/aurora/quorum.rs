@@ -81,16 +81,18 @@ impl Probe for Quorum {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum: usize = super::verdict::parse_quorum(&self.quorum)?;
         let (replicas, _) = replicas(context, &self.replicas).await?;
-        let found = replicas
+        let summary = replicas
             .iter()
             .filter_map(|replica| replica.summary.as_ref());
-        let certain: Vec<_> = found.filter(|found| found.mesos_view.certain).collect();
+        let certain: Vec<_> = summary
+            .filter(|summary| summary.mesos_view.certain)
+            .collect();
         let unknown = replicas.len() - certain.len();
         let voting = certain
             .iter()
-            .filter(|found| found.mesos_view.status == Some(Status::Voting))
+            .filter(|summary| summary.mesos_view.status == Some(Status::Voting))
             .count();
-        let (has, restart) = if voting >= quorum {
+        let (has_quorum, restart) = if voting >= quorum {
             (
                 "yes",
                 "a quorum votes; the other replicas copy the log from it and then vote too",
@@ -109,33 +111,33 @@ impl Probe for Quorum {
         let rows: Vec<String> = replicas
             .iter()
             .map(|replica| {
-                let said = replica
+                let description = replica
                     .summary
                     .as_ref()
                     .map_or_else(|| "could not be read".to_owned(), one_line);
                 let live = text_if(replica.live, " (live)");
-                clean::line(format!("{}{live}: {said}", replica.host))
+                clean::line(format!("{}{live}: {description}", replica.host))
             })
             .collect();
-        let (all, but_for) = (replicas.len() + context.left_out().len(), context.but_for());
-        let belong = group_size(quorum);
+        let (total, excluded_note) = (replicas.len() + context.left_out().len(), context.but_for());
+        let expected = group_size(quorum);
         let size = text_if(
-            belong != all,
-            format!("; a quorum of {quorum} means {belong} replicas"),
+            expected != total,
+            format!("; a quorum of {quorum} means {expected} replicas"),
         );
-        let words = format!(
-            "{voting} of {} vote, {unknown} unknown, {quorum} are needed{size}{but_for}",
+        let message = format!(
+            "{voting} of {} vote, {unknown} unknown, {quorum} are needed{size}{excluded_note}",
             replicas.len()
         );
         let (registered, group) = match (&self.connect, &self.log_group) {
             (Some(connect), Some(path)) if connect.as_str().trim() != NO_ENSEMBLE => {
-                let (words, group) =
-                    log_group::beside(context, connect.as_str(), path.as_str(), belong).await;
-                (Some(words), group)
+                let (message, group) =
+                    log_group::beside(context, connect.as_str(), path.as_str(), expected).await;
+                (Some(message), group)
             }
             _ => (None, Group::without_replicas("not_asked")),
         };
-        let words = words + &phrase("; ", &registered, "");
+        let message = message + &phrase("; ", &registered, "");
         let mut details = vec![restart.to_owned()];
         details.extend(registered.into_iter().chain(rows.clone()));
         let outputs = Outputs {
@@ -143,14 +145,14 @@ impl Probe for Quorum {
             unknown,
             replicas: replicas.len(),
             quorum,
-            has_quorum: has,
+            has_quorum,
             restart,
             rows,
             page: details.clone(),
             group,
             ends: ends(context, &self.replicas)?,
         };
-        Ok(Report::holds(words)
+        Ok(Report::holds(message)
             .with_details(details)
             .with_outputs(outputs.into()))
     }

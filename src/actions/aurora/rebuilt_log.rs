@@ -96,43 +96,43 @@ impl Probe for RebuiltLog {
         let begin = begin.transpose().map_err(error_text)?;
         let hosts = context.results(&self.replicas).map(|(host, _)| host);
         let hosts: Vec<&HostName> = hosts.filter(|host| !context.is_left_out(host)).collect();
-        let read = join_all(
+        let results = join_all(
             hosts
                 .iter()
                 .map(|host| readable(context, &self.replicas, host)),
         )
         .await;
         let (mut sources, mut notes) = (Vec::new(), Vec::new());
-        for (host, found) in hosts.into_iter().zip(read) {
-            match found {
+        for (host, inspection) in hosts.into_iter().zip(results) {
+            match inspection {
                 Ok(files) => sources.extend(files.map(|files| (host.clone(), files))),
                 Err(why) => notes.push(format!("{host} could not be read: {why}")),
             }
         }
         let around = self.around.as_str().trim().to_owned();
         let built = tokio::task::spawn_blocking(move || built(&sources, &around, begin)).await;
-        let (built, found) =
+        let (built, inspection) =
             match built.map_err(|error| format!("the log could not be built: {error}"))? {
                 Ok(built) => built,
                 Err(why) => return Ok(unfit(&why, notes)),
             };
         let written = last_written(context, self.logs.as_deref());
         let loses = describe_loss(&built.report, written.into_values().max());
-        let mut outputs = impact(context, self.master.as_str(), &found).await;
+        let mut outputs = impact(context, self.master.as_str(), &inspection).await;
         let mut details = vec![
-            format!("the new log: {}", one_line(&found)),
+            format!("the new log: {}", one_line(&inspection)),
             format!("lost: {loses}"),
         ];
-        details.extend(built.report.replicas.iter().map(|one| {
-            let gives = if one.gives.is_empty() {
+        details.extend(built.report.replicas.iter().map(|replica| {
+            let gives = if replica.gives.is_empty() {
                 "nothing more".to_owned()
             } else {
-                describe(&one.gives)
+                describe(&replica.gives)
             };
-            let why = phrase("; NOT USED: ", &one.refused, "");
+            let why = phrase("; NOT USED: ", &replica.refused, "");
             clean::line(format!(
                 "{}: has {} positions, provided {gives}{why}",
-                one.name, one.count
+                replica.name, replica.count
             ))
         }));
         details.append(&mut notes);
@@ -142,8 +142,8 @@ impl Probe for RebuiltLog {
             .next()
             .map(|(_, bytes)| bytes)
             .unwrap_or_default();
-        let kept = context.keep_as_output(KEPT, log, &mut details).await;
-        if kept.is_null() {
+        let saved = context.keep_as_output(KEPT, log, &mut details).await;
+        if saved.is_null() {
             return Ok(unfit(
                 "the log cannot be saved in the session's directory",
                 details,
@@ -154,11 +154,11 @@ impl Probe for RebuiltLog {
             &built.report,
             &loses,
             &context.left_out(),
-            kept,
+            saved,
             &details,
         );
-        let words = format!("{}; loses {loses}", one_line(&found));
-        Ok(Report::holds(words)
+        let message = format!("{}; loses {loses}", one_line(&inspection));
+        Ok(Report::holds(message)
             .with_details(details)
             .with_outputs(outputs))
     }
@@ -190,17 +190,17 @@ async fn readable(
     let (host, path) = host
         .zip(path_of(context, replicas, name.as_str()))
         .ok_or("its log is unknown")?;
-    let there = context.on(name, host);
-    let found = remote_check::read(
-        &there,
+    let remote = context.on(name, host);
+    let result = remote_check::read(
+        &remote,
         FileProbe::Readable {
             path: path.to_owned(),
         },
     )
     .await;
-    let log = match checked(found) {
+    let log = match checked(result) {
         // The answer was too long for the program on the host, so the files are read over ssh.
-        Err(Missing::Cut) => checked(readable_here(&there, path).await?),
+        Err(Missing::Cut) => checked(readable_here(&remote, path).await?),
         log => log,
     };
     match log {
@@ -222,13 +222,13 @@ enum Missing {
 }
 
 /// Checks that the data of a host arrived completely.
-fn checked(found: FileReport) -> Result<Option<Vec<u8>>, Missing> {
-    let digest = found.report.outputs.get("sha256").and_then(Value::as_str);
-    match (digest, found.values) {
+fn checked(result: FileReport) -> Result<Option<Vec<u8>>, Missing> {
+    let digest = result.report.outputs.get("sha256").and_then(Value::as_str);
+    match (digest, result.values) {
         (Some("none"), _) => Ok(None),
-        (Some(wanted), Some(log)) if sha256_hex(&log) == wanted => Ok(Some(log)),
+        (Some(expected), Some(log)) if sha256_hex(&log) == expected => Ok(Some(log)),
         (Some(_), _) => Err(Missing::Cut),
-        (None, _) => Err(Missing::Unread(found.report.seen)),
+        (None, _) => Err(Missing::Unread(result.report.seen)),
     }
 }
 
@@ -245,11 +245,11 @@ pub(crate) async fn readable_here(context: &Context<'_>, path: &str) -> Result<F
         .flatten()
         .next()
         .map(|(_, log)| log);
-    let (seen, sha256) = match &values {
+    let (message, sha256) = match &values {
         Some(log) => (format!("{} bytes", log.len()), sha256_hex(log)),
         None => ("no entry".to_owned(), "none".to_owned()),
     };
-    let report = Report::holds(seen).with_outputs(json!({ "sha256": sha256 }));
+    let report = Report::holds(message).with_outputs(json!({ "sha256": sha256 }));
     Ok(FileReport { report, values })
 }
 
@@ -274,13 +274,13 @@ fn describe_loss(report: &RebuildReport, written: Option<u64>) -> String {
 }
 
 /// Predicts which tasks Aurora kills and restarts if it starts with this log.
-async fn impact(context: &Context<'_>, master: &str, found: &Inspection) -> Value {
-    if !found.content.held.complete {
+async fn impact(context: &Context<'_>, master: &str, inspection: &Inspection) -> Value {
+    if !inspection.content.held.complete {
         return unknown_tasks::unknown("the log could not be read completely").outputs;
     }
     let live = live(context, master).await;
-    let framework = found.content.held.framework_id.clone();
-    let tasks = found.tasks();
+    let framework = inspection.content.held.framework_id.clone();
+    let tasks = inspection.tasks();
     let side = BackupSide::of_log(framework.clone(), &live, |id| tasks.status(id));
     let mut outputs = unknown_tasks::report(&assess(&side, &live)).outputs;
     let starts = starts(&live.master, framework.as_deref(), tasks);
@@ -297,6 +297,7 @@ fn starts(master: &Master, framework: Option<&str>, tasks: &HeldTasks) -> Option
     Some(tasks.beside(running.map(|task| task.id)))
 }
 
+/// Adds the outputs that describe the new log, and extends `costs`.
 fn add(
     outputs: &mut Value,
     report: &RebuildReport,
@@ -308,33 +309,33 @@ fn add(
     let Some(outputs) = outputs.as_object_mut() else {
         return;
     };
-    let givers = report
+    let contributors = report
         .replicas
         .iter()
-        .filter(|one| !one.gives.is_empty())
-        .map(|one| one.name.as_str());
-    let rows = report.replicas.iter().map(|one| {
-        let gives = if one.refused.is_some() {
+        .filter(|replica| !replica.gives.is_empty())
+        .map(|replica| replica.name.as_str());
+    let rows = report.replicas.iter().map(|replica| {
+        let gives = if replica.refused.is_some() {
             "another log".to_owned()
         } else {
-            describe(&one.gives)
+            describe(&replica.gives)
         };
-        json!({ "host": one.name, "holds": describe(&one.holds), "gives": gives })
+        json!({ "host": replica.name, "holds": describe(&replica.holds), "gives": gives })
     });
     let begin = report
         .begins_at
         .map_or_else(|| IN_PLACE.to_owned(), |begin| begin.to_string());
-    let all = json!({
-        "fit": "yes", "log": log, "begin": begin, "from": givers.joined(" and "), "loses": loses,
+    let members = json!({
+        "fit": "yes", "log": log, "begin": begin, "from": contributors.joined(" and "), "loses": loses,
         "newer": yes_no(!excluded.is_empty()), "replicas": rows.collect::<Vec<_>>(), "page": details,
     });
-    outputs.extend(all.as_object().cloned().unwrap_or_default());
+    outputs.extend(members.as_object().cloned().unwrap_or_default());
     let mut costs = Vec::new();
     if !excluded.is_empty() {
-        let out = excluded.join(", ");
+        let hosts = excluded.join(", ");
         costs.push(format!(
-            "{out} IS EXCLUDED AND MAY HAVE NEWER ENTRIES than this log: power it on first, if you can. Once the \
-             schedulers run with this log, entries that only {out} has are lost"
+            "{hosts} IS EXCLUDED AND MAY HAVE NEWER ENTRIES than this log: power it on first, if you can. Once the \
+             schedulers run with this log, entries that only {hosts} has are lost"
         ));
     }
     if let Some(Value::String(kills)) = outputs.get("costs") {

@@ -103,7 +103,7 @@ impl Spec for Replica {
     }
 
     fn describe(&self) -> String {
-        let wanted = [
+        let requirements = [
             self.status
                 .map(|status| format!("status {}", Status::from(status))),
             self.blank.then(|| "no actions".to_owned()),
@@ -121,9 +121,9 @@ impl Spec for Replica {
                 .as_ref()
                 .map(|_| "unchanged since it was judged".to_owned()),
         ];
-        let wanted = wanted.iter().flatten().joined(", ");
-        let colon = text_if(!wanted.is_empty(), ": ");
-        format!("read the replica in {}{colon}{wanted}", self.path)
+        let requirements = requirements.iter().flatten().joined(", ");
+        let colon = text_if(!requirements.is_empty(), ": ");
+        format!("read the replica in {}{colon}{requirements}", self.path)
     }
 
     fn first_fields(&self) -> &'static [&'static str] {
@@ -151,8 +151,8 @@ impl Probe for Replica {
     }
 }
 
-/// Reads the directory on the host of the context. Without digests, because a check that waits for a result
-/// repeats this often.
+/// Reads the directory on the host of the context. If the check has requirements, the digests of the values are
+/// dropped, because such a check is repeated often.
 pub(crate) async fn check_here(
     context: &Context<'_>,
     replica: &Replica,
@@ -195,7 +195,8 @@ pub(crate) async fn compared_here(
         .into_iter()
         .unzip();
     let judgement = verdict::one_line(&summary);
-    let words = judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
+    let message =
+        judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
     let details: Vec<String> = summary.findings.iter().map(detail).collect();
     let mut outputs = outputs(&summary, &judgement, holder.ok().flatten());
     let page = if details.is_empty() {
@@ -207,20 +208,20 @@ pub(crate) async fn compared_here(
     let state = listing.ok().map(|listing| listing.state);
     add_member(&mut outputs, "state", state.into());
     add_member(&mut outputs, "path", path.into());
-    let report = Report::new(findings.into_iter().fold(Finding::Holds, worse), words)
+    let report = Report::new(findings.into_iter().fold(Finding::Holds, worse), message)
         .with_details(details)
         .with_outputs(outputs);
     Ok(FileReport { report, values })
 }
 
 /// Describes a finding with its file and positions.
-fn detail(found: &logs::replog::Finding) -> String {
-    let severity = match found.severity {
+fn detail(finding: &logs::replog::Finding) -> String {
+    let severity = match finding.severity {
         Severity::Damage => "damage",
         Severity::Warning => "warning",
         Severity::Info => "info",
     };
-    clean::line(format!("{severity} {}", found.in_words()))
+    clean::line(format!("{severity} {}", finding.in_words()))
 }
 
 /// Returns which requirements are not met or cannot be checked.
@@ -231,73 +232,76 @@ fn checks(
     listing: &Result<Listing, String>,
 ) -> Vec<(Finding, String)> {
     let view = &summary.mesos_view;
-    let mut found = Vec::new();
+    let mut problems = Vec::new();
     if !view.certain {
-        found.push((Finding::Unknown, "not everything could be read".to_owned()));
+        problems.push((Finding::Unknown, "not everything could be read".to_owned()));
     }
-    if let Some(wanted) = replica.status.map(Status::from) {
+    if let Some(expected) = replica.status.map(Status::from) {
         // A replica without a directory creates an empty one.
         let status = if summary.exists {
             view.status
         } else {
             Some(Status::Empty)
         };
-        if status != Some(wanted) {
-            found.push((Finding::Fails, format!("its status must be {wanted}")));
+        if status != Some(expected) {
+            problems.push((Finding::Fails, format!("its status must be {expected}")));
         }
     }
     if replica.blank && view.written() > 0 {
-        found.push((
+        problems.push((
             Finding::Fails,
             format!("it must be blank, but has {} entries", view.written()),
         ));
     }
-    if let Some(wanted) = &replica.begins {
-        found.extend(begins(wanted, summary));
+    if let Some(expected) = &replica.begins {
+        problems.extend(begins(expected, summary));
     }
     if replica.unlocked {
         match holder {
             Ok(None) => {}
-            Ok(Some(pid)) => found.push((Finding::Fails, format!("process {pid} has locked it"))),
-            Err(why) => found.push((
+            Ok(Some(pid)) => {
+                problems.push((Finding::Fails, format!("process {pid} has locked it")));
+            }
+            Err(why) => problems.push((
                 Finding::Unknown,
                 format!("it is unknown whether it is locked: {why}"),
             )),
         }
     }
     if replica.sound && summary.worst() == Some(Severity::Damage) {
-        found.push((Finding::Fails, "it is damaged".to_owned()));
+        problems.push((Finding::Fails, "it is damaged".to_owned()));
     }
-    if let Some(wanted) = &replica.snapshot {
-        found.extend(snapshot(wanted, summary));
+    if let Some(expected) = &replica.snapshot {
+        problems.extend(snapshot(expected, summary));
     }
-    if let Some(wanted) = &replica.owner {
+    if let Some(expected) = &replica.owner {
         match listing {
-            Ok(Listing { owners, .. }) if owners.iter().all(|owner| owner == wanted.as_str()) => {}
+            Ok(Listing { owners, .. }) if owners.iter().all(|owner| owner == expected.as_str()) => {
+            }
             Ok(Listing { owners, .. }) => {
-                found.push((
+                problems.push((
                     Finding::Fails,
-                    format!("it belongs to {}, not {wanted}", owners.join(" and ")),
+                    format!("it belongs to {}, not {expected}", owners.join(" and ")),
                 ));
             }
-            Err(why) => found.push((Finding::Unknown, why.clone())),
+            Err(why) => problems.push((Finding::Unknown, why.clone())),
         }
     }
     if let Some(judged) = &replica.unchanged {
         match listing {
             Ok(Listing { state, .. }) if state == judged.as_str() => {}
             Ok(_) => {
-                found.push((
+                problems.push((
                     Finding::Fails,
                     "its files have changed since they were checked: check them again ([ shows earlier steps, b goes \
                      back)"
                         .to_owned(),
                 ));
             }
-            Err(why) => found.push((Finding::Unknown, why.clone())),
+            Err(why) => problems.push((Finding::Unknown, why.clone())),
         }
     }
-    found
+    problems
 }
 
 fn describe_start(position: Option<u64>) -> String {
@@ -307,33 +311,33 @@ fn describe_start(position: Option<u64>) -> String {
     )
 }
 
-fn begins(wanted: &Text, summary: &Summary) -> Option<(Finding, String)> {
+fn begins(expected: &Text, summary: &Summary) -> Option<(Finding, String)> {
     let begun = summary.mesos_view.begun_at;
-    let wanted = match parse_begin(wanted) {
-        Ok(wanted) => wanted,
+    let expected = match parse_begin(expected) {
+        Ok(expected) => expected,
         Err(why) => return Some((Finding::Unknown, why)),
     };
-    (begun != wanted).then(|| {
+    (begun != expected).then(|| {
         (
             Finding::Fails,
             format!(
                 "it begins {}, but must begin {}",
                 describe_start(begun),
-                describe_start(wanted)
+                describe_start(expected)
             ),
         )
     })
 }
 
-fn snapshot(wanted: &Text, summary: &Summary) -> Option<(Finding, String)> {
-    let Ok(wanted) = wanted.0.trim().parse::<i64>() else {
-        let why = format!("{:?} is not a time in milliseconds", wanted.0);
+fn snapshot(expected: &Text, summary: &Summary) -> Option<(Finding, String)> {
+    let Ok(expected) = expected.0.trim().parse::<i64>() else {
+        let why = format!("{:?} is not a time in milliseconds", expected.0);
         return Some((Finding::Unknown, why));
     };
     let why = match newest_snapshot_ms(summary) {
-        Some(found) if found == wanted => return None,
-        Some(found) => format!("its newest snapshot is of {found}, not {wanted}"),
-        None => format!("it has no snapshot; it must have the one of {wanted}"),
+        Some(newest) if newest == expected => return None,
+        Some(newest) => format!("its newest snapshot is of {newest}, not {expected}"),
+        None => format!("it has no snapshot; it must have the one of {expected}"),
     };
     Some((Finding::Fails, why))
 }
@@ -365,8 +369,8 @@ pub(super) async fn state(host: &dyn Host, path: &str) -> Result<String, String>
 
 async fn listing(host: &dyn Host, path: &str) -> Result<Listing, String> {
     let (mut owners, mut digest) = (Vec::new(), Sha256::new());
-    if let Some(own) = host.stat(path).await? {
-        owners.push(own.owner);
+    if let Some(directory) = host.stat(path).await? {
+        owners.push(directory.owner);
         // A log has no subdirectories, and files that were renamed within the directory do not belong to it.
         for entry in host
             .list(path, NAMES_MAX)
@@ -397,7 +401,7 @@ fn outputs(summary: &Summary, judgement: &str, holder: Option<i32>) -> Value {
     let messages: Vec<&str> = summary
         .findings
         .iter()
-        .map(|found| found.message.as_str())
+        .map(|finding| finding.message.as_str())
         .collect();
     json!({
         "judgement": judgement,

@@ -20,22 +20,22 @@ use hosts::{FileKind, Host, above};
 use logs::replog::{NOT_A_LOG, Summary, content::Replay};
 use runbook::kind::file_name;
 
-/// Tells what is at `to`, from which a log was moved to `from`.
+/// Checks what is at `to` before the old log at `from` is moved back there.
 pub(super) async fn standing(
     context: &Context<'_>,
     from: &str,
     to: &str,
 ) -> Result<Standing, ActionError> {
-    let found = context.stat(to).await?;
-    let mut own = Standing::Own;
-    if found.is_some_and(|found| found.kind == FileKind::Directory) {
+    let stat = context.stat(to).await?;
+    let mut status = Standing::Own;
+    if stat.is_some_and(|stat| stat.kind == FileKind::Directory) {
         let summary = log_in(context, to).await.map_err(|why| {
             ActionError::Unseen(format!(
                 "it is unknown whether someone else has put data into {to}: {why}"
             ))
         })?;
         if summary.files > 0 && summary.has(NOT_A_LOG) {
-            own = Standing::Unknown;
+            status = Standing::Unknown;
         } else if let Some(state) = state_in(&summary) {
             return Ok(Standing::Restored(state));
         }
@@ -45,7 +45,7 @@ pub(super) async fn standing(
             "someone has restored a log, and an old log next to it could undo that: {others}. Without its old log, \
              this replica copies the restored one from a quorum"
         )),
-        None => own,
+        None => status,
     })
 }
 
@@ -93,10 +93,10 @@ async fn on_another_host(
 /// Returns the other hosts of this host's groups that take part.
 fn beside(context: &Context<'_>) -> Vec<HostName> {
     let groups = &context.world.inventory.groups;
-    let own = groups
+    let own_groups = groups
         .iter()
         .filter(|(_, group)| group.hosts.iter().any(|host| &host.name == context.name));
-    let mut hosts: Vec<HostName> = own
+    let mut hosts: Vec<HostName> = own_groups
         .flat_map(|(name, _)| context.hosts_of(name.as_str()))
         .collect();
     hosts.retain(|host| host != context.name);
@@ -124,7 +124,7 @@ fn same_place(context: &Context<'_>, other: &HostName, path: &str) -> String {
 
 /// Returns whether this session moved something away from here and has not moved it back.
 async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, ActionError> {
-    let begins = format!("{}.aside-{session}-a", file_name(path));
+    let prefix = format!("{}.aside-{session}-a", file_name(path));
     for directory in [above(path), path] {
         if host
             .stat(directory)
@@ -140,7 +140,7 @@ async fn was_moved(host: &dyn Host, path: &str, session: &str) -> Result<bool, A
             .map_err(nothing_changed)?;
         let mut attempts = entries
             .iter()
-            .filter_map(|entry| entry.name.strip_prefix(&begins));
+            .filter_map(|entry| entry.name.strip_prefix(&prefix));
         if attempts
             .any(|attempt| !attempt.is_empty() && attempt.bytes().all(|byte| byte.is_ascii_digit()))
         {
@@ -168,11 +168,11 @@ async fn log_in(context: &Context<'_>, path: &str) -> Result<Summary, String> {
 fn state_in(log: &Summary) -> Option<String> {
     let held = &log.content.held;
     // A scheduler that started with an empty log also registers.
-    let kept = held.tasks + held.cron_count + held.quota_count + held.update_count;
+    let stored = held.tasks + held.cron_count + held.quota_count + held.update_count;
     if let Some(framework) = held
         .framework_id
         .as_deref()
-        .filter(|id| !id.is_empty() && (kept > 0 || !held.complete))
+        .filter(|id| !id.is_empty() && (stored > 0 || !held.complete))
     {
         return Some(format!(
             "its log has {} tasks of framework {framework}",

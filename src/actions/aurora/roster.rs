@@ -25,14 +25,14 @@ pub(super) fn string_var(world: &World, host: &HostName, name: &str) -> Option<S
     value.as_str().map(str::to_owned)
 }
 
-/// Returns a host variable as text.
+/// Returns a host variable with its placeholders rendered.
 pub(super) fn text_var(world: &World, host: &HostName, name: &str) -> Option<String> {
     world
         .render(host, &world.inventory.host_text(host, name)?.into())
         .ok()
 }
 
-/// Does the same for a variable that the host must have.
+/// Returns a rendered host variable; an error if the host does not have it.
 pub(super) fn required_var(world: &World, host: &HostName, name: &str) -> Result<String, String> {
     text_var(world, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
 }
@@ -41,12 +41,12 @@ pub(super) fn required_var(world: &World, host: &HostName, name: &str) -> Result
 pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> Roster {
     let mut entries = Vec::new();
     for host in hosts {
-        let (named, http_port) = authority(&text_var(world, host, url_var).unwrap_or_default());
+        let (url_host, http_port) = authority(&text_var(world, host, url_var).unwrap_or_default());
         let mut aliases: Vec<String> = NAMES
             .iter()
             .filter_map(|name| text_var(world, host, name))
             .collect();
-        aliases.push(named);
+        aliases.push(url_host);
         aliases.retain(|alias| !alias.is_empty());
         entries.push(RosterEntry {
             host: host.0.clone(),
@@ -63,8 +63,8 @@ pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> 
     });
     let resolving: Vec<_> = resolving.collect();
     for (entry, resolving) in entries.iter_mut().zip(resolving) {
-        for found in resolving {
-            entry.aliases.extend(found.await.unwrap_or_default());
+        for lookup in resolving {
+            entry.aliases.extend(lookup.await.unwrap_or_default());
         }
     }
     Roster(entries)
@@ -95,11 +95,11 @@ pub(super) async fn learn(roster: &mut Roster, nodes: &[Znode], endpoint: &str) 
         if name.parse::<IpAddr>().is_ok() {
             continue;
         }
-        let found = addresses(&name).await;
-        if found.is_empty() {
+        let resolved = addresses(&name).await;
+        if resolved.is_empty() {
             unresolved.push(name);
         } else {
-            roster.learn(&name, &found);
+            roster.learn(&name, &resolved);
         }
     }
     unresolved
@@ -110,7 +110,7 @@ pub(super) async fn addresses(name: &str) -> Vec<String> {
         return Vec::new();
     }
     match timeout(RESOLVE_MAX, lookup_host((name, 0))).await {
-        Ok(Ok(found)) => found.map(|address| address.ip().to_string()).collect(),
+        Ok(Ok(resolved)) => resolved.map(|address| address.ip().to_string()).collect(),
         _ => Vec::new(),
     }
 }

@@ -7,35 +7,37 @@ use super::roster::addresses;
 use aurora::leader::Member;
 use text::units::host;
 
-/// Returns whether `member` is the scheduler at `wanted` (`host:port`).
+/// Returns whether `member` is the scheduler at `expected` (`host:port`).
 ///
 /// # Errors
 /// One is an IP address and the other a name that cannot be resolved here, so the answer is unknown.
-pub(super) async fn is_at(member: &Member, wanted: &str) -> Result<bool, String> {
-    let Some(wanted) = host::read(wanted) else {
-        return Ok(wanted
+pub(super) async fn is_at(member: &Member, expected: &str) -> Result<bool, String> {
+    let Some(expected) = host::read(expected) else {
+        return Ok(expected
             .trim()
             .eq_ignore_ascii_case(&format!("{}:{}", member.host, member.port)));
     };
-    if wanted.port != member.port {
+    if expected.port != member.port {
         return Ok(false);
     }
-    if host::is_same(&wanted.host, &member.host) {
+    if host::is_same(&expected.host, &member.host) {
         return Ok(true);
     }
-    let (one, other) = (resolved(&wanted.host).await, resolved(&member.host).await);
-    let unresolved = [(&wanted.host, &one), (&member.host, &other)]
+    let (expected_ips, member_ips) = (resolved(&expected.host).await, resolved(&member.host).await);
+    let unresolved = [(&expected.host, &expected_ips), (&member.host, &member_ips)]
         .into_iter()
-        .find(|(_, found)| found.is_empty());
+        .find(|(_, ips)| ips.is_empty());
     match unresolved {
         // Two different names are two hosts, unless their addresses are equal.
-        Some(_) if !is_address(&wanted.host) && !is_address(&member.host) => Ok(false),
+        Some(_) if !is_address(&expected.host) && !is_address(&member.host) => Ok(false),
         Some((name, _)) => Err(format!(
-            "{}:{} is advertised, but it is unknown whether that is {wanted}, because this machine cannot resolve \
+            "{}:{} is advertised, but it is unknown whether that is {expected}, because this machine cannot resolve \
              {name}",
             member.host, member.port
         )),
-        None => Ok(one.iter().any(|address| other.contains(address))),
+        None => Ok(expected_ips
+            .iter()
+            .any(|address| member_ips.contains(address))),
     }
 }
 
@@ -62,7 +64,7 @@ mod tests {
             );
             Member::parse(data.as_bytes(), "http").unwrap()
         };
-        for (member, wanted, same) in [
+        for (member, expected, same) in [
             ("localhost", "localhost:8081", Some(true)),
             ("localhost", "LOCALHOST.:8081", Some(true)),
             ("localhost", "127.0.0.1:8081", Some(true)),
@@ -74,9 +76,9 @@ mod tests {
             ("a.invalid", "127.0.0.1:8081", None),
         ] {
             assert_eq!(
-                is_at(&advertised(member), wanted).await.ok(),
+                is_at(&advertised(member), expected).await.ok(),
                 same,
-                "{member} {wanted}"
+                "{member} {expected}"
             );
         }
     }

@@ -60,11 +60,11 @@ impl Spec for Serverset {
 }
 
 fn describe_member(member: &Member) -> String {
-    let named = clean::line(format!("{}:{}", member.host, member.port));
+    let address = clean::line(format!("{}:{}", member.host, member.port));
     match &member.status {
-        _ if member.is_alive() => named,
-        Some(status) => format!("{named} with status {}", clean::line(status)),
-        None => format!("{named} without a status"),
+        _ if member.is_alive() => address,
+        Some(status) => format!("{address} with status {}", clean::line(status)),
+        None => format!("{address} without a status"),
     }
 }
 
@@ -83,22 +83,22 @@ impl Probe for Serverset {
             };
             members.push(member);
         }
-        let (mut found, mut alive) = (0, 0);
+        let (mut matching, mut alive) = (0, 0);
         for member in &members {
-            let is_wanted = match &self.member {
-                Some(wanted) => is_at(member, wanted.as_str()).await?,
+            let is_match = match &self.member {
+                Some(expected) => is_at(member, expected.as_str()).await?,
                 None => true,
             };
-            found += usize::from(is_wanted);
-            alive += usize::from(is_wanted && member.is_alive());
+            matching += usize::from(is_match);
+            alive += usize::from(is_match && member.is_alive());
         }
-        let so = match self.is {
+        let passes = match self.is {
             Presence::Present => alive > 0,
-            Presence::Absent => found == 0,
+            Presence::Absent => matching == 0,
             Presence::Only => alive == 1 && members.len() == 1,
         };
         let names: Vec<String> = members.iter().map(describe_member).collect();
-        let words = match names.as_slice() {
+        let message = match names.as_slice() {
             [] if nodes.is_none() => format!("no scheduler is advertised: {path} does not exist"),
             [] => format!("no scheduler is advertised under {path}"),
             [name] => format!("advertised under {path}: {name}"),
@@ -107,6 +107,6 @@ impl Probe for Serverset {
                 names.join(", ")
             ),
         };
-        Ok(passes_if(so, words))
+        Ok(passes_if(passes, message))
     }
 }

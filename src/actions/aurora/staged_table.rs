@@ -31,13 +31,13 @@ pub(super) fn bytes(tasks: &[ScheduledTask]) -> Result<Vec<u8>, String> {
     ];
     let mut table = Table::new("staged tasks", columns).map_err(error_text)?;
     for task in tasks {
-        let [whole, role, environment, name] =
+        let [job_key, role, environment, name] =
             task.job_key().map_or_else(Default::default, |key| {
                 [key.to_string(), key.role, key.environment, key.name].map(clean::line)
             });
         let (cpus, ram, _) = resources(task);
         let cells = [
-            whole,
+            job_key,
             role,
             environment,
             name,
@@ -71,23 +71,26 @@ fn resources(task: &ScheduledTask) -> (Option<f64>, Option<i64>, Option<i64>) {
 
 /// Formats a constraint as `name = a, b`, `name != a` or `at most n per name`.
 fn constraint(item: &Wire) -> Option<String> {
-    let one = item.as_struct()?;
-    let (name, what) = (one.str(1)?, one.rec(2)?);
-    if let Some(limit) = what.rec(2).and_then(|limit| limit.get(1)) {
+    let fields = item.as_struct()?;
+    let (name, rule) = (fields.str(1)?, fields.rec(2)?);
+    if let Some(limit) = rule.rec(2).and_then(|limit| limit.get(1)) {
         return Some(format!(
             "constraint: at most {} per {name}",
             limit.as_i32()?
         ));
     }
-    let values = what.rec(1)?;
+    let values = rule.rec(1)?;
     let listed = values.get(2).and_then(Wire::as_items).unwrap_or_default();
     let listed: Vec<&str> = listed.iter().filter_map(Wire::as_str).collect();
-    let not = if matches!(values.get(1), Some(Wire::Bool(true))) {
+    let operator = if matches!(values.get(1), Some(Wire::Bool(true))) {
         "!="
     } else {
         "="
     };
-    Some(format!("constraint: {name} {not} {}", listed.join(", ")))
+    Some(format!(
+        "constraint: {name} {operator} {}",
+        listed.join(", ")
+    ))
 }
 
 fn details(task: &ScheduledTask) -> Vec<String> {
@@ -114,8 +117,8 @@ fn details(task: &ScheduledTask) -> Vec<String> {
             .filter_map(constraint),
     );
     let events = task.task_events.as_deref().unwrap_or_default();
-    let from = events.len().saturating_sub(EVENTS_MAX);
-    lines.extend(events.iter().skip(from).map(|event| {
+    let skipped = events.len().saturating_sub(EVENTS_MAX);
+    lines.extend(events.iter().skip(skipped).map(|event| {
         let at = jiff::Timestamp::from_millisecond(event.timestamp_ms)
             .map_or_else(|_| "?".to_owned(), |at| at.to_string());
         format!(

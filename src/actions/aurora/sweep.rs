@@ -98,19 +98,20 @@ impl Probe for Sweep {
             .cluster_var(SPEED)
             .and_then(|speed| speed.as_f64())
             .filter(|speed| inventory.practice && speed.is_finite() && *speed >= 1.0);
-        let real = delay.div_f64(speed.unwrap_or(1.0));
-        let at_ms = registered.saturating_add(i64::try_from(real.as_millis()).unwrap_or(i64::MAX));
+        let scaled = delay.div_f64(speed.unwrap_or(1.0));
+        let at_ms =
+            registered.saturating_add(i64::try_from(scaled.as_millis()).unwrap_or(i64::MAX));
         let at = jiff::Timestamp::from_millisecond(at_ms)
             .map_or_else(|_| "unknown".to_owned(), |at| at.to_string());
-        let after = time_text(real);
-        let words =
+        let after = time_text(scaled);
+        let message =
             format!("the scheduler kills unknown tasks {after} after it registered, at {at}");
         let outputs = Outputs {
             at_ms: at_ms.into(),
             at,
             after,
         };
-        Ok(Report::holds(words).with_outputs(outputs.into()))
+        Ok(Report::holds(message).with_outputs(outputs.into()))
     }
 }
 
@@ -178,10 +179,10 @@ mod tests {
             ("-reconciliation_initial_delay=soon", None),
         ];
         for (line, minutes) in cases {
-            let found = delay(&Flags::parse_line(line))
+            let actual = delay(&Flags::parse_line(line))
                 .ok()
                 .map(|delay| delay.as_secs() / 60);
-            assert_eq!(found, minutes, "{line}");
+            assert_eq!(actual, minutes, "{line}");
         }
     }
 }

@@ -100,43 +100,43 @@ async fn held(
         let Some(host) = context.world.hosts.get(name) else {
             continue;
         };
-        let found = remote_check::read(
+        let result = remote_check::read(
             &context.on(name, host),
             FileProbe::HeldTasks {
                 path: path.to_owned(),
             },
         )
         .await;
-        if let Some(held) = found.values.as_deref().and_then(HeldTasks::from_bytes) {
-            let framework = found
+        if let Some(held) = result.values.as_deref().and_then(HeldTasks::from_bytes) {
+            let framework = result
                 .report
                 .outputs
                 .get("framework_id")
                 .and_then(Value::as_str);
             return Ok((framework.map(str::to_owned), held));
         }
-        why = format!("{name}: {}", found.report.seen);
+        why = format!("{name}: {}", result.report.seen);
     }
     Err(why)
 }
 
 /// Reads the log on the host of the context.
 pub(crate) async fn held_here(context: &Context<'_>, path: &str) -> Result<FileReport, String> {
-    let read = read_replica(context, path, inspect).await?;
-    if !(read.mesos_view.certain && read.content.held.complete) {
+    let inspection = read_replica(context, path, inspect).await?;
+    if !(inspection.mesos_view.certain && inspection.content.held.complete) {
         return Err(format!("{path} could not be read completely"));
     }
-    let words = format!("{} tasks in {path}", read.content.held.tasks);
-    let report = Report::holds(words)
-        .with_outputs(json!({ "framework_id": read.content.held.framework_id }));
+    let message = format!("{} tasks in {path}", inspection.content.held.tasks);
+    let report = Report::holds(message)
+        .with_outputs(json!({ "framework_id": inspection.content.held.framework_id }));
     Ok(FileReport {
         report,
-        values: Some(read.tasks().to_bytes()),
+        values: Some(inspection.tasks().to_bytes()),
     })
 }
 
 pub(super) fn report(impact: &Impact) -> Report {
-    let alone = match impact.framework.fate {
+    let reason = match impact.framework.fate {
         FrameworkFate::NotInBackup => {
             "the log has no framework id: the scheduler registers as a new framework"
         }
@@ -157,9 +157,9 @@ pub(super) fn report(impact: &Impact) -> Report {
         .iter()
         .map(|other| other.tasks)
         .sum();
-    let words =
-        format!("{alone}. NO RUNNING TASK IS ADOPTED: {others} continue without a scheduler");
-    not_counted(&words, "every owner")
+    let message =
+        format!("{reason}. NO RUNNING TASK IS ADOPTED: {others} continue without a scheduler");
+    not_counted(&message, "every owner")
 }
 
 /// Aurora keeps the framework of the log, and kills the tasks that it does not know.
@@ -172,27 +172,27 @@ fn adopted(impact: &Impact) -> Report {
                 .map_or("the Mesos master does not answer", |note| &note.message),
         );
     }
-    let (told, words) = (to_tell(impact), impact.kills_in_words());
-    let spares = text_if(told.is_empty(), format!("{words}."));
+    let (affected, message) = (to_tell(impact), impact.kills_in_words());
+    let spares = text_if(affected.is_empty(), format!("{message}."));
     let mut outputs = json!({
-        "kills": impact.kills(), "kills_text": words, "spares": spares,
-        "killed_jobs": killed_jobs(&told, &gone(impact)), "owners_text": owners_in_words(&told),
+        "kills": impact.kills(), "kills_text": message, "spares": spares,
+        "killed_jobs": killed_jobs(&affected, &gone(impact)), "owners_text": owners_in_words(&affected),
     });
-    if !told.is_empty() {
-        add_member(&mut outputs, "costs", json!(words));
+    if !affected.is_empty() {
+        add_member(&mut outputs, "costs", json!(message));
     }
-    Report::holds(words).with_outputs(outputs)
+    Report::holds(message).with_outputs(outputs)
 }
 
 pub(super) fn unknown(why: &str) -> Report {
     let why = clean::line(why);
-    let words = format!("It is UNKNOWN how many running tasks Aurora will kill: {why}");
-    not_counted(&words, "unknown")
+    let message = format!("It is UNKNOWN how many running tasks Aurora will kill: {why}");
+    not_counted(&message, "unknown")
 }
 
-fn not_counted(words: &str, owners: &str) -> Report {
+fn not_counted(message: &str, owners: &str) -> Report {
     let outputs = json!({
-        "kills": "unknown", "kills_text": words, "costs": words, "spares": "", "killed_jobs": [], "owners_text": owners
+        "kills": "unknown", "kills_text": message, "costs": message, "spares": "", "killed_jobs": [], "owners_text": owners
     });
-    Report::holds(words).with_outputs(outputs)
+    Report::holds(message).with_outputs(outputs)
 }

@@ -67,24 +67,24 @@ fn listed(pairs: &BTreeMap<String, Text>, between: &str) -> String {
 #[async_trait]
 impl Probe for Vars {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let found = fetch(context, &self.url).await?;
-        let value = |name: &str| found.values.get(name).map(ToString::to_string);
-        let has = self.has.iter().map(|(name, wanted)| {
-            let so = value(name).is_some_and(|found| fits(&found, wanted));
-            (name, so, wanted.as_str().replace('|', " or "))
+        let actual = fetch(context, &self.url).await?;
+        let value = |name: &str| actual.values.get(name).map(ToString::to_string);
+        let has = self.has.iter().map(|(name, expected)| {
+            let passes = value(name).is_some_and(|actual| fits(&actual, expected));
+            (name, passes, expected.as_str().replace('|', " or "))
         });
-        let at_least = self.at_least.iter().map(|(name, wanted)| {
-            let so = value(name)
-                .and_then(|found| found.parse::<f64>().ok())
-                .is_some_and(|found| found >= *wanted as f64);
-            (name, so, format!("at least {wanted}"))
+        let at_least = self.at_least.iter().map(|(name, expected)| {
+            let passes = value(name)
+                .and_then(|actual| actual.parse::<f64>().ok())
+                .is_some_and(|actual| actual >= *expected as f64);
+            (name, passes, format!("at least {expected}"))
         });
         let (mut lines, mut worst) = (Vec::new(), Finding::Holds);
-        for (name, so, wanted) in has.chain(at_least) {
+        for (name, passes, expected) in has.chain(at_least) {
             match value(name) {
-                Some(found) if so => lines.push(format!("{name} is {found}")),
-                Some(found) => {
-                    lines.insert(0, format!("{name} is {found}, not {wanted}"));
+                Some(actual) if passes => lines.push(format!("{name} is {actual}")),
+                Some(actual) => {
+                    lines.insert(0, format!("{name} is {actual}, not {expected}"));
                     worst = Finding::Fails;
                 }
                 None => {
@@ -93,22 +93,22 @@ impl Probe for Vars {
                 }
             }
         }
-        // A missing metric counts only if all are missing.
+        // The result of `any` is unknown only if all its metrics are missing.
         let mut any = Finding::Unknown;
-        for (name, wanted) in &self.any {
-            let Some(found) = value(name) else {
+        for (name, expected) in &self.any {
+            let Some(actual) = value(name) else {
                 lines.push(format!("{name} is missing"));
                 continue;
             };
-            any = finding(any == Finding::Holds || fits(&found, wanted));
-            lines.push(format!("{name} is {found}"));
+            any = finding(any == Finding::Holds || fits(&actual, expected));
+            lines.push(format!("{name} is {actual}"));
         }
         if !self.any.is_empty() {
             worst = worse(worst, any);
         }
         let lines: Vec<String> = lines.iter().map(clean::line).collect();
-        let asked = self.has.keys().chain(self.at_least.keys());
-        let outputs: Map<String, Value> = asked
+        let names = self.has.keys().chain(self.at_least.keys());
+        let outputs: Map<String, Value> = names
             .filter_map(|name| Some((name.clone(), value(name)?.into())))
             .collect();
         Ok(Report::new(worst, lines.join("; "))
@@ -119,7 +119,10 @@ impl Probe for Vars {
 
 /// Returns whether a value is one of those in `allowed`, which are separated by `|`.
 fn fits(value: &str, allowed: &Text) -> bool {
-    allowed.as_str().split('|').any(|one| one.trim() == value)
+    allowed
+        .as_str()
+        .split('|')
+        .any(|option| option.trim() == value)
 }
 
 /// Returns the command-line flags that a scheduler exports.

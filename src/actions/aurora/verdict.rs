@@ -124,7 +124,7 @@ impl Spec for Verdict {
     }
 }
 
-/// Added if a log can only be recovered by hand.
+/// Added to the advice to back up the survivor.
 const BY_HAND_ALONE: &str =
     "you need that backup only if you work by hand: Firstlight renames the old logs and keeps them";
 
@@ -133,12 +133,12 @@ impl Probe for Verdict {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let quorum = parse_quorum(&self.quorum)?;
         let (replicas, mut notes) = replicas(context, &self.replicas).await?;
-        let said = self
+        let summaries = self
             .logs
             .as_ref()
             .map(|logs| logs_of(context, logs))
             .unwrap_or_default();
-        let (leadership, leading) = leadership(&said);
+        let (leadership, leading) = leadership(&summaries);
         let evidence = Evidence {
             replicas,
             quorum,
@@ -149,7 +149,7 @@ impl Probe for Verdict {
             },
             leadership: with_watched(leadership, context, self.watched.as_deref()),
             leading,
-            messages: messages(&said),
+            messages: messages(&summaries),
             left_out: context.left_out(),
             running: running(context, self.running.as_deref()),
             given_up: given_up(context, self.brought_back.as_deref()),
@@ -184,8 +184,11 @@ impl Probe for Verdict {
             details.push(format!("unknown: {missing}"));
         }
         let [flapping, messages, damaged] =
-            [Question::A1, Question::A2, Question::A3].map(|asked| {
-                let answer = judged.answers.iter().find(|check| check.question == asked);
+            [Question::A1, Question::A2, Question::A3].map(|question| {
+                let answer = judged
+                    .answers
+                    .iter()
+                    .find(|check| check.question == question);
                 answer.map(|check| check.evidence.word()).into()
             });
         let report = Report::holds(format!("{decision}: {reason}{}", context.but_for()));
@@ -258,19 +261,19 @@ pub(super) fn parse_quorum<T: std::str::FromStr>(text: &Text) -> Result<T, Strin
 
 /// Returns what the evidence says about each question.
 fn seen(answers: &[AnswerCheck]) -> String {
-    let (mut found, mut absent, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut present, mut absent, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
     for check in answers {
         let mut finding = check.question.short().to_owned();
         if check.contradicts {
             finding = format!("{finding} (you said {})", check.answered.word());
         }
         match check.evidence {
-            Answer::Yes => found.push(finding),
+            Answer::Yes => present.push(finding),
             Answer::No => absent.push(format!("no {finding}")),
             Answer::Unsure => unknown.push(finding),
         }
     }
-    let known = found.iter().chain(&absent).joined_or(", ", "nothing");
+    let known = present.iter().chain(&absent).joined_or(", ", "nothing");
     if unknown.is_empty() {
         return known;
     }
@@ -294,29 +297,29 @@ fn in_a_word(number: usize) -> &'static str {
 
 /// Returns what the recovered log lacks, according to its verdict.
 pub(super) fn given_up(context: &Context<'_>, brought_back: Option<&str>) -> Vec<Span> {
-    let found = brought_back.and_then(|register| context.first_result(register));
+    let result = brought_back.and_then(|register| context.first_result(register));
     let judged =
-        found.and_then(|outputs| verdict::Verdict::deserialize(outputs.get("verdict")?).ok());
+        result.and_then(|outputs| verdict::Verdict::deserialize(outputs.get("verdict")?).ok());
     judged.map(|judged| judged.lacks).unwrap_or_default()
 }
 
 /// Describes an answer that contradicts the evidence.
-fn challenge(beside: &AnswerCheck) -> String {
-    let (asked, answered, says) = (&beside.asked, beside.answered.word(), &beside.says);
+fn challenge(check: &AnswerCheck) -> String {
+    let (asked, answered, says) = (&check.asked, check.answered.word(), &check.says);
     format!("you answered {answered} to \u{201c}{asked}?\u{201d}; the evidence: {says}")
 }
 
-fn beside(beside: &AnswerCheck) -> String {
-    let sign = text_if(beside.contradicts, ", AGAINST THE EVIDENCE");
-    let (question, asked, answered) = (beside.question, &beside.asked, beside.answered.word());
+fn beside(check: &AnswerCheck) -> String {
+    let sign = text_if(check.contradicts, ", AGAINST THE EVIDENCE");
+    let (question, asked, answered) = (check.question, &check.asked, check.answered.word());
     let you = text_if(
-        beside.answered != Answer::Unsure,
+        check.answered != Answer::Unsure,
         format!("you {answered}, "),
     );
     format!(
         "{question:?} {asked}: {you}evidence {}{sign} ({})",
-        beside.evidence.word(),
-        beside.says
+        check.evidence.word(),
+        check.says
     )
 }
 

@@ -24,8 +24,8 @@ const SECRET_BYTES_MAX: u64 = 64 << 10;
 const OPEN_BITS: u32 = 0o077;
 
 /// Reads a secret from a variable, or from the first line of a file that only its owner may read.
-pub fn read_secret(place: &Password) -> Result<Secret, String> {
-    match place {
+pub fn read_secret(source: &Password) -> Result<Secret, String> {
+    match source {
         Password::Env(name) => match env::var(name) {
             Ok(value) if !value.is_empty() => Ok(Secret::new(value)),
             _ => Err(format!("the environment variable {name} is not set")),
@@ -128,12 +128,12 @@ mod tests {
         assert_eq!(read("x", 0o400), Ok("x".to_owned()));
         // As an editor on Windows saves it.
         assert_eq!(read("\u{feff}x\r\n", 0o400), Ok("x".to_owned()));
-        for (text, mode, said) in [
+        for (text, mode, expected) in [
             ("x", 0o640, "chmod 600"),
             ("x", 0o604, "mode 604"),
             ("\nx", 0o600, "is empty"),
         ] {
-            assert!(read(text, mode).unwrap_err().contains(said));
+            assert!(read(text, mode).unwrap_err().contains(expected));
         }
         assert!(
             read(&"x".repeat(70_000), 0o600)

@@ -25,12 +25,7 @@ impl From<ClientError> for String {
 pub enum ClientError {
     /// The address is not valid for a scheduler.
     #[error("{url:?} is not http://host:port or https://host: {why}")]
-    BadUrl {
-        /// The address.
-        url: String,
-        /// The reason.
-        why: String,
-    },
+    BadUrl { url: String, why: String },
     /// No backup of a scheduler has such a name.
     #[error("{0:?} is not the name of a backup; names are scheduler-backup-yyyy-MM-dd-HH-mm")]
     BadBackupName(String),
@@ -54,46 +49,30 @@ pub enum ClientError {
         "{url} requires Kerberos (SPNEGO), which Firstlight does not support, but `aurora_admin` does: run `kinit`, \
          and set `api: {{ via: aurora_admin }}` in the inventory"
     )]
-    Negotiate {
-        /// The address.
-        url: String,
-    },
+    Negotiate { url: String },
     /// A call through `aurora_admin` failed.
     #[error("{why}")]
     Command {
-        /// The reason.
         why: String,
         /// Whether it may have reached the scheduler.
         sent: Sent,
     },
     /// The connection failed.
     #[error("cannot connect to {url}: {why}")]
-    Connect {
-        /// The address.
-        url: String,
-        /// The reason.
-        why: String,
-    },
+    Connect { url: String, why: String },
     /// There was no answer in time.
     #[error("{url} did not answer in time: {why}")]
     Timeout {
-        /// The address.
         url: String,
         /// The limit.
         why: String,
     },
     /// The connection was lost before the answer was complete.
     #[error("the connection to {url} broke: {why}")]
-    Broken {
-        /// The address.
-        url: String,
-        /// The reason.
-        why: String,
-    },
+    Broken { url: String, why: String },
     /// The HTTP status was not 200.
     #[error("{url} answered with status {status}{}: {start}", location.as_ref().map(|to| format!(" to {to}")).unwrap_or_default())]
     Status {
-        /// The address.
         url: String,
         /// 307 or 302: another scheduler leads; 401: wrong credentials; 503: the leader is unknown or not
         /// ready.
@@ -106,9 +85,7 @@ pub enum ClientError {
     /// The answer is not from this API.
     #[error("{url} did not answer in Thrift: {why}; its answer begins with {start:?}")]
     NotThrift {
-        /// The address.
         url: String,
-        /// The reason.
         why: String,
         /// Start of the body, in one line.
         start: String,
@@ -122,19 +99,13 @@ pub enum ClientError {
     },
     /// The method reported an error.
     #[error("the scheduler answered {code}: {text}")]
-    Api {
-        /// The response code.
-        code: ResponseCode,
-        /// The message.
-        text: String,
-    },
+    Api { code: ResponseCode, text: String },
     /// The answer has no result.
     #[error("the scheduler's answer to {method} has no result")]
     NoResult { method: &'static str },
     /// The answer was too long.
     #[error("the answer of {url} is longer than {limit} bytes")]
     TooLarge {
-        /// The address.
         url: String,
         /// The limit in bytes.
         limit: usize,

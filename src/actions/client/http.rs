@@ -5,7 +5,7 @@ use super::{
     error::{ClientError, Sent},
     options::{ClientOptions, Login},
     tls,
-    waits::with_wait_message,
+    wait_message::with_wait_message,
 };
 use crate::wording::Joined as _;
 use reqwest::{
@@ -29,7 +29,6 @@ pub(super) struct Http {
     read_timeout: Duration,
 }
 
-/// One answer.
 pub(super) struct Raw {
     /// The address that was asked.
     pub url: Url,
@@ -165,7 +164,7 @@ async fn send(request: RequestBuilder, url: &Url, limit: usize) -> Result<Raw, C
     {
         return Err(too_large(url, limit));
     }
-    let location = header(&response, LOCATION).map(|to| start(to.as_bytes()));
+    let location = header(&response, LOCATION).map(|target| start(target.as_bytes()));
     let asks = header(&response, WWW_AUTHENTICATE)
         .unwrap_or_default()
         .to_ascii_lowercase();
@@ -221,11 +220,11 @@ impl Raw {
     }
 }
 
-fn transport_error(error: &reqwest::Error, url: &Url, least: Sent) -> ClientError {
+fn transport_error(error: &reqwest::Error, url: &Url, sent: Sent) -> ClientError {
     let (url, why) = (url.to_string(), chain(error));
     if error.is_builder() {
         ClientError::BadUrl { url, why }
-    } else if error.is_connect() && least == Sent::No {
+    } else if error.is_connect() && sent == Sent::No {
         ClientError::Connect { url, why }
     } else if error.is_timeout() {
         ClientError::Timeout { url, why }

@@ -9,7 +9,7 @@
 use crate::client::{
     Trust,
     http::{chain, direct_builder},
-    waits::with_wait_message,
+    wait_message::with_wait_message,
 };
 use aurora::mesos::state::{Counted, MasterState};
 use bytes::Bytes;
@@ -37,7 +37,7 @@ const LEADING_PAGES: [&str; 4] = [
 ];
 /// Maximum size of the metrics, in bytes.
 const METRICS_BYTES_MAX: u64 = 4 << 20;
-/// Maximum number of received pieces that wait for the parser.
+/// Maximum number of received chunks that wait for the parser.
 const PIECES_WAITING: usize = 16;
 /// Maximum length of a server's text in an error.
 const QUOTED_MAX: usize = 200;
@@ -103,35 +103,19 @@ impl Fetched {
 pub enum MasterError {
     /// The address is invalid.
     #[error("{url:?} is not the address of a master: {why}")]
-    BadUrl {
-        /// The address.
-        url: String,
-        /// The reason.
-        why: String,
-    },
+    BadUrl { url: String, why: String },
     /// There was no answer.
     #[error("{url} does not answer: {why}")]
-    NoAnswer {
-        /// The address.
-        url: String,
-        /// The reason.
-        why: String,
-    },
+    NoAnswer { url: String, why: String },
     /// The HTTP status was not 200.
     #[error("{url} answered with status {status}")]
-    Status {
-        /// The address.
-        url: String,
-        status: u16,
-    },
+    Status { url: String, status: u16 },
     /// The redirect is not allowed.
     #[error("{url} redirects to {to:?}, which Firstlight does not follow: {why}")]
     SentElsewhere {
-        /// The address.
         url: String,
         /// The target, shortened.
         to: String,
-        /// The reason.
         why: &'static str,
     },
     /// The master does not lead and names no leader.
@@ -139,7 +123,6 @@ pub enum MasterError {
         "{url} is not the leader and does not name another master ({leader:?}), so it knows no frameworks"
     )]
     NotLeading {
-        /// The address.
         url: String,
         /// The leader that it names instead, shortened; empty if there is none.
         leader: String,
@@ -147,7 +130,6 @@ pub enum MasterError {
     /// The answer is too long.
     #[error("the answer of {url} is longer than {limit} bytes")]
     TooLarge {
-        /// The address.
         url: String,
         /// The limit in bytes.
         limit: u64,
@@ -155,19 +137,13 @@ pub enum MasterError {
     /// The time is over.
     #[error("{url} did not answer in {}", text::words::span(*within))]
     Late {
-        /// The address.
         url: String,
         /// The total time.
         within: Duration,
     },
     /// The answer is not a master's state.
     #[error("the answer of {url} is not the state of a Mesos master: {why}")]
-    NotAState {
-        /// The address.
-        url: String,
-        /// The reason.
-        why: String,
-    },
+    NotAState { url: String, why: String },
 }
 
 /// Returns the state of the master at `base` (`http://host:port`), or of the leader that it names.
@@ -181,7 +157,7 @@ pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<Fetched,
         return Err(bad_url(base, why.to_owned()));
     }
     let client = client(first.scheme() == "https", options).map_err(|why| bad_url(base, why))?;
-    let asked = async {
+    let request = async {
         let mut fetched = ask(&client, &first, options).await?;
         if fetched.state.needs_counters() {
             fetched.state.counted = count(&client, &fetched.url, options).await;
@@ -189,8 +165,8 @@ pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<Fetched,
         Ok(fetched)
     };
     let within = options.total_timeout;
-    let asked = with_wait_message(base, options.silence(), timeout(within, asked));
-    asked.await.map_err(|_| MasterError::Late {
+    let request = with_wait_message(base, options.silence(), timeout(within, request));
+    request.await.map_err(|_| MasterError::Late {
         url: base.to_owned(),
         within,
     })?
@@ -292,7 +268,7 @@ async fn follow(
     mut url: Url,
     options: &MasterOptions,
 ) -> Result<Fetched, MasterError> {
-    let mut sent_on_by = Vec::new();
+    let mut redirected_by = Vec::new();
     loop {
         let response = client
             .get(url.clone())
@@ -306,13 +282,13 @@ async fn follow(
                     return Ok(Fetched {
                         state,
                         url: url.to_string(),
-                        sent_on_by,
+                        sent_on_by: redirected_by,
                         bytes,
                     });
                 }
-                leader(&url, &state, sent_on_by.len())?
+                leader(&url, &state, redirected_by.len())?
             }
-            status if status.is_redirection() => target(&url, &response, sent_on_by.len())?,
+            status if status.is_redirection() => target(&url, &response, redirected_by.len())?,
             status => {
                 return Err(MasterError::Status {
                     url: url.to_string(),
@@ -320,7 +296,7 @@ async fn follow(
                 });
             }
         };
-        sent_on_by.push(url.to_string());
+        redirected_by.push(url.to_string());
         url = next;
     }
 }
@@ -332,7 +308,7 @@ fn no_answer(url: &Url, error: &reqwest::Error) -> MasterError {
     }
 }
 
-/// A master without frameworks that names no leader is waiting for an election.
+/// Returns whether a master leads. If it names no leader and knows nothing, it is waiting for an election.
 fn leads(state: &MasterState) -> bool {
     state
         .is_leading()
@@ -341,15 +317,15 @@ fn leads(state: &MasterState) -> bool {
 
 /// Returns the same page of the leader that a state names as `master@address:port`.
 fn leader(url: &Url, state: &MasterState, followed: usize) -> Result<Url, MasterError> {
-    let named = state.leader.as_deref().unwrap_or_default();
-    let next = named.split_once('@').and_then(|(_, at)| {
-        let mut next = Url::parse(&format!("{}://{at}/", url.scheme())).ok()?;
+    let leader_pid = state.leader.as_deref().unwrap_or_default();
+    let next = leader_pid.split_once('@').and_then(|(_, address)| {
+        let mut next = Url::parse(&format!("{}://{address}/", url.scheme())).ok()?;
         next.set_path(url.path());
         (is_plain(&next) && next != *url && followed < REDIRECTS_MAX).then_some(next)
     });
     next.ok_or_else(|| MasterError::NotLeading {
         url: url.to_string(),
-        leader: quoted(named),
+        leader: quoted(leader_pid),
     })
 }
 
@@ -462,22 +438,22 @@ fn too_large(url: &Url, limit: u64) -> MasterError {
     }
 }
 
-/// The received pieces as one stream. An empty piece marks the end; if it is missing, the connection was lost.
+/// The received chunks as one stream. An empty chunk marks the end; if it is missing, the connection was lost.
 struct Pieces {
     receiver: Receiver<Bytes>,
     piece: Bytes,
 }
 
 impl Read for Pieces {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.piece.is_empty() {
             self.piece = self
                 .receiver
                 .blocking_recv()
                 .ok_or(io::ErrorKind::UnexpectedEof)?;
         }
-        let count = self.piece.len().min(into.len());
-        self.piece.split_to(count).as_ref().read(into)
+        let count = self.piece.len().min(buffer.len());
+        self.piece.split_to(count).as_ref().read(buffer)
     }
 }
 

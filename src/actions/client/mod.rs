@@ -3,7 +3,7 @@
 //! Each answer has limits for time and size, redirects of schedulers are not followed, and no request is sent
 //! twice.
 
-mod command;
+mod admin_tool;
 mod credentials;
 mod ensemble;
 mod error;
@@ -12,9 +12,9 @@ pub mod mesos;
 mod netrc;
 mod options;
 mod scheduler;
-mod waits;
+mod wait_message;
 
-pub use command::AdminTool;
+pub use admin_tool::AdminTool;
 pub use credentials::read_secret;
 pub use ensemble::{EnsembleAccess, EnsembleError, EnsembleReader, Node, follow, serverset};
 pub use error::{ClientError, Sent};
@@ -22,4 +22,4 @@ pub use hosts::tls::{CA_BYTES_MAX, Identity, Trust, http_builder, https_builder,
 
 pub use options::{BODY_BYTES_MAX, ClientOptions, Credentials, Login, Protocol};
 pub use scheduler::{Answer, Client, LeaderHealth};
-pub use waits::tell_waits;
+pub use wait_message::tell_waits;

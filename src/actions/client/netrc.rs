@@ -31,8 +31,8 @@ pub fn login(text: &str, host: &str) -> Result<Option<Login>, String> {
     let Some(entry) = own.or(default.filter(|entry| entry.odd.is_none())) else {
         return Ok(None);
     };
-    if let Some(odd) = &entry.odd {
-        return Err(odd.clone());
+    if let Some(problem) = &entry.odd {
+        return Err(problem.clone());
     }
     let Some(user) = entry.user.clone() else {
         return Ok(None);
@@ -72,8 +72,9 @@ fn entries(text: &str) -> Vec<Entry> {
             }
         };
         // `machine` or `default` on the next line starts the next entry and is not a value.
-        let value = words
-            .next_if(|(at, word)| *at == line || !matches!(word.as_str(), "machine" | "default"));
+        let value = words.next_if(|(word_line, word)| {
+            *word_line == line || !matches!(word.as_str(), "machine" | "default")
+        });
         match (keyword, value) {
             (_, None) => drop(
                 entry
@@ -91,9 +92,9 @@ fn entries(text: &str) -> Vec<Entry> {
 /// Splits the text into words with line numbers. Quotes may contain spaces, and a backslash escapes the next
 /// character. Macros and comments are skipped.
 fn words(text: &str) -> Vec<(usize, String)> {
-    let mut found: Vec<(usize, String)> = Vec::new();
+    let mut words: Vec<(usize, String)> = Vec::new();
     let mut in_macro = false;
-    for (at, line) in text.lines().enumerate() {
+    for (index, line) in text.lines().enumerate() {
         if in_macro {
             in_macro = !line.trim().is_empty();
             continue;
@@ -104,7 +105,7 @@ fn words(text: &str) -> Vec<(usize, String)> {
                 chars.next();
                 continue;
             }
-            let password_next = found.last().is_some_and(|(_, word)| word == "password");
+            let password_next = words.last().is_some_and(|(_, word)| word == "password");
             if next == '#' && !password_next {
                 break;
             }
@@ -113,10 +114,10 @@ fn words(text: &str) -> Vec<(usize, String)> {
                 in_macro = true;
                 break;
             }
-            found.push((at + 1, word));
+            words.push((index + 1, word));
         }
     }
-    found
+    words
 }
 
 fn word(chars: &mut std::iter::Peekable<std::str::Chars<'_>>) -> String {
@@ -159,13 +160,16 @@ mod tests {
 
     #[test]
     fn an_odd_entry_is_said_to_who_needs_it_and_without_what_it_holds() {
-        for (text, said) in [
+        for (text, expected) in [
             ("machine a login me password my\nsecret", "line 2: neither"),
             ("machine a login", "line 1: login has no value"),
             ("machine a login me password se\u{fffd}cret", "is not UTF-8"),
         ] {
             let error = super::login(text, "a").unwrap_err();
-            assert!(error.contains(said) && !error.contains("secret"), "{error}");
+            assert!(
+                error.contains(expected) && !error.contains("secret"),
+                "{error}"
+            );
             assert_eq!(super::login(text, "b"), Ok(None), "{text}");
             assert_eq!(
                 login(&format!("{text} \nmachine b login me password x"), "b")

@@ -1,6 +1,6 @@
 //! Limits, credentials and other settings of a client.
 
-use super::{Trust, command::AdminTool, credentials};
+use super::{Trust, admin_tool::AdminTool, credentials};
 use aurora::{secret::Secret, version::AuroraVersion};
 use std::time::Duration;
 

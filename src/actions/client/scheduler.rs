@@ -11,7 +11,7 @@
 //! answer. Whether to repeat a call is up to the caller.
 
 use super::{
-    command::{self, AdminTool},
+    admin_tool::{self, AdminTool},
     error::{ClientError, Sent},
     http::{Http, NO_LEADER_PAGE, Raw, start},
     options::{ClientOptions, Protocol},
@@ -320,7 +320,7 @@ impl Client {
         let session = self.options.legacy_session && version.has(Feature::SessionKey).may();
         let message = method.call(args, session);
         let url = self.http.url(api::API_PATH);
-        let (form, body) = match self.options.protocol {
+        let (content_type, body) = match self.options.protocol {
             Protocol::Binary => (CONTENT_TYPE_TBINARY, tbinary::encode_message(&message)),
             Protocol::Json => {
                 let body = tjson::encode_message(&message)
@@ -331,8 +331,8 @@ impl Client {
         let request = self
             .http
             .post(api::API_PATH)
-            .header(CONTENT_TYPE, form)
-            .header(ACCEPT, form)
+            .header(CONTENT_TYPE, content_type)
+            .header(ACCEPT, content_type)
             .header(BYPASS_HEADER, "true")
             .body(body);
         let raw = self
@@ -379,9 +379,9 @@ impl Client {
         let vars = self.vars().await.ok();
         let name = vars.and_then(|vars| Some(vars.flags()?.get("cluster_name")?.to_owned()));
         let bypass = self.options.version.has(Feature::BypassHeader).may();
-        let within = self.options.total_timeout;
-        let reply = tool.call(&self.http.base, call, bypass, within).await?;
-        let mut response = command::response(call, reply, query);
+        let timeout = self.options.total_timeout;
+        let reply = tool.call(&self.http.base, call, bypass, timeout).await?;
+        let mut response = admin_tool::response(call, reply, query);
         response.server_info = Some(ServerInfo {
             cluster_name: name,
             ..ServerInfo::default()

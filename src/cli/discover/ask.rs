@@ -11,13 +11,13 @@ use crate::discovery::{ClusterSurvey, MissingValue, Rank};
 const AGAIN: &str = "r";
 
 /// Asks for each value that is missing. An empty answer leaves it open. Returns false if the user wants another search.
-pub(super) fn ask(seen: &mut ClusterSurvey) -> anyhow::Result<bool> {
-    let missing = seen.missing();
+pub(super) fn ask(survey: &mut ClusterSurvey) -> anyhow::Result<bool> {
+    let missing = survey.missing();
     if missing.is_empty() {
         return Ok(true);
     }
     let mut page = Page::default();
-    for problem in seen.problems() {
+    for problem in survey.problems() {
         page.words("  ! ", &problem);
     }
     page.blank();
@@ -26,11 +26,14 @@ pub(super) fn ask(seen: &mut ClusterSurvey) -> anyhow::Result<bool> {
     page.line(&format!("{AGAIN} and [Enter] searches again."));
     let mut out = std::io::stderr();
     writeln!(out, "\n{}", page.text())?;
-    for same in missing.chunk_by(|one, other| one.name == other.name) {
-        let [MissingValue { name, what, .. }, ..] = same else {
+    for group in missing.chunk_by(|value, other| value.name == other.name) {
+        let [MissingValue { name, what, .. }, ..] = group else {
             continue;
         };
-        let hosts: Vec<&str> = same.iter().filter_map(|one| one.host.as_deref()).collect();
+        let hosts: Vec<&str> = group
+            .iter()
+            .filter_map(|value| value.host.as_deref())
+            .collect();
         let on = if hosts.is_empty() { "" } else { " on " };
         write!(out, "{name}{on}{}: {what}\n> ", hosts.join(", "))?;
         let mut line = String::new();
@@ -42,12 +45,12 @@ pub(super) fn ask(seen: &mut ClusterSurvey) -> anyhow::Result<bool> {
             return Ok(false);
         }
         let answer = answer.parse::<u64>().map_or(answer.into(), Value::from);
-        let of_hosts = seen
+        let of_hosts = survey
             .schedulers
             .iter_mut()
             .filter(|scheduler| hosts.contains(&scheduler.name.as_str()))
             .map(|scheduler| &mut scheduler.facts);
-        for facts in of_hosts.chain(hosts.is_empty().then_some(&mut seen.facts)) {
+        for facts in of_hosts.chain(hosts.is_empty().then_some(&mut survey.facts)) {
             facts.add(name, answer.clone(), "entered by you", Rank::Told);
         }
     }

@@ -11,7 +11,7 @@ use crate::discovery::Facts;
 pub(super) struct Candidate {
     pub place: PossibleHost,
     pub found: FoundScheduler,
-    /// Its machine, if that is known. Two names of one machine lead to the same text.
+    /// The id of its machine, if known. It is the same for all names of one machine.
     pub machine: Option<String>,
 }
 
@@ -25,11 +25,11 @@ struct Identity {
 }
 
 impl Identity {
-    fn of_found(found: &FoundScheduler) -> Self {
+    fn of_found(scheduler: &FoundScheduler) -> Self {
         Self {
-            host: found.at.host.clone(),
-            port: found.at.port,
-            log_dir: found.facts.text("log_dir"),
+            host: scheduler.at.host.clone(),
+            port: scheduler.at.port,
+            log_dir: scheduler.facts.text("log_dir"),
         }
     }
 
@@ -41,7 +41,7 @@ impl Identity {
         }
     }
 
-    /// Returns whether both are the same scheduler of one machine; none if neither has a value of the other.
+    /// Returns whether both are the same scheduler of one machine; `None` if they have no value to compare.
     fn matches(self, other: Self) -> Option<bool> {
         let hosts = self.host.zip(other.host);
         let is_same_host = hosts.is_none_or(|(own, other)| host::is_same(&own, &other));
@@ -80,10 +80,10 @@ impl Candidate {
     /// Returns whether two searches found the same scheduler: under two names of one machine, or one after the other.
     pub fn is_same(&self, other: &Self) -> bool {
         let (own, others) = (&self.place, &other.place);
-        let is_same_way = machine_name(&own.reach) == machine_name(&others.reach);
+        let is_same_reach = machine_name(&own.reach) == machine_name(&others.reach);
         if self.machine.is_none() || other.machine.is_none() {
             // A host that does not answer, or did not answer before.
-            return is_same_way
+            return is_same_reach
                 && own.name == others.name
                 && own.host == others.host
                 && own.port == others.port;
@@ -94,10 +94,10 @@ impl Candidate {
         if self.is_running() && self.found.pid == other.found.pid {
             return true;
         }
-        let are_two = self.is_running() && other.is_running();
+        let both_run = self.is_running() && other.is_running();
         self.identity()
             .matches(other.identity())
-            .unwrap_or(!is_same_way || !are_two && own.host == others.host)
+            .unwrap_or(!is_same_reach || !both_run && own.host == others.host)
     }
 }
 
@@ -118,21 +118,24 @@ pub(super) fn machine_name(reach: &Reach) -> HostName {
 }
 
 /// Adds a scheduler, unless it is there already. If it did not run before, it gets the values that it has now.
-pub(super) fn add(all: &mut Vec<Candidate>, one: Candidate) {
-    match all.iter_mut().find(|other| one.is_same(other)) {
-        None => all.push(one),
-        Some(known) if one.is_running() && !known.is_running() => known.found = one.found,
+pub(super) fn add(candidates: &mut Vec<Candidate>, candidate: Candidate) {
+    match candidates.iter_mut().find(|other| candidate.is_same(other)) {
+        None => candidates.push(candidate),
+        Some(known) if candidate.is_running() && !known.is_running() => {
+            known.found = candidate.found;
+        }
         Some(_) => {}
     }
 }
 
-/// How well a scheduler fits a place: 0 if nothing is known against it. None if it is another scheduler.
-fn fit(place: &PossibleHost, found: &FoundScheduler) -> Option<u8> {
-    match Identity::of_place(place).matches(Identity::of_found(found)) {
+/// Scores how well a scheduler matches a place: 2 for the same port or log directory, 1 for the same host name, 0 if
+/// nothing contradicts it. `None` if the place belongs to another scheduler.
+fn fit(place: &PossibleHost, scheduler: &FoundScheduler) -> Option<u8> {
+    match Identity::of_place(place).matches(Identity::of_found(scheduler)) {
         Some(is_same) => is_same.then_some(2),
-        None if place.only || are_different(found.name().as_ref(), place.name.as_ref()) => None,
+        None if place.only || are_different(scheduler.name().as_ref(), place.name.as_ref()) => None,
         None => {
-            let advertised = found.at.host.as_ref();
+            let advertised = scheduler.at.host.as_ref();
             Some(advertised.is_some_and(|name| place.is_called(name)).into())
         }
     }
@@ -144,29 +147,29 @@ pub(super) fn placed(
     places: &[PossibleHost],
     mut found: Vec<FoundScheduler>,
 ) -> Vec<(PossibleHost, FoundScheduler)> {
-    let (mut left, mut all) = (places.to_vec(), Vec::new());
+    let (mut unused, mut pairs) = (places.to_vec(), Vec::new());
     let is_only_one = places.len() == 1 && found.len() == 1;
-    for wanted in [2, 1, 0] {
-        for one in std::mem::take(&mut found) {
-            match left
+    for score in [2, 1, 0] {
+        for scheduler in std::mem::take(&mut found) {
+            match unused
                 .iter()
-                .position(|place| fit(place, &one) == Some(wanted))
+                .position(|place| fit(place, &scheduler) == Some(score))
             {
-                Some(at) => all.push((left.remove(at), one)),
-                None => found.push(one),
+                Some(at) => pairs.push((unused.remove(at), scheduler)),
+                None => found.push(scheduler),
             }
         }
     }
     for found in found {
-        let place = match left.first() {
+        let place = match unused.first() {
             // The files of a stopped scheduler belong to the named place.
-            Some(_) if found.pid.is_none() => Some(left.remove(0)),
+            Some(_) if found.pid.is_none() => Some(unused.remove(0)),
             // It got another port and another directory: what was known about it is no longer true.
             Some(place) if is_only_one && !place.only && found.practice.is_none() => {
                 Some(PossibleHost {
                     facts: Facts::default(),
                     port: None,
-                    ..left.remove(0)
+                    ..unused.remove(0)
                 })
             }
             _ => places.first().map(|place| {
@@ -177,15 +180,15 @@ pub(super) fn placed(
                 )
             }),
         };
-        all.extend(place.map(|place| (place, found)));
+        pairs.extend(place.map(|place| (place, found)));
     }
-    let nobody = all.is_empty();
-    for place in left {
-        if nobody || place.only || place.name.is_some() {
-            all.push((place, FoundScheduler::default()));
+    let is_empty = pairs.is_empty();
+    for place in unused {
+        if is_empty || place.only || place.name.is_some() {
+            pairs.push((place, FoundScheduler::default()));
         }
     }
-    all
+    pairs
 }
 
 #[cfg(test)]
@@ -237,7 +240,7 @@ mod tests {
         }
     }
 
-    fn one(place: PossibleHost, found: FoundScheduler) -> Candidate {
+    fn candidate(place: PossibleHost, found: FoundScheduler) -> Candidate {
         Candidate {
             place,
             found,
@@ -281,24 +284,30 @@ mod tests {
     #[test]
     fn a_scheduler_that_restarted_is_found_once() {
         let mut all = Vec::new();
-        add(&mut all, one(earlier("s1", 1), FoundScheduler::default()));
-        add(&mut all, one(earlier("s2", 2), running("s2", 2, 20)));
+        add(
+            &mut all,
+            candidate(earlier("s1", 1), FoundScheduler::default()),
+        );
+        add(&mut all, candidate(earlier("s2", 2), running("s2", 2, 20)));
         assert!(!all[0].is_running());
-        add(&mut all, one(place("s1", None), running("s1", 1, 11)));
-        add(&mut all, one(place("s2", None), running("s2", 2, 21)));
+        add(&mut all, candidate(place("s1", None), running("s1", 1, 11)));
+        add(&mut all, candidate(place("s2", None), running("s2", 2, 21)));
         let pids: Vec<Option<i32>> = all.iter().map(|one| one.found.pid).collect();
         assert_eq!(pids, [Some(11), Some(20)]);
         assert_eq!(all[0].place.name.as_deref(), Some("s1"));
         // A host that does not answer is searched again.
         for _ in 0..2 {
-            let away = one(earlier("away", 1), FoundScheduler::default());
+            let away = candidate(earlier("away", 1), FoundScheduler::default());
             let machine = None;
             add(&mut all, Candidate { machine, ..away });
         }
         assert_eq!(all.len(), 3);
         // Candidates of the election on one machine, none of which runs now.
         for host in ["127.0.0.1", "127.0.0.2", "127.0.0.1"] {
-            add(&mut all, one(place(host, None), FoundScheduler::default()));
+            add(
+                &mut all,
+                candidate(place(host, None), FoundScheduler::default()),
+            );
         }
         assert_eq!(all.len(), 5);
     }
@@ -318,7 +327,7 @@ mod tests {
             pid,
             ..FoundScheduler::default()
         };
-        one(place, found)
+        candidate(place, found)
     }
 
     #[test]

@@ -17,14 +17,14 @@ const CONNECT_MAX: Duration = Duration::from_secs(10);
 
 /// Returns the values that are known already.
 pub(super) fn begin(args: &DiscoverArgs, before: &Before) -> ClusterSurvey {
-    let asked = match (&before.inventory, Path::new(&args.cluster).file_stem()) {
+    let requested_name = match (&before.inventory, Path::new(&args.cluster).file_stem()) {
         (Some(earlier), _) => earlier.cluster.clone(),
         (None, Some(stem)) if args.cluster.contains('/') => stem.display().to_string(),
         _ => args.cluster.clone(),
     };
     let earlier = before.inventory.clone().unwrap_or_default();
     ClusterSurvey {
-        asked,
+        asked: requested_name,
         practice: earlier.practice,
         ssh: places::ssh(args, earlier.ssh.clone()),
         facts: Facts::earlier(earlier.vars.clone()),
@@ -34,18 +34,19 @@ pub(super) fn begin(args: &DiscoverArgs, before: &Before) -> ClusterSurvey {
 }
 
 /// Finds the cluster's values after the schedulers were read.
-pub(super) async fn finish(seen: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) {
+pub(super) async fn finish(survey: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) {
     // Only practice clusters have this variable.
-    seen.practice |= seen.value("speed").is_some();
-    keep_service(seen);
-    if let Err(note) = find_masters(seen).await {
-        seen.notes.push(note);
+    survey.practice |= survey.value("speed").is_some();
+    keep_service(survey);
+    if let Err(note) = find_masters(survey).await {
+        survey.notes.push(note);
     }
-    if let Err(why) = count_replicas(seen).await {
-        seen.notes
+    if let Err(why) = count_replicas(survey).await {
+        survey
+            .notes
             .push(format!("the registered replicas are unknown: {why}"));
     }
-    if seen.value("prepared_master_address").is_none()
+    if survey.value("prepared_master_address").is_none()
         && let Some(port) = dead_port(hosts).await
     {
         let from = format!(
@@ -53,40 +54,41 @@ pub(super) async fn finish(seen: &mut ClusterSurvey, hosts: &[Arc<dyn Host>]) {
             hosts.len()
         );
         let address = format!("zk://localhost:{port}/mesos/master");
-        seen.facts
+        survey
+            .facts
             .observe("prepared_master_address", address, &from);
     }
 }
 
 /// Keeps the service of an earlier inventory, which may have more than can be seen: commands for flags, or to block a
 /// start.
-fn keep_service(seen: &mut ClusterSurvey) {
-    let mut found = seen.schedulers.iter().flat_map(|one| &one.service);
-    if let Some(known) = seen.earlier.services.get(SERVICE)
-        && found.all(|service| service.is_as(known))
+fn keep_service(survey: &mut ClusterSurvey) {
+    let mut services = survey.schedulers.iter().flat_map(|host| &host.service);
+    if let Some(earlier) = survey.earlier.services.get(SERVICE)
+        && services.all(|service| service.is_as(earlier))
     {
-        seen.kept_service = Some(known.written());
-        for scheduler in &mut seen.schedulers {
+        survey.kept_service = Some(earlier.written());
+        for scheduler in &mut survey.schedulers {
             scheduler.service = None;
         }
     }
 }
 
 /// Finds the Mesos masters in ZooKeeper, or in the scheduler's flag.
-async fn find_masters(seen: &mut ClusterSurvey) -> Result<(), String> {
-    let address = seen.value("mesos_master_address");
+async fn find_masters(survey: &mut ClusterSurvey) -> Result<(), String> {
+    let address = survey.value("mesos_master_address");
     match address.as_deref().map(MasterAddress::parse) {
-        Some(Ok(MasterAddress::Direct(at))) => {
-            seen.facts.observe(
+        Some(Ok(MasterAddress::Direct(direct))) => {
+            survey.facts.observe(
                 "master_url",
-                format!("http://{at}"),
+                format!("http://{direct}"),
                 "-mesos_master_address",
             );
         }
         Some(Ok(MasterAddress::ZooKeeper { hosts, path })) => {
             let servers: Vec<_> = hosts.iter().map(ToString::to_string).collect();
             let connect = servers.join(",");
-            let nodes = places::children(&seen.earlier, &connect, &path)
+            let nodes = places::children(&survey.earlier, &connect, &path)
                 .await
                 .map_err(|why| format!("the Mesos masters are unknown: {why}"))?;
             let masters: BTreeSet<_> = nodes.iter().filter_map(master_at).collect();
@@ -96,7 +98,8 @@ async fn find_masters(seen: &mut ClusterSurvey) -> Result<(), String> {
                 ));
             }
             let from = format!("registered under {path} in ZooKeeper");
-            seen.facts
+            survey
+                .facts
                 .observe("master_url", Vec::from_iter(masters).join(","), &from);
         }
         _ => {}
@@ -121,12 +124,14 @@ fn master_at(node: &Znode) -> Option<String> {
 }
 
 /// Warns if more replicas are registered than schedulers were found, because a restore would not stop them.
-async fn count_replicas(seen: &mut ClusterSurvey) -> anyhow::Result<()> {
-    let connect = seen.value("zookeeper").filter(|connect| connect != "none");
-    let Some((connect, path)) = connect.zip(seen.value("log_group_path")) else {
+async fn count_replicas(survey: &mut ClusterSurvey) -> anyhow::Result<()> {
+    let connect = survey
+        .value("zookeeper")
+        .filter(|connect| connect != "none");
+    let Some((connect, path)) = connect.zip(survey.value("log_group_path")) else {
         return Ok(());
     };
-    let addresses: BTreeSet<_> = places::children(&seen.earlier, &connect, &path)
+    let addresses: BTreeSet<_> = places::children(&survey.earlier, &connect, &path)
         .await?
         .iter()
         .filter_map(|node| {
@@ -134,15 +139,16 @@ async fn count_replicas(seen: &mut ClusterSurvey) -> anyhow::Result<()> {
             data.split_once('@').map(|(_, address)| address.to_owned())
         })
         .collect();
-    let found = seen.schedulers.len();
+    let found = survey.schedulers.len();
     // On a single machine, loopback addresses are right.
-    if found > 1 && !seen.practice && addresses.iter().any(|at| at.starts_with("127.")) {
+    if found > 1 && !survey.practice && addresses.iter().any(|replica| replica.starts_with("127."))
+    {
         let note = "a replica registers as 127.0.0.1, so the others cannot reach it: correct its LIBPROCESS_IP";
-        seen.notes.push(note.to_owned());
+        survey.notes.push(note.to_owned());
     }
-    if addresses.len() > found && seen.restarted.is_empty() {
-        let all = Vec::from_iter(addresses).join(", ");
-        seen.notes.push(format!("found {found} schedulers, but replicas are registered under {path} at {all}. If one is restarting, run the same command again. Name any other one with --scheduler"));
+    if addresses.len() > found && survey.restarted.is_empty() {
+        let list = Vec::from_iter(addresses).join(", ");
+        survey.notes.push(format!("found {found} schedulers, but replicas are registered under {path} at {list}. If one is restarting, run the same command again. Name any other one with --scheduler"));
     }
     Ok(())
 }

@@ -20,18 +20,18 @@ type PortsByHost<'a> = BTreeMap<&'a str, Vec<Option<u16>>>;
 
 /// Finds the members and writes the inventory.
 pub(super) fn discover(args: &DiscoverArgs, before: &Before) -> anyhow::Result<Exit> {
-    let mut wanted = PortsByHost::new();
+    let mut ports_by_host = PortsByHost::new();
     for place in &args.etcd {
         let (host, port) = places::split(place);
-        wanted.entry(host).or_default().push(port);
+        ports_by_host.entry(host).or_default().push(port);
     }
     let ssh = places::ssh(args, Ssh::default());
-    let reached = wanted
+    let reached = ports_by_host
         .keys()
         .map(|&host| (host.into(), places::reach(args, host)));
     let hosts = connect::hosts(&places::inventory_of("members", reached, &ssh))?;
     let runtime = runtime()?;
-    let (members, notes) = runtime.block_on(search(args, &hosts, wanted));
+    let (members, notes) = runtime.block_on(search(args, &hosts, ports_by_host));
     runtime.block_on(hosts.close());
     if members.is_empty() {
         return Err(not_found(format!(
@@ -52,12 +52,12 @@ pub(super) fn discover(args: &DiscoverArgs, before: &Before) -> anyhow::Result<E
 async fn search(
     args: &DiscoverArgs,
     hosts: &Hosts,
-    wanted: PortsByHost<'_>,
+    ports_by_host: PortsByHost<'_>,
 ) -> (Vec<EtcdMember>, Vec<String>) {
     let (mut members, mut notes) = (Vec::new(), Vec::new());
     let mut machines: Vec<(Identity, &str)> = Vec::new();
     let sudo = args.sudo.as_deref().unwrap_or_default();
-    for (name, ports) in wanted {
+    for (name, ports) in ports_by_host {
         let Some(host) = hosts.get(&name.into()) else {
             continue;
         };
@@ -68,8 +68,9 @@ async fn search(
                 .find_map(|(other, name)| other.same_machine(&own).then_some(*name));
             machines.push((own, name));
         }
-        let said = match printed(&*host, &["sh", "-c", AS_ROOT, "sh", SCRIPT_OF_ETCD, sudo]).await {
-            Ok(said) => said,
+        let stdout = match printed(&*host, &["sh", "-c", AS_ROOT, "sh", SCRIPT_OF_ETCD, sudo]).await
+        {
+            Ok(stdout) => stdout,
             Err(why) => {
                 notes.push(format!("{name}: {why}"));
                 continue;
@@ -78,28 +79,28 @@ async fn search(
         let mut reach = places::reach(args, name);
         if let Reach::Ssh(ssh) = &mut reach {
             ssh.same_machine = false;
-            ssh.sudo = said.starts_with("SUDO").then(|| "root".to_owned());
+            ssh.sudo = stdout.starts_with("SUDO").then(|| "root".to_owned());
         }
-        let mut found = EtcdMember::read(&reach, &said);
-        found.retain(|member| {
+        let mut on_host = EtcdMember::read(&reach, &stdout);
+        on_host.retain(|member| {
             ports
                 .iter()
                 .any(|port| port.is_none_or(|port| member.is_at(port)))
         });
-        if found.is_empty() {
+        if on_host.is_empty() {
             notes.push(format!(
                 "no etcd is running on {name}, and no file that starts one was found"
             ));
         } else if let Some(other) = alias
-            && found.iter().any(|member| is_among(member, &members))
+            && on_host.iter().any(|member| is_among(member, &members))
         {
-            found.retain(|member| !is_among(member, &members));
+            on_host.retain(|member| !is_among(member, &members));
             notes.push(format!(
                 "{other} and {name} are names of the same machine, so the inventory has its members once. If they are \
                  different machines, correct their `HostName` in your ssh configuration"
             ));
         }
-        members.extend(found);
+        members.extend(on_host);
     }
     (members, notes)
 }
@@ -110,7 +111,7 @@ fn is_among(member: &EtcdMember, known: &[EtcdMember]) -> bool {
         .any(|other| other.name() == member.name() && other.client() == member.client())
 }
 
-/// Says which members have the same name: they are of different clusters.
+/// Describes members with the same name, which must belong to different clusters.
 fn namesakes(members: &[EtcdMember]) -> Option<String> {
     let mut names = BTreeSet::new();
     let name = members
@@ -119,7 +120,7 @@ fn namesakes(members: &[EtcdMember]) -> Option<String> {
         .find(|name| !names.insert(*name))?;
     let places: Vec<&str> = members
         .iter()
-        .filter(|one| one.name() == name)
+        .filter(|member| member.name() == name)
         .map(EtcdMember::client)
         .collect();
     Some(format!(

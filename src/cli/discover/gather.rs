@@ -38,75 +38,85 @@ pub(super) fn gather(
     election: Option<Election>,
 ) -> anyhow::Result<ClusterSurvey> {
     let runtime = runtime()?;
-    let seen = cluster::begin(args, before);
+    let survey = cluster::begin(args, before);
     let options = ClientOptions {
         connect_timeout: HTTP_MAX,
         read_timeout: HTTP_MAX,
         total_timeout: HTTP_MAX * 2,
-        ..client_options(&seen.earlier.api, &Hosts::new(&Inventory::default(), None))?
+        ..client_options(
+            &survey.earlier.api,
+            &Hosts::new(&Inventory::default(), None),
+        )?
     };
-    let mut search = Search::new(args, seen, election);
-    let searched = search.run(&runtime, known);
-    if searched.is_ok() {
+    let mut search = Search::new(args, survey, election);
+    let result = search.run(&runtime, known);
+    if result.is_ok() {
         runtime.block_on(complete(&mut search, before, &options));
     }
     for hosts in &search.reached {
         runtime.block_on(hosts.close());
     }
-    searched.map(|()| search.seen)
+    result.map(|()| search.seen)
 }
 
 /// Adds the schedulers that were found, and the values that they lead to.
 async fn complete(search: &mut Search, before: &Before, options: &ClientOptions) {
     search.seen.notes = search.notes();
     search.seen.restarted = search.restarted();
-    let (seen, all) = (&mut search.seen, std::mem::take(&mut search.all));
+    let (survey, candidates) = (&mut search.seen, std::mem::take(&mut search.all));
     // Nothing on these machines belongs to the cluster that was asked for.
     if before.inventory.is_none()
-        && !all
+        && !candidates
             .iter()
-            .any(|one| one.is_running() || one.found.has_own_file)
+            .any(|candidate| candidate.is_running() || candidate.found.has_own_file)
     {
-        seen.others = all
+        survey.others = candidates
             .iter()
-            .flat_map(|one| one.found.others.clone())
+            .flat_map(|candidate| candidate.found.others.clone())
             .collect();
     }
-    let names = unique_names(&all);
-    let machines: Vec<String> = all.iter().filter_map(|one| one.machine.clone()).collect();
-    for (mut one, name) in all.into_iter().zip(names) {
-        if let Reach::Ssh(ssh) = &mut one.place.reach {
-            ssh.same_machine = one
+    let names = unique_names(&candidates);
+    let machines: Vec<String> = candidates
+        .iter()
+        .filter_map(|candidate| candidate.machine.clone())
+        .collect();
+    for (mut candidate, name) in candidates.into_iter().zip(names) {
+        if let Reach::Ssh(ssh) = &mut candidate.place.reach {
+            ssh.same_machine = candidate
                 .machine
                 .as_ref()
                 .is_some_and(|own| is_double(own, &machines));
         }
-        seen.schedulers.push(scheduler(name, one, options).await);
+        survey
+            .schedulers
+            .push(scheduler(name, candidate, options).await);
     }
-    seen.schedulers
-        .sort_by(|one, other| one.name.cmp(&other.name));
-    if seen.earlier.practice && seen.running().is_empty() {
-        seen.notes.insert(0, STOPPED.to_owned());
+    survey
+        .schedulers
+        .sort_by(|candidate, other| candidate.name.cmp(&other.name));
+    if survey.earlier.practice && survey.running().is_empty() {
+        survey.notes.insert(0, STOPPED.to_owned());
     }
     let mut hosts = Vec::new();
-    for scheduler in &seen.schedulers {
+    for scheduler in &survey.schedulers {
         let name = machine_name(&scheduler.reach);
         hosts.extend(search.reached.iter().find_map(|hosts| hosts.get(&name)));
     }
-    cluster::finish(seen, &hosts).await;
+    cluster::finish(survey, &hosts).await;
 }
 
 /// Returns the name that a scheduler already has, or else the first part of its host's name.
-fn short_name(one: &Candidate) -> String {
-    let host = &one.place.host;
+fn short_name(candidate: &Candidate) -> String {
+    let host = &candidate.place.host;
     let short = match host.split_once('.') {
         Some((first, _)) if host.parse::<IpAddr>().is_err() => first,
         _ => host,
     };
-    one.place
+    candidate
+        .place
         .name
         .clone()
-        .or(one.found.name())
+        .or(candidate.found.name())
         .unwrap_or(short.to_owned())
 }
 
@@ -115,34 +125,37 @@ fn is_double(name: &str, names: &[String]) -> bool {
 }
 
 /// Names every scheduler. Equal short names are made different: by the whole host name, or else by the port.
-fn unique_names(all: &[Candidate]) -> Vec<String> {
-    let names: Vec<String> = all.iter().map(short_name).collect();
-    let hosts: Vec<String> = all.iter().map(|one| one.place.host.clone()).collect();
-    let mut whole = names.clone();
-    for (name, host) in whole.iter_mut().zip(&hosts) {
+fn unique_names(candidates: &[Candidate]) -> Vec<String> {
+    let names: Vec<String> = candidates.iter().map(short_name).collect();
+    let hosts: Vec<String> = candidates
+        .iter()
+        .map(|candidate| candidate.place.host.clone())
+        .collect();
+    let mut qualified = names.clone();
+    for (name, host) in qualified.iter_mut().zip(&hosts) {
         if is_double(name, &names) && !is_double(host, &hosts) {
             name.clone_from(host);
         }
     }
-    let mut different = Vec::new();
-    for (at, (mut name, one)) in whole.iter().cloned().zip(all).enumerate() {
-        if is_double(&name, &whole) {
-            name = format!("{name}-{}", one.port().map_or(at, usize::from));
+    let mut unique = Vec::new();
+    for (index, (mut name, candidate)) in qualified.iter().cloned().zip(candidates).enumerate() {
+        if is_double(&name, &qualified) {
+            name = format!("{name}-{}", candidate.port().map_or(index, usize::from));
         }
-        if different.contains(&name) {
-            name = format!("{name}-{at}");
+        if unique.contains(&name) {
+            name = format!("{name}-{index}");
         }
-        different.push(name);
+        unique.push(name);
     }
-    different
+    unique
 }
 
 /// Reads a scheduler's `/vars`, and adds its addresses.
-async fn scheduler(name: String, one: Candidate, options: &ClientOptions) -> Scheduler {
-    let port = one.port();
+async fn scheduler(name: String, candidate: Candidate, options: &ClientOptions) -> Scheduler {
+    let port = candidate.port();
     let Candidate {
         place, mut found, ..
-    } = one;
+    } = candidate;
     let (facts, at) = (&mut found.facts, &found.at);
     let mut host = at.host.clone().unwrap_or(place.host);
     if host.contains(':') {
@@ -235,7 +248,7 @@ mod tests {
     use super::super::{machine::FoundScheduler, places::PossibleHost};
     use super::*;
 
-    fn one(host: &str, port: u16) -> Candidate {
+    fn candidate(host: &str, port: u16) -> Candidate {
         let place = PossibleHost {
             port: Some(port),
             ..PossibleHost::new(host, Reach::Local, "")
@@ -254,7 +267,7 @@ mod tests {
             (["s1.one", "s2.one"], ["s1", "s2"]),
             (["s1.one", "s1.one"], ["s1-8081", "s1-8081-1"]),
         ] {
-            let all = hosts.map(|host| one(host, 8081));
+            let all = hosts.map(|host| candidate(host, 8081));
             assert_eq!(unique_names(&all), names);
         }
     }

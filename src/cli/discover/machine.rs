@@ -74,23 +74,23 @@ pub(super) struct EndedScheduler {
 
 impl EndedScheduler {
     /// Returns whether this is the same scheduler after its restart.
-    pub fn is(&self, found: &FoundScheduler) -> bool {
-        let is_same_log = self.log_dir.is_some() && self.log_dir == found.facts.text("log_dir");
+    pub fn is(&self, scheduler: &FoundScheduler) -> bool {
+        let is_same_log = self.log_dir.is_some() && self.log_dir == scheduler.facts.text("log_dir");
         let is_nameless = self.log_dir.is_none() && self.at.port.is_none();
-        is_same_log || is_nameless || self.at.port.is_some() && self.at == found.at
+        is_same_log || is_nameless || self.at.port.is_some() && self.at == scheduler.at
     }
 }
 
 /// The schedulers of a machine.
 #[derive(Default)]
 pub(super) struct FoundOnMachine {
-    /// The machine, if it answers. Two names of one machine lead to the same text.
+    /// Host name and boot id, if the machine answers. They are the same for all names of one machine.
     pub machine: Option<String>,
     /// The user that commands run as with sudo, if sudo is needed.
     pub sudo: Option<String>,
     pub found: Vec<FoundScheduler>,
     pub notes: Vec<String>,
-    /// Says that no scheduler of the cluster runs here.
+    /// The note to show if no scheduler of the cluster runs here.
     pub none_runs: Option<String>,
     /// Schedulers that ended while they were read.
     pub ended: Vec<EndedScheduler>,
@@ -118,7 +118,7 @@ impl SchedulerFilter {
     }
 }
 
-pub(super) async fn search(host: &dyn Host, wanted: &SchedulerFilter) -> FoundOnMachine {
+pub(super) async fn search(host: &dyn Host, filter: &SchedulerFilter) -> FoundOnMachine {
     let mut result = FoundOnMachine::default();
     let notes = &mut result.notes;
     let name = host.name();
@@ -137,16 +137,16 @@ pub(super) async fn search(host: &dyn Host, wanted: &SchedulerFilter) -> FoundOn
         Vec::new()
     });
     result.listed = !processes.is_empty();
-    let (claimed, foreign): (Vec<_>, Vec<_>) = processes
+    let (unverified, foreign): (Vec<_>, Vec<_>) = processes
         .iter()
         .filter(|process| !process.zombie && main_class(&process.args).is_some())
         .map(|process| (process, flags_of(process)))
-        .partition(|(_, flags)| wanted.takes(flags));
+        .partition(|(_, flags)| filter.takes(flags));
     let schedulers = find_schedulers(
         host,
-        &claimed,
+        &unverified,
         &identity.user,
-        wanted.user.as_deref(),
+        filter.user.as_deref(),
         notes,
     )
     .await;
@@ -168,11 +168,11 @@ pub(super) async fn search(host: &dyn Host, wanted: &SchedulerFilter) -> FoundOn
         user: &identity.user,
         processes: &processes,
         said: schedulers.said,
-        wanted,
+        wanted: filter,
     };
     for running in &schedulers.trusted {
         match machine.read_scheduler(Some(running), notes).await {
-            Ok(found) => result.found.push(found),
+            Ok(scheduler) => result.found.push(scheduler),
             Err(why) => notes.push(format!("could not read the scheduler on {name}: {why}")),
         }
     }
@@ -180,7 +180,7 @@ pub(super) async fn search(host: &dyn Host, wanted: &SchedulerFilter) -> FoundOn
         let others: BTreeSet<_> = foreign
             .iter()
             .filter_map(|(_, flags)| cluster_name(flags))
-            .filter(|name| *name != wanted.cluster)
+            .filter(|name| *name != filter.cluster)
             .collect();
         let only = if others.is_empty() {
             ""
@@ -192,9 +192,9 @@ pub(super) async fn search(host: &dyn Host, wanted: &SchedulerFilter) -> FoundOn
             "no scheduler runs on {name}{only}{names}: its values are from files"
         ));
         match machine.read_scheduler(None, notes).await {
-            Ok(mut found) => {
-                found.others.extend(others);
-                result.found.push(found);
+            Ok(mut scheduler) => {
+                scheduler.others.extend(others);
+                result.found.push(scheduler);
             }
             Err(why) => notes.push(format!("could not read the files on {name}: {why}")),
         }
@@ -218,7 +218,7 @@ fn cluster_name(flags: &Flags) -> Option<String> {
 }
 
 /// Runs a program and returns its output.
-pub(in crate::cli) async fn printed(host: &dyn Host, argv: &[&str]) -> Result<String, String> {
+pub(crate) async fn printed(host: &dyn Host, argv: &[&str]) -> Result<String, String> {
     let mut run = Run::new(argv.iter().map(ToString::to_string).collect(), ASK_MAX);
     run.keep_bytes = SAID_BYTES_MAX;
     let ran = host.exec(&run, &Quiet, &Stop::never()).await?;
@@ -259,84 +259,90 @@ impl Machine<'_> {
         running: Option<&Claimed<'_>>,
         notes: &mut Vec<String>,
     ) -> Result<FoundScheduler, String> {
-        let mut found = FoundScheduler::default();
+        let mut scheduler = FoundScheduler::default();
         if let Some((process, flags)) = running {
-            found.pid = Some(process.pid);
-            found.flags = Some(flags.clone());
-            found.facts = of_flags(flags, "running command line", Rank::Running);
+            scheduler.pid = Some(process.pid);
+            scheduler.flags = Some(flags.clone());
+            scheduler.facts = of_flags(flags, "running command line", Rank::Running);
             match practice::Home::of_process(process, self.here.as_deref()).await {
-                Ok(home) => found.practice = home,
+                Ok(home) => scheduler.practice = home,
                 Err(why) => notes.push(why),
             }
         }
-        let root = found
+        let root = scheduler
             .practice
             .as_ref()
             .map(practice::Home::root)
             .unwrap_or_default();
         let before = Timestamp::now().as_millisecond();
-        let mut said =
+        let mut machine_facts =
             MachineFacts::read(&printed(self.host, &["sh", "-c", &script(&root, &[])]).await?);
-        found.ahead_secs = said.ahead_secs(before, Timestamp::now().as_millisecond());
-        found.service = match running {
+        scheduler.ahead_secs = machine_facts.ahead_secs(before, Timestamp::now().as_millisecond());
+        scheduler.service = match running {
             Some((process, _)) => {
-                said.add_process(process.pid, &self.said);
-                self.service_of(process, &said, notes).await
+                machine_facts.add_process(process.pid, &self.said);
+                self.service_of(process, &machine_facts, notes).await
             }
-            None => of_files(&said),
+            None => of_files(&machine_facts),
         };
         // The control group of a practice scheduler is that of the program that started it.
-        if let Some(home) = &found.practice
+        if let Some(home) = &scheduler.practice
             && !matches!(
-                found.managed(),
+                scheduler.managed(),
                 Some((Manager::Runit | Manager::Supervisor, _))
             )
         {
-            found.service = Some(home.service());
+            scheduler.service = Some(home.service());
         }
-        let in_file =
-            read_flags_file(self.host, said.existing(&root, &FLAGS_FILES), &mut found).await;
-        if let Some(flags) = found.flags.as_ref().or(in_file.as_ref()) {
-            found.at = http_at(flags);
+        let in_file = read_flags_file(
+            self.host,
+            machine_facts.existing(&root, &FLAGS_FILES),
+            &mut scheduler,
+        )
+        .await;
+        if let Some(flags) = scheduler.flags.as_ref().or(in_file.as_ref()) {
+            scheduler.at = http_at(flags);
             if running.is_some() || self.wanted.takes(flags) {
-                found.has_own_file = !found.facts.of("flags_file").is_empty();
+                scheduler.has_own_file = !scheduler.facts.of("flags_file").is_empty();
             } else {
-                found.others.extend(cluster_name(flags));
+                scheduler.others.extend(cluster_name(flags));
             }
         }
-        add_machine_facts(&root, &said, &mut found);
-        Ok(found)
+        add_machine_facts(&root, &machine_facts, &mut scheduler);
+        Ok(scheduler)
     }
 
     /// Returns the service of a running scheduler, with its name in supervisord.
     async fn service_of(
         &self,
         process: &Proc,
-        said: &MachineFacts,
+        machine_facts: &MachineFacts,
         notes: &mut Vec<String>,
     ) -> Option<Service> {
-        let (mut above, mut pids, mut next) = (Vec::new(), vec![process.pid], process.parent);
-        while above.len() < ABOVE_MAX
+        let (mut parents, mut pids, mut next) = (Vec::new(), vec![process.pid], process.parent);
+        while parents.len() < ABOVE_MAX
             && let Some(parent) = self.processes.iter().find(|other| other.pid == next)
         {
-            above.push(parent.args.as_slice());
+            parents.push(parent.args.as_slice());
             pids.push(parent.pid);
             next = parent.parent;
         }
-        let mut service = of_process(process.pid, &process.args, &above, said)?;
+        let mut service = of_process(process.pid, &process.args, &parents, machine_facts)?;
         if let ServiceControl::Managed {
             manager,
             unit,
             program,
         } = &mut service.control
         {
-            let ours = [
+            let trusted_users = [
                 self.user,
-                said.of_process("owner", process.pid).unwrap_or_default(),
+                machine_facts
+                    .of_process("owner", process.pid)
+                    .unwrap_or_default(),
             ];
             for file in std::iter::once(&*unit).chain(&*program) {
                 if file.starts_with('/')
-                    && let Err(why) = check_writers(self.host, file, &ours).await
+                    && let Err(why) = check_writers(self.host, file, &trusted_users).await
                 {
                     notes.push(format!(
                         "ignored {file} on {}, which may not be trusted: {why}",
@@ -366,12 +372,12 @@ impl Machine<'_> {
 async fn read_flags_file(
     host: &dyn Host,
     packaged: Vec<String>,
-    found: &mut FoundScheduler,
+    scheduler: &mut FoundScheduler,
 ) -> Option<Flags> {
-    let managed = managed_files(host, found.managed()).await;
-    let is_of_systemd = matches!(found.managed(), Some((Manager::Systemd, _)));
+    let managed = managed_files(host, scheduler.managed()).await;
+    let is_of_systemd = matches!(scheduler.managed(), Some((Manager::Systemd, _)));
     let mut files = Vec::new();
-    for (at, path) in managed.iter().chain(&packaged).enumerate() {
+    for (index, path) in managed.iter().chain(&packaged).enumerate() {
         if let Ok(bytes) = host.read_file(path, FLAGS_BYTES_MAX).await
             && let Ok(file) = FlagsFile::parse(&bytes)
         {
@@ -379,7 +385,7 @@ async fn read_flags_file(
             // A file that no shell can read, and that a unit names, is read by systemd only.
             if read.is_none()
                 && is_of_systemd
-                && at < managed.len()
+                && index < managed.len()
                 && file.form() == Form::Variables
                 && let Ok(file) = FlagsFile::parse_as(&bytes, Some(Form::Environment))
             {
@@ -388,21 +394,21 @@ async fn read_flags_file(
             files.extend(read.map(|(form, flags)| (path, form, flags)));
         }
     }
-    let wanted = found
+    let running_master = scheduler
         .flags
         .as_ref()
         .and_then(|flags| flags.get(MASTER_FLAG));
     let in_use = files
         .iter()
-        .position(|(.., flags)| flags.get(MASTER_FLAG) == wanted);
+        .position(|(.., flags)| flags.get(MASTER_FLAG) == running_master);
     let (path, form, flags) = files.into_iter().nth(in_use.unwrap_or(0))?;
     let from = format!("it sets -{MASTER_FLAG}, in the form {}", form.name());
-    found.facts.observe("flags_file", path.as_str(), &from);
+    scheduler.facts.observe("flags_file", path.as_str(), &from);
     if form == Form::Environment {
         let from = "a unit of systemd names the file, and no shell can read it";
-        found.facts.observe("flags_form", form.name(), from);
+        scheduler.facts.observe("flags_form", form.name(), from);
     }
-    found.facts.extend(of_flags(&flags, path, Rank::File));
+    scheduler.facts.extend(of_flags(&flags, path, Rank::File));
     Some(flags)
 }
 
@@ -431,17 +437,18 @@ async fn managed_files(host: &dyn Host, service: Option<(Manager, &str)>) -> Vec
 }
 
 /// Adds values that are not in the flags: user, directories, log file, version, time zone.
-fn add_machine_facts(root: &str, said: &MachineFacts, found: &mut FoundScheduler) {
+fn add_machine_facts(root: &str, machine_facts: &MachineFacts, scheduler: &mut FoundScheduler) {
     let by_default = "it exists; the packages' default";
-    let facts = &mut found.facts;
-    let [owner, output] = ["owner", "out"].map(|what| said.of_process(what, found.pid?));
+    let facts = &mut scheduler.facts;
+    let [owner, output] =
+        ["owner", "out"].map(|what| machine_facts.of_process(what, scheduler.pid?));
     if let Some(owner) = owner {
         facts.observe("scheduler_user", owner, "owner of the running process");
     }
     for (variable, places) in [("log_dir", &LOG_DIRS[..]), ("backup_dir", &BACKUP_DIRS)] {
-        if let Some(dir) = said.existing(root, places).first() {
+        if let Some(dir) = machine_facts.existing(root, places).first() {
             facts.assume(variable, dir.as_str(), by_default);
-            if let Some(owner) = said.owner_of(dir).filter(|owner| *owner != "yes") {
+            if let Some(owner) = machine_facts.owner_of(dir).filter(|owner| *owner != "yes") {
                 facts.assume("scheduler_user", owner, &format!("owner of {dir}"));
             }
         }
@@ -452,19 +459,20 @@ fn add_machine_facts(root: &str, said: &MachineFacts, found: &mut FoundScheduler
         && !out.ends_with(" (deleted)")
     {
         facts.observe("log_file", out, "standard output of the running process");
-    } else if let Some((Manager::Systemd, unit)) = found.service.as_ref().and_then(Service::managed)
+    } else if let Some((Manager::Systemd, unit)) =
+        scheduler.service.as_ref().and_then(Service::managed)
     {
         facts.assume(
             "log_file",
             format!("journal:{unit}"),
             "the service of systemd",
         );
-    } else if let Some(file) = said.existing(root, &LOGS).first() {
+    } else if let Some(file) = machine_facts.existing(root, &LOGS).first() {
         facts.assume("log_file", file.as_str(), by_default);
     }
     match (
-        said.existing(root, &MESOS_LOGS).first(),
-        said.of("mesos-log"),
+        machine_facts.existing(root, &MESOS_LOGS).first(),
+        machine_facts.of("mesos-log"),
     ) {
         (Some(program), in_path) if in_path.is_none() || !root.is_empty() => {
             facts.observe("mesos_log", program.as_str(), "it exists");
@@ -476,11 +484,11 @@ fn add_machine_facts(root: &str, said: &MachineFacts, found: &mut FoundScheduler
             "not installed; Firstlight writes the same bytes",
         ),
     }
-    if let Some(manager) = said.of("firewall") {
+    if let Some(manager) = machine_facts.of("firewall") {
         facts.assume(FIREWALL, manager, "it is installed");
     }
     for package in ["deb", "rpm"] {
-        if let Some(release) = said.of(package).and_then(release) {
+        if let Some(release) = machine_facts.of(package).and_then(release) {
             facts.add(
                 "version",
                 release,
@@ -489,7 +497,7 @@ fn add_machine_facts(root: &str, said: &MachineFacts, found: &mut FoundScheduler
             );
         }
     }
-    if let Some(zone) = said.zone(found.pid) {
+    if let Some(zone) = machine_facts.zone(scheduler.pid) {
         let from = if zone == UNSEEN {
             "its TZ could not be read: write it as +02:00"
         } else {

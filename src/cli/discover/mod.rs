@@ -83,31 +83,31 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
             before.looked.join("; ")
         )));
     }
-    let seen = loop {
-        let mut seen = gather::gather(args, &before, known.clone(), election.clone())?;
-        if seen.schedulers.is_empty() {
-            return Err(none_found(&args.cluster, &seen));
+    let survey = loop {
+        let mut survey = gather::gather(args, &before, known.clone(), election.clone())?;
+        if survey.schedulers.is_empty() {
+            return Err(none_found(&args.cluster, &survey));
         }
         if !at_a_terminal() {
             // An inventory without them would look complete.
-            if let Some(why) = seen.restart() {
+            if let Some(why) = survey.restart() {
                 return Err(not_found(format!("{why}. No inventory was written")));
             }
-            break seen;
+            break survey;
         }
         // Before anyone enters the values of another cluster.
-        if let Some(why) = seen.wrong_name() {
+        if let Some(why) = survey.wrong_name() {
             tell!("\nfirstlight: {why}");
         }
-        if ask::ask(&mut seen)? {
-            break seen;
+        if ask::ask(&mut survey)? {
+            break survey;
         }
     };
-    let local: Vec<&str> = seen
+    let local: Vec<&str> = survey
         .schedulers
         .iter()
-        .filter(|one| one.reach == Reach::Local)
-        .map(|one| one.name.as_str())
+        .filter(|scheduler| scheduler.reach == Reach::Local)
+        .map(|scheduler| scheduler.name.as_str())
         .collect();
     if args.ssh_config.is_some() && !local.is_empty() {
         tell!(
@@ -115,7 +115,7 @@ pub fn discover(args: &DiscoverArgs) -> anyhow::Result<Exit> {
             local.join(", ")
         );
     }
-    write::write(args, &before, &draft(&seen))
+    write::write(args, &before, &draft(&survey))
 }
 
 /// Ends with the exit code for values that are unknown.
@@ -123,8 +123,8 @@ fn not_found(why: String) -> anyhow::Error {
     EndsWith::new(Exit::NotKnown, why).into()
 }
 
-fn none_found(cluster: &str, seen: &ClusterSurvey) -> anyhow::Error {
-    let mut reasons = seen.problems().join("; ");
+fn none_found(cluster: &str, survey: &ClusterSurvey) -> anyhow::Error {
+    let mut reasons = survey.problems().join("; ");
     if reasons.is_empty() {
         reasons.push_str("ZooKeeper has none");
     }

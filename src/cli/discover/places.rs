@@ -27,7 +27,7 @@ const SERVERSET: &str = "/aurora/scheduler";
 /// The default name of the schedulers' endpoint.
 const ENDPOINT: &str = "http";
 
-/// Most hosts of one election. Real ones have three to seven.
+/// Maximum number of hosts in one election. Real ones have three to seven.
 const PLACES_MAX: usize = 32;
 
 /// A host on which a scheduler may be.
@@ -206,9 +206,9 @@ fn earlier(inventory: &Inventory) -> Vec<PossibleHost> {
         shared.retain(|name, _| !host.vars.contains_key(name));
         let mut facts = Facts::earlier(shared);
         facts.extend(Facts::earlier(host.vars.clone()));
-        let at = facts.text("http_at").unwrap_or_default();
-        let (advertised, port) = split(&at);
-        let (called, is_shared) = match &host.reach {
+        let http_at = facts.text("http_at").unwrap_or_default();
+        let (advertised, port) = split(&http_at);
+        let (login_host, is_shared) = match &host.reach {
             Reach::Local if advertised.is_empty() => ("localhost", false),
             Reach::Local => (advertised, false),
             Reach::Ssh(ssh) => (
@@ -221,7 +221,7 @@ fn earlier(inventory: &Inventory) -> Vec<PossibleHost> {
             only: port.is_some() && is_shared,
             name: Some(host.name.0.clone()),
             facts,
-            ..PossibleHost::new(called, host.reach.clone(), EARLIER)
+            ..PossibleHost::new(login_host, host.reach.clone(), EARLIER)
         }
     });
     hosts.collect()

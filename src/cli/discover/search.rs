@@ -26,7 +26,7 @@ use logs::replog::group_size;
 use runbook::{inventory::Reach, model::HostName};
 use text::units::host;
 
-/// Most rounds of the search: the command line, `clusters.json`, the election, and one more.
+/// Maximum number of rounds: the command line, `clusters.json`, the election, and one more.
 const ROUNDS_MAX: usize = 4;
 /// Longest wait for a scheduler that is restarting.
 const RESTART_MAX: Duration = Duration::from_secs(10);
@@ -49,9 +49,7 @@ pub(super) struct Search {
     /// The values that are known before the search.
     pub seen: ClusterSurvey,
     election: Option<Election>,
-    /// All schedulers.
     pub all: Vec<Candidate>,
-    /// All connections.
     pub reached: Vec<Hosts>,
     machines: BTreeMap<HostName, Machine>,
     /// The notes of the last search of each machine.
@@ -65,10 +63,10 @@ pub(super) struct Search {
 }
 
 impl Search {
-    pub fn new(args: &DiscoverArgs, seen: ClusterSurvey, election: Option<Election>) -> Self {
+    pub fn new(args: &DiscoverArgs, survey: ClusterSurvey, election: Option<Election>) -> Self {
         Self {
             args: args.clone(),
-            seen,
+            seen: survey,
             election,
             ..Self::default()
         }
@@ -82,7 +80,7 @@ impl Search {
             tell!("A scheduler may be starting now. Firstlight waits some seconds for it.");
         }
         while self.is_restart_likely() {
-            // One that was seen will come back.
+            // A scheduler that ended while it was read will come back, so the wait is longer.
             let is_sure = !self.restarted().is_empty();
             if began.elapsed() > RESTART_MAX * if is_sure { 2 } else { 1 } {
                 break;
@@ -127,7 +125,10 @@ impl Search {
             let machines = self.connect(places)?;
             runtime.block_on(self.search(machines));
             if self.election.is_none() {
-                self.election = self.all.iter().find_map(|one| election_of(&self.args, one));
+                self.election = self
+                    .all
+                    .iter()
+                    .find_map(|candidate| election_of(&self.args, candidate));
             }
         }
         Ok(())
@@ -135,9 +136,9 @@ impl Search {
 
     /// Returns whether a scheduler with the name of this place was found already.
     fn is_known(&self, place: &PossibleHost) -> bool {
-        self.all.iter().any(|one| {
-            let advertised = one.found.at.host.as_ref();
-            one.place.is_called(&place.host)
+        self.all.iter().any(|candidate| {
+            let advertised = candidate.found.at.host.as_ref();
+            candidate.place.is_called(&place.host)
                 || advertised.is_some_and(|name| host::is_same(name, &place.host))
         })
     }
@@ -179,7 +180,7 @@ impl Search {
         let user = self.seen.earlier.cluster_var("scheduler_user");
         let mut tasks = Vec::new();
         for machine in &machines {
-            let wanted = SchedulerFilter {
+            let filter = SchedulerFilter {
                 cluster: self.seen.asked.clone(),
                 ensemble: self.election.clone().map(|election| election.connect),
                 user: user
@@ -188,7 +189,7 @@ impl Search {
                 places: machine.places.clone(),
             };
             tasks.push(tokio::spawn(
-                machine.clone().search(wanted, self.args.sudo.clone()),
+                machine.clone().search(filter, self.args.sudo.clone()),
             ));
         }
         for (machine, task) in machines.into_iter().zip(tasks) {
@@ -236,17 +237,17 @@ impl Search {
     }
 
     fn running(&self) -> impl Iterator<Item = &Candidate> {
-        self.all.iter().filter(|one| one.is_running())
+        self.all.iter().filter(|candidate| candidate.is_running())
     }
 
     /// Returns whether something is missing that a restart explains.
     fn is_restart_likely(&self) -> bool {
         let quorum = self
             .running()
-            .find_map(|one| one.found.facts.text("quorum")?.parse().ok());
+            .find_map(|candidate| candidate.found.facts.text("quorum")?.parse().ok());
         // All of them start for the first time.
         let is_nobody_there = self.all.is_empty() && self.election.is_some();
-        let is_missing = self.all.iter().any(|one| one.found.absent)
+        let is_missing = self.all.iter().any(|candidate| candidate.found.absent)
             || self.election.is_some() && self.all.len() < quorum.map_or(0, group_size);
         is_nobody_there || self.running().count() > 0 && is_missing || !self.restarted().is_empty()
     }
@@ -258,39 +259,42 @@ impl Search {
             .filter(|(machine, ended)| {
                 !self
                     .running()
-                    .any(|one| one.machine == *machine && ended.is(&one.found))
+                    .any(|candidate| candidate.machine == *machine && ended.is(&candidate.found))
             })
             .map(|(_, ended)| ended.name.clone())
             .collect()
     }
 
-    /// Returns everything that is worth a note.
+    /// Returns the notes of the election and of all machines, without duplicates.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.notes.clone();
         for search in self.searches.values() {
             notes.extend_from_slice(&search.notes);
-            if !self.running().any(|one| one.machine == search.machine) {
+            if !self
+                .running()
+                .any(|candidate| candidate.machine == search.machine)
+            {
                 notes.extend(search.none_runs.clone());
             }
         }
         for (machine, names) in &self.named {
-            let there = self
+            let on_machine = self
                 .all
                 .iter()
-                .filter(|one| one.machine.as_ref() == Some(machine));
-            if there.count() < names.len() && self.restarted().is_empty() {
+                .filter(|candidate| candidate.machine.as_ref() == Some(machine));
+            if on_machine.count() < names.len() && self.restarted().is_empty() {
                 notes.extend(one_machine(&Vec::from_iter(names.clone())));
             }
         }
-        let mut known = BTreeSet::new();
-        notes.retain(|note| known.insert(note.clone()));
+        let mut unique = BTreeSet::new();
+        notes.retain(|note| unique.insert(note.clone()));
         notes
     }
 }
 
 impl Machine {
     /// Searches it as a user that may see everything, if possible. `sudo` is the value of `--sudo`.
-    async fn search(self, wanted: SchedulerFilter, sudo: Option<String>) -> FoundOnMachine {
+    async fn search(self, filter: SchedulerFilter, sudo: Option<String>) -> FoundOnMachine {
         let Some(host) = self.hosts.get(&self.name) else {
             return FoundOnMachine::default();
         };
@@ -299,34 +303,39 @@ impl Machine {
             Ok(privileged) => (privileged, None),
             Err(note) => (None, Some(note)),
         };
-        let mut result = machine::search(privileged.as_deref().unwrap_or(&*host), &wanted).await;
+        let mut result = machine::search(privileged.as_deref().unwrap_or(&*host), &filter).await;
         result.sudo = privileged.map(|_| sudo.to_owned());
         result.notes.extend(note);
         result
     }
 
-    /// Returns a connection that runs commands as `wanted`; none if sudo is not needed, and a note if it fails.
+    /// Returns a connection that runs commands as `sudo_user`; none if sudo is not needed, and a note if it fails.
     async fn through_sudo(
         &self,
         host: &dyn Host,
-        wanted: &str,
+        sudo_user: &str,
     ) -> Result<Option<Arc<dyn Host>>, String> {
         let user = match (
             self.places.first().map(|place| &place.reach),
             host.identity().await,
         ) {
-            (Some(Reach::Ssh(ssh)), Ok(own))
-                if ssh.sudo.is_none() && wanted != "none" && own.user != wanted =>
+            (Some(Reach::Ssh(ssh)), Ok(identity))
+                if ssh.sudo.is_none() && sudo_user != "none" && identity.user != sudo_user =>
             {
-                own.user
+                identity.user
             }
             _ => return Ok(None),
         };
-        match printed(host, &["sudo", "-n", "-u", wanted, "--", "sh", "-c", ":"]).await {
-            Ok(_) => Ok(self.hosts.through_sudo(&self.name, wanted)),
+        match printed(
+            host,
+            &["sudo", "-n", "-u", sudo_user, "--", "sh", "-c", ":"],
+        )
+        .await
+        {
+            Ok(_) => Ok(self.hosts.through_sudo(&self.name, sudo_user)),
             Err(why) => Err(format!(
-                "{user} cannot run commands as {wanted} on {} without a password ({why}). Allow it in sudoers (NOPASSWD), and write \
-                 `sudo: {wanted}` next to `to`. Until then, a restore is not possible, and `discover` sees only what {user} may see",
+                "{user} cannot run commands as {sudo_user} on {} without a password ({why}). Allow it in sudoers (NOPASSWD), and write \
+                 `sudo: {sudo_user}` next to `to`. Until then, a restore is not possible, and `discover` sees only what {user} may see",
                 self.name
             )),
         }
@@ -369,10 +378,10 @@ mod tests {
     #[test]
     fn names_of_one_machine_are_told() {
         let names = ["a", "b", "c"].map(str::to_owned);
-        let said = one_machine(&names).unwrap();
+        let note = one_machine(&names).unwrap();
         assert!(
-            said.starts_with("a, b and c are names of the same machine"),
-            "{said}"
+            note.starts_with("a, b and c are names of the same machine"),
+            "{note}"
         );
         assert_eq!(one_machine(&names[..1]), None);
     }

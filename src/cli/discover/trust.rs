@@ -26,48 +26,47 @@ pub(super) type Claimed<'a> = (&'a Proc, Flags);
 /// The processes that look like schedulers.
 #[derive(Default)]
 pub(super) struct FoundSchedulers<'a> {
-    /// Those that are.
+    /// The processes that really are schedulers.
     pub trusted: Vec<&'a Claimed<'a>>,
-    /// Those that ended before it was seen who started them.
+    /// The processes that ended before their owner could be read.
     pub ended: Vec<&'a Claimed<'a>>,
     /// Facts about all of them.
     pub said: MachineFacts,
 }
 
-/// Finds the processes that really are schedulers. `me` is the login user, `known` the schedulers' user in an earlier
-/// inventory.
+/// Finds the processes that really are schedulers. `known_user` is the schedulers' user in an earlier inventory.
 pub(super) async fn find_schedulers<'a>(
     host: &dyn Host,
-    claimed: &'a [Claimed<'a>],
-    me: &str,
-    known: Option<&str>,
+    unverified: &'a [Claimed<'a>],
+    login_user: &str,
+    known_user: Option<&str>,
     notes: &mut Vec<String>,
 ) -> FoundSchedulers<'a> {
-    let (name, mut found, mut apart) = (host.name(), FoundSchedulers::default(), Vec::new());
-    for some in claimed.chunks(AT_ONCE) {
-        let pids: Vec<_> = some
+    let (name, mut found, mut in_container) = (host.name(), FoundSchedulers::default(), Vec::new());
+    for batch in unverified.chunks(AT_ONCE) {
+        let pids: Vec<_> = batch
             .iter()
             .map(|(process, _)| (process.pid, process.parent))
             .collect();
-        let printed = printed(host, &["sh", "-c", &script("", &pids)]).await;
+        let stdout = printed(host, &["sh", "-c", &script("", &pids)]).await;
         found
             .said
-            .extend(MachineFacts::read(&printed.unwrap_or_default()));
+            .extend(MachineFacts::read(&stdout.unwrap_or_default()));
     }
-    let said = &found.said;
-    for one @ (process, flags) in claimed {
-        if said.is_apart(process.pid) {
-            apart.push(flags.get("zk_endpoints"));
+    let facts = &found.said;
+    for candidate @ (process, flags) in unverified {
+        if facts.is_apart(process.pid) {
+            in_container.push(flags.get("zk_endpoints"));
             continue;
         }
-        let note = match owner(said, process.pid) {
+        let note = match owner(facts, process.pid) {
             Owner::Is(user)
                 if user == ROOT
-                    || user == me
-                    || known == Some(&user)
-                    || is_named_by_root(host, &user, said, process.pid).await =>
+                    || user == login_user
+                    || known_user == Some(&user)
+                    || is_named_by_root(host, &user, facts, process.pid).await =>
             {
-                found.trusted.push(one);
+                found.trusted.push(candidate);
                 continue;
             }
             Owner::Is(user) => format!(
@@ -80,19 +79,19 @@ pub(super) async fn find_schedulers<'a>(
                      than the one who started it, as `sudo` does. If no scheduler was found there, run `discover` again"
                 )
             }
-            Owner::Unseen if me == ROOT || has_ended(said, process.pid) => {
-                found.ended.push(one);
+            Owner::Unseen if login_user == ROOT || has_ended(facts, process.pid) => {
+                found.ended.push(candidate);
                 continue;
             }
             Owner::Unseen => format!(
-                "ignored a process on {name} that looks like a scheduler, because {me} may not see which user started it. Log in as \
-                 root (`--user root`), or allow {me} to use sudo without a password, and run `discover` again"
+                "ignored a process on {name} that looks like a scheduler, because {login_user} may not see which user started it. Log in as \
+                 root (`--user root`), or allow {login_user} to use sudo without a password, and run `discover` again"
             ),
         };
         notes.push(note);
     }
     // A scheduler with another ZooKeeper belongs to another cluster.
-    let is_ours = apart.iter().any(|ensemble| {
+    let is_ours = in_container.iter().any(|ensemble| {
         let mut all = found.trusted.iter();
         found.trusted.is_empty() || all.any(|(_, own)| own.get("zk_endpoints") == *ensemble)
     });
@@ -106,16 +105,16 @@ pub(super) async fn find_schedulers<'a>(
 }
 
 /// Returns whether the machine was read, but not this process.
-fn has_ended(said: &MachineFacts, pid: i32) -> bool {
-    said.of("clock").is_some() && said.of_process("owner", pid).is_none()
+fn has_ended(facts: &MachineFacts, pid: i32) -> bool {
+    facts.of("clock").is_some() && facts.of_process("owner", pid).is_none()
 }
 
 /// Returns whether root gave this user the scheduler's directories or its service.
-async fn is_named_by_root(host: &dyn Host, user: &str, said: &MachineFacts, pid: i32) -> bool {
-    if has_directories(said, user) {
+async fn is_named_by_root(host: &dyn Host, user: &str, facts: &MachineFacts, pid: i32) -> bool {
+    if has_directories(facts, user) {
         return true;
     }
-    let Some(unit) = unit_of_process(said, pid) else {
+    let Some(unit) = unit_of_process(facts, pid) else {
         return false;
     };
     unit_runs_as(
@@ -128,7 +127,7 @@ async fn is_named_by_root(host: &dyn Host, user: &str, said: &MachineFacts, pid:
 pub(super) async fn check_writers(
     host: &dyn Host,
     path: &str,
-    ours: &[&str],
+    trusted_users: &[&str],
 ) -> Result<(), String> {
     let real = printed(host, &["readlink", "-f", path])
         .await
@@ -144,15 +143,17 @@ pub(super) async fn check_writers(
         for part in ends.filter_map(|end| path.get(..end)) {
             let stat = host.stat(part).await?;
             let stat = stat.ok_or_else(|| format!("{part} does not exist"))?;
-            if stat.owner != ROOT && !ours.contains(&stat.owner.as_str()) {
+            if stat.owner != ROOT && !trusted_users.contains(&stat.owner.as_str()) {
                 return Err(format!("{part} belongs to {}", stat.owner));
             }
-            let of = stat.attributes;
+            let attributes = stat.attributes;
             // Many systems give each user a group of the same number.
-            let by_group = of.mode & GROUP_WRITES != 0 && of.gid != 0 && of.gid != of.uid;
-            let kept = stat.kind == FileKind::Link
-                || stat.kind == FileKind::Directory && of.mode & STICKY != 0;
-            if !kept && (by_group || of.mode & ALL_WRITE != 0) {
+            let group_may_write = attributes.mode & GROUP_WRITES != 0
+                && attributes.gid != 0
+                && attributes.gid != attributes.uid;
+            let is_protected = stat.kind == FileKind::Link
+                || stat.kind == FileKind::Directory && attributes.mode & STICKY != 0;
+            if !is_protected && (group_may_write || attributes.mode & ALL_WRITE != 0) {
                 return Err(format!("other users may write {part}"));
             }
         }

@@ -60,12 +60,12 @@ pub(super) fn write(args: &DiscoverArgs, before: &Before, draft: &Draft) -> anyh
 }
 
 fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyhow::Result<Exit> {
-    let shown = path.display();
+    let name = path.display();
     if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty()) {
         fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
     }
     let wrote =
-        format!("Wrote {shown}. Read it, then check the cluster: `firstlight doctor {shown}`");
+        format!("Wrote {name}. Read it, then check the cluster: `firstlight doctor {name}`");
     match fs::File::create_new(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
         created => {
@@ -74,44 +74,41 @@ fn to_file(path: &Path, yaml: &str, is_replaced: bool, page: &mut Page) -> anyho
                     file.write_all(yaml.as_bytes())?;
                     file.sync_all()
                 })
-                .with_context(|| format!("writing {shown}"))?;
+                .with_context(|| format!("writing {name}"))?;
             page.words("", &wrote);
             return Ok(Exit::Done);
         }
     }
     if is_replaced {
-        let kept = replace(path, yaml)?;
+        let old_copy = replace(path, yaml)?;
         page.words("", &wrote);
         page.words(
             "",
-            &format!("The file of another practice cluster was there. It is now {kept}."),
+            &format!("The file of another practice cluster was there. It is now {old_copy}."),
         );
         return Ok(Exit::Done);
     }
-    let there = fs::read(path).with_context(|| format!("reading {shown}"))?;
+    let existing = fs::read(path).with_context(|| format!("reading {name}"))?;
     // Compares the values, without the comments on their sources.
-    let both = load_unfinished("", &there)
+    let both = load_unfinished("", &existing)
         .ok()
         .zip(load_unfinished("", yaml.as_bytes()).ok());
     let diff = match &both {
         Some((old, new)) => flags_file::diff(&inventory_yaml(old), &inventory_yaml(new)),
-        None => flags_file::diff(&String::from_utf8_lossy(&there), yaml),
+        None => flags_file::diff(&String::from_utf8_lossy(&existing), yaml),
     };
     if diff.is_empty() {
-        page.words(
-            "",
-            &format!("{shown} exists already, with the same values."),
-        );
+        page.words("", &format!("{name} exists already, with the same values."));
         return Ok(Exit::Done);
     }
     print(&format!("{}\n", diff.trim_end_matches('\n')))?;
     if both.is_some_and(|(old, new)| keeps_all(&old, &new)) {
-        let kept = replace(path, yaml)?;
+        let old_copy = replace(path, yaml)?;
 
-        page.words("", &format!("Filled in {shown}: the new values are above. The earlier file, with your comments, is now {kept}."));
+        page.words("", &format!("Filled in {name}: the new values are above. The earlier file, with your comments, is now {old_copy}."));
         return Ok(Exit::Done);
     }
-    page.words("", &format!("{shown} exists and was not changed, because it has other values. The differences are above. To use the new values, rename the file and run this command again, or write to another file with `--out FILE`."));
+    page.words("", &format!("{name} exists and was not changed, because it has other values. The differences are above. To use the new values, rename the file and run this command again, or write to another file with `--out FILE`."));
     Ok(Exit::Differs)
 }
 
@@ -159,17 +156,17 @@ fn keeps_reach(old: &Reach, new: &Reach) -> bool {
 fn replace(path: &Path, yaml: &str) -> anyhow::Result<String> {
     let path = &fs::canonicalize(path).with_context(|| path.display().to_string())?;
     let name = path.display();
-    let mut kept = format!("{name}.old");
+    let mut old_copy = format!("{name}.old");
     let mut count = 1;
-    while let Err(error) = fs::hard_link(path, &kept) {
+    while let Err(error) = fs::hard_link(path, &old_copy) {
         if error.kind() != ErrorKind::AlreadyExists {
-            return Err(error).context(format!("keeping {name} as {kept}"));
+            return Err(error).context(format!("keeping {name} as {old_copy}"));
         }
         count += 1;
-        kept = format!("{name}.old{count}");
+        old_copy = format!("{name}.old{count}");
     }
     overwrite(path, &format!("{name}.new"), yaml).with_context(|| format!("writing {name}"))?;
-    Ok(kept)
+    Ok(old_copy)
 }
 
 /// Writes a new file with the permissions of the old one, and renames it.
@@ -215,8 +212,8 @@ mod tests {
             let now = fs::read_to_string(&path).unwrap();
             assert_eq!(now == new, is_written, "{now}");
             assert_eq!(now == old, !is_written, "{now}");
-            let kept = fs::read_to_string(dir.path().join("west.yaml.old")).ok();
-            assert_eq!(kept, is_written.then(|| old.clone()));
+            let old_copy = fs::read_to_string(dir.path().join("west.yaml.old")).ok();
+            assert_eq!(old_copy, is_written.then(|| old.clone()));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     Flags, MASTER,
-    masked::diff_lines,
+    redact::diff_lines,
     running::started_with,
     store::{Content, FlagsStore, ResolvedFlags},
     values,
@@ -30,7 +30,6 @@ async fn resolved(
     ResolvedFlags::of(flags.wanted(), &given).map_err(ActionError::Failed)
 }
 
-/// Returns the edited text.
 async fn edited_text(
     store: &FlagsStore<'_>,
     original: &[u8],
@@ -44,7 +43,7 @@ async fn edited_text(
 
 pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> ActionResult {
     let (context, path) = (store.context, store.path);
-    let [current, kept] = store
+    let [current, saved] = store
         .read_both(keep)
         .await
         .map_err(ActionError::before_it_began)?;
@@ -52,15 +51,15 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
         return refused(format!("{path} does not exist"));
     };
     let outputs = json!({ "file": path, "keep": keep });
-    if let Some(kept) = kept
-        && !store.same(&kept.bytes, &current.bytes)
+    if let Some(saved) = saved
+        && !store.same(&saved.bytes, &current.bytes)
     {
         // The original tells which flags the release knows: the edit may remove that information.
-        let made = edited_text(store, &kept.bytes, flags).await;
-        if made.is_ok_and(|made| store.same(&made.bytes, &current.bytes)) {
+        let expected = edited_text(store, &saved.bytes, flags).await;
+        if expected.is_ok_and(|expected| store.same(&expected.bytes, &current.bytes)) {
             store.reload(&current.bytes).await?;
-            let words = format!("{path} is already edited; its original is at {keep}");
-            return Ok(Report::holds(words).with_outputs(outputs));
+            let message = format!("{path} is already edited; its original is at {keep}");
+            return Ok(Report::holds(message).with_outputs(outputs));
         }
         return failed(format!(
             "{keep} exists, but its text differs from {path}: nothing was changed"
@@ -82,9 +81,9 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
     }
     context.cancel_if_stopped("stopped before anything was changed")?;
     match context.keep("flags-original", current.bytes.clone()).await {
-        Ok(kept) => details.push(format!(
+        Ok(saved) => details.push(format!(
             "the original is also saved in the session: {}",
-            kept.path.display()
+            saved.path.display()
         )),
         // A check or a preview without a session saves nothing.
         Err(EvidenceError::NoSession) => {}
@@ -118,19 +117,19 @@ pub(super) async fn edit(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> A
         report_other_change(store, bytes, change.with).await;
     }
     changed?;
-    let words = format!("edited {path}; the original is at {keep}");
-    Ok(Report::holds(words)
+    let message = format!("edited {path}; the original is at {keep}");
+    Ok(Report::holds(message)
         .with_details(details)
         .with_outputs(outputs))
 }
 
 /// Reports a change by somebody else, if that is why nothing was changed.
-async fn report_other_change(store: &FlagsStore<'_>, seen: &[u8], made: &[u8]) {
+async fn report_other_change(store: &FlagsStore<'_>, original: &[u8], edited: &[u8]) {
     let Ok(now) = store.read().await else { return };
     let now = now.map(|current| current.bytes).unwrap_or_default();
-    if !store.same(&now, seen) && !store.same(&now, made) {
+    if !store.same(&now, original) && !store.same(&now, edited) {
         let since = diff(
-            &String::from_utf8_lossy(seen),
+            &String::from_utf8_lossy(original),
             &String::from_utf8_lossy(&now),
         );
         note_diff(
@@ -150,40 +149,40 @@ fn note_diff(context: &Context<'_>, title: &str, diff: &str) {
 pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -> ActionResult {
     let (context, path) = (store.context, store.path);
     let host = &*context.host;
-    let [current, kept] = store.read_both(keep).await?;
-    let Some(kept) = kept else {
-        let nothing = nothing_kept(store, keep, current.as_ref(), flags).await?;
+    let [current, saved] = store.read_both(keep).await?;
+    let Some(saved) = saved else {
+        let report = nothing_kept(store, keep, current.as_ref(), flags).await?;
         // An interrupted edit left at most an incomplete copy.
         host.remove(keep).await?;
-        return Ok(nothing);
+        return Ok(report);
     };
-    let made = edited_text(store, &kept.bytes, flags).await?;
-    let (now, like) = match current {
+    let edited = edited_text(store, &saved.bytes, flags).await?;
+    let (now, attributes) = match current {
         Some(current) => (Some(current.bytes), current.attributes),
-        None => (None, kept.attributes),
+        None => (None, saved.attributes),
     };
     match now {
-        Some(now) if store.same(&now, &kept.bytes) => {
-            store.reload(&kept.bytes).await?;
+        Some(now) if store.same(&now, &saved.bytes) => {
+            store.reload(&saved.bytes).await?;
             host.remove(keep).await?;
             Ok(Report::holds(format!(
                 "{path} is already the original; removed {keep}"
             )))
         }
-        Some(now) if !store.same(&now, &made.bytes) => {
-            failed(report_conflict(context, path, keep, &made, &now))
+        Some(now) if !store.same(&now, &edited.bytes) => {
+            failed(report_conflict(context, path, keep, &edited, &now))
         }
         // The file is gone or still as the edit left it.
         now => {
             store
                 .replace(&Replacement {
                     seen: now.as_deref(),
-                    with: &kept.bytes,
-                    like: &like,
+                    with: &saved.bytes,
+                    like: &attributes,
                     keep: None,
                 })
                 .await?;
-            let proof = store.proof(&kept.bytes);
+            let proof = store.proof(&saved.bytes);
             host.remove(keep).await.map_err(|error| {
                 partly_done(error, &format!("the original {path} was restored"))
             })?;
@@ -194,6 +193,7 @@ pub(super) async fn restore(store: &FlagsStore<'_>, keep: &str, flags: &Flags) -
     }
 }
 
+/// Handles a restore without a saved original: either the edit did not happen, or its original is missing.
 async fn nothing_kept(
     store: &FlagsStore<'_>,
     keep: &str,
@@ -249,11 +249,11 @@ fn report_conflict(
     context: &Context<'_>,
     path: &str,
     keep: &str,
-    made: &Edited,
+    edited: &Edited,
     now: &[u8],
 ) -> String {
-    let since = diff(&made.text, &String::from_utf8_lossy(now));
-    note_diff(context, "what the edit changed", &made.diff);
+    let since = diff(&edited.text, &String::from_utf8_lossy(now));
+    note_diff(context, "what the edit changed", &edited.diff);
     note_diff(context, "what someone changed since", &since);
     let changed: Vec<String> = diff_lines(&since)
         .into_iter()
@@ -324,22 +324,22 @@ async fn why_not_read(
     else {
         return Ok(None);
     };
-    let Some(prepared) = resolved.set.get(MASTER) else {
+    let Some(isolated_master) = resolved.set.get(MASTER) else {
         return Ok(None);
     };
     let file = store.given(bytes).await?;
-    let (place, started) =
+    let (source, started) =
         started_with(store.context, service, (log.as_ref(), url.as_ref())).await?;
     let (in_file, at_start) = (master_addresses(&file), master_addresses(&started));
     // A variable with an unknown value cannot be compared.
     if at_start == in_file
-        || at_start == [prepared.clone()]
+        || at_start == [isolated_master.clone()]
         || in_file.iter().any(|value| value.contains('$'))
     {
         return Ok(None);
     }
     Ok(Some(format!(
-        "the scheduler does not seem to read {path}: the file sets the master to {}, but {place} shows {}. Set \
+        "the scheduler does not seem to read {path}: the file sets the master to {}, but {source} shows {}. Set \
          flags_file to the file that it reads. If this file was changed after the scheduler started, continue and \
          give that as the reason",
         in_file.iter().joined_or(" and ", "none"),

@@ -23,13 +23,13 @@ pub async fn handed(
     host: &dyn Host,
     path: &str,
     file: &FlagsFile,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Handed, String> {
     let handed = match file.question(path) {
         None => file.handed_by_text(),
         Some(question) => {
-            let (said, complaints) = answer(host, path, question, within).await?;
-            file.handed(&said, &complaints)
+            let (stdout, stderr) = answer(host, path, question, timeout).await?;
+            file.handed(&stdout, &stderr)
         }
     };
     handed.map_err(|error| format!("{path}: {error}"))
@@ -40,14 +40,14 @@ pub(super) async fn started(
     host: &dyn Host,
     script: &StartScript,
     (path, file): (&str, &FlagsFile),
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Option<Handed>, String> {
     let Some(question) = script.question(file, path) else {
         return Ok(None);
     };
-    let (said, complaints) = answer(host, script.path(), question, within).await?;
-    let found = script.handed(&said, &complaints);
-    found
+    let (stdout, stderr) = answer(host, script.path(), question, timeout).await?;
+    let flags = script.handed(&stdout, &stderr);
+    flags
         .map(Some)
         .map_err(|error| format!("{}, which reads {path}: {error}", script.path()))
 }
@@ -64,17 +64,20 @@ async fn answer(
     host: &dyn Host,
     path: &str,
     question: Question,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Answer, String> {
-    let known = lock(&KNOWN).iter().find(|(of, _)| *of == question).cloned();
-    if let Some((_, answer)) = known {
+    let cached = lock(&KNOWN)
+        .iter()
+        .find(|(key, _)| *key == question)
+        .cloned();
+    if let Some((_, answer)) = cached {
         return Ok(answer);
     }
-    let answer = asked(host, path, question.clone(), within).await?;
+    let answer = asked(host, path, question.clone(), timeout).await?;
     if question.stands_alone {
-        let mut all = lock(&KNOWN);
-        all.push_front((question, answer.clone()));
-        all.truncate(KNOWN_MAX);
+        let mut cache = lock(&KNOWN);
+        cache.push_front((question, answer.clone()));
+        cache.truncate(KNOWN_MAX);
     }
     Ok(answer)
 }
@@ -83,9 +86,9 @@ async fn asked(
     host: &dyn Host,
     path: &str,
     question: Question,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Answer, String> {
-    let mut run = Run::new(question.argv, within.min(ASK_MAX));
+    let mut run = Run::new(question.argv, timeout.min(ASK_MAX));
     run.stdin = Some(question.input);
     run.keep_bytes = ANSWER_BYTES_MAX;
     run.cwd = Some("/".to_owned());

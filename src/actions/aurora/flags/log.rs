@@ -22,15 +22,15 @@ const BEGINNINGS: [&str; 2] = ["Parameters:", "Command line argument values"];
 pub(super) async fn newest_start(
     host: &dyn Host,
     path: &str,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Flags, String> {
-    let tail = log_source::end(host, path, TAIL_BYTES, within).await?;
-    let found = parse(&String::from_utf8_lossy(&tail));
-    if found.is_empty() {
+    let tail = log_source::end(host, path, TAIL_BYTES, timeout).await?;
+    let flags = parse(&String::from_utf8_lossy(&tail));
+    if flags.is_empty() {
         return Err(format!("{path} contains no start with its flags"));
     }
     Ok(Flags {
-        flags: found
+        flags: flags
             .into_iter()
             .map(|(name, value)| Flag {
                 name,
@@ -44,7 +44,7 @@ pub(super) async fn newest_start(
 /// Returns the flags of the newest start, without defaults of `null`.
 fn parse(text: &str) -> Vec<(String, String)> {
     let clock = Clock::fixed(0, 0);
-    let mut found = Vec::new();
+    let mut flags = Vec::new();
     for line in text.lines() {
         let (_, line) = timed(line, &clock);
         let line = logs::logscan::parse(&line, &clock);
@@ -56,15 +56,15 @@ fn parse(text: &str) -> Vec<(String, String)> {
         }
         let message = line.message.trim();
         if BEGINNINGS.iter().any(|begins| message.starts_with(begins)) {
-            found.clear();
+            flags.clear();
         } else if let Some((name, value)) = message.split_once(": ") {
             let name = name.strip_prefix('-').unwrap_or(name);
             if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && value != "null" {
-                found.push((name.to_owned(), as_given(value)));
+                flags.push((name.to_owned(), as_given(value)));
             }
         }
     }
-    found
+    flags
 }
 
 /// Converts a logged value to the form of a flag: `(360, mins)` to `360mins`.
@@ -89,16 +89,16 @@ I1122 16:03:38.000 [main, Other] -mesos_master_address: noise\n\
 I1122 16:04:37.689 [main, CommandLine] Parameters: \n\
 I1122 16:04:37.693 [main, CommandLine] -mesos_master_address: zk://localhost:1111/mesos \n\
 I1122 16:04:37.694 [main, CommandLine] -thermos_executor_flags: null \n";
-        let wanted = vec![(
+        let expected = vec![(
             "mesos_master_address".to_owned(),
             "zk://localhost:1111/mesos".to_owned(),
         )];
-        assert_eq!(super::parse(text), wanted);
+        assert_eq!(super::parse(text), expected);
     }
 
     #[test]
     fn every_release_has_its_form() {
-        let wanted = vec![
+        let expected = vec![
             ("max_registration_delay".to_owned(), "360mins".to_owned()),
             (
                 "mesos_master_address".to_owned(),
@@ -130,7 +130,7 @@ I1122 16:04:37.694 [main, CommandLine] -thermos_executor_flags: null \n";
         ] {
             assert_eq!(
                 super::parse(&lines(prefix, begins, dash)),
-                wanted,
+                expected,
                 "{prefix}"
             );
         }

@@ -9,7 +9,7 @@
 mod edit;
 pub(crate) mod handed;
 mod log;
-mod masked;
+mod redact;
 mod running;
 mod store;
 
@@ -312,30 +312,30 @@ impl Spec for Flags {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        let (own, key_set, key_unset) = self.keys();
-        let (wanted, path) = (self.wanted(), path.key(own));
-        if wanted.only_compares() && wanted.where_given.is_empty() {
+        let (key_action, key_set, key_unset) = self.keys();
+        let (requested, path) = (self.wanted(), path.key(key_action));
+        if requested.only_compares() && requested.where_given.is_empty() {
             checker.report(
                 &path,
                 format!("there is no flag: add `{key_set}` or `{key_unset}`"),
                 None,
             );
         }
-        if !wanted.where_known.is_empty() && wanted.version.is_none() {
+        if !requested.where_known.is_empty() && requested.version.is_none() {
             let message =
                 "`where_known` needs `version`, because the version decides which flags exist";
             checker.report(&path.key("where_known"), message, None);
         }
         let named = [
-            (key_set, wanted.set),
-            ("where_known", wanted.where_known),
-            ("where_given", wanted.where_given),
+            (key_set, requested.set),
+            ("where_known", requested.where_known),
+            ("where_given", requested.where_given),
         ];
         let named = named
             .into_iter()
             .flat_map(|(key, flags)| flags.keys().map(move |flag| (key, flag)));
         let named = named.map(|(key, flag)| (path.key(key).key(flag), flag));
-        let unset = wanted
+        let unset = requested
             .unset
             .iter()
             .enumerate()
@@ -350,8 +350,8 @@ impl Spec for Flags {
                 );
             }
         }
-        for (at, flag) in wanted.unset.iter().enumerate() {
-            if wanted.set.contains_key(flag) || wanted.where_known.contains_key(flag) {
+        for (at, flag) in requested.unset.iter().enumerate() {
+            if requested.set.contains_key(flag) || requested.where_known.contains_key(flag) {
                 let message = format!("`{flag}` cannot be in `{key_set}` and in `{key_unset}`");
                 checker.report(&path.key(key_unset).index(at), message, None);
             }
@@ -364,17 +364,20 @@ impl Spec for Flags {
 }
 
 /// Lists flags in one line, with `without` before each flag that must be missing.
-fn listed(wanted: &Wanted<'_>, without: &str) -> String {
-    let set = wanted
+fn listed(requested: &Wanted<'_>, without: &str) -> String {
+    let set = requested
         .set
         .iter()
         .map(|(flag, value)| format!("-{flag}={value}"));
-    let unset = wanted.unset.iter().map(|flag| format!("{without} -{flag}"));
-    let known = wanted
+    let unset = requested
+        .unset
+        .iter()
+        .map(|flag| format!("{without} -{flag}"));
+    let known = requested
         .where_known
         .iter()
         .map(|(flag, value)| format!("-{flag}={value} if this version has it"));
-    let given = wanted
+    let given = requested
         .where_given
         .iter()
         .map(|(flag, value)| format!("-{flag}={value} if it is set"));
@@ -441,11 +444,11 @@ async fn look_at_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     let current = store.read().await?;
     let current = current.ok_or_else(|| format!("{path} does not exist"))?;
     let given = store.given(&current.bytes).await?;
-    let wanted = flags.wanted();
-    let mut resolved = ResolvedFlags::of(wanted, &given)?;
-    let what_runs = !resolved.set.is_empty() || !resolved.unset.is_empty();
+    let requested = flags.wanted();
+    let mut resolved = ResolvedFlags::of(requested, &given)?;
+    let has_requirements = !resolved.set.is_empty() || !resolved.unset.is_empty();
     // A variable with an unknown value names no directory.
-    let named = wanted.where_given.iter().filter(|(flag, _)| {
+    let named = requested.where_given.iter().filter(|(flag, _)| {
         values(&given, flag)
             .iter()
             .any(|value| !value.is_empty() && !value.contains(['$', '%']))
@@ -453,23 +456,27 @@ async fn look_at_file(store: &FlagsStore<'_>, flags: &Flags) -> CheckResult {
     resolved
         .set
         .extend(named.map(|(flag, value)| (flag.clone(), value.0.clone())));
-    let mut found = compare(path, &given, &resolved);
+    let mut report = compare(path, &given, &resolved);
     if let Some(sha256) = store.digest(&current.bytes) {
-        found = found.with_outputs(json!({ "sha256": sha256 }));
+        report = report.with_outputs(json!({ "sha256": sha256 }));
     }
     // Only the flags of the next start matter, not who manages the file.
-    if what_runs
-        && found.finding == Finding::Holds
+    if has_requirements
+        && report.finding == Finding::Holds
         && let Some(why) = store.not_in_force(&current.bytes, &resolved.set).await?
     {
-        return Ok(Report::fails(format!("{}, but {why}", found.seen)));
+        return Ok(Report::fails(format!("{}, but {why}", report.seen)));
     }
-    Ok(found)
+    Ok(report)
 }
 
 fn values(given: &Given, flag: &str) -> Vec<String> {
-    let fits = given.flags.iter().filter(|one| one.name == flag);
-    fits.map(|one| one.value.clone().unwrap_or_default())
+    let matching = given
+        .flags
+        .iter()
+        .filter(|given_flag| given_flag.name == flag);
+    matching
+        .map(|given_flag| given_flag.value.clone().unwrap_or_default())
         .collect()
 }
 
@@ -478,14 +485,14 @@ fn is_same_path(one: &str, other: &str) -> bool {
     one.starts_with('/') && one.trim_end_matches('/') == other.trim_end_matches('/')
 }
 
-fn compare(place: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
-    let mut differ = Vec::new();
-    for (flag, wanted) in &resolved.set {
+fn compare(source: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
+    let mut differences = Vec::new();
+    for (flag, expected) in &resolved.set {
         match values(given, flag).as_slice() {
-            [value] if value == wanted || is_same_path(value, wanted) => {}
-            [value] => differ.push(format!("-{flag} is {value}, not {wanted}")),
-            [] => differ.push(format!("-{flag} is missing; it must be {wanted}")),
-            several => differ.push(format!(
+            [value] if value == expected || is_same_path(value, expected) => {}
+            [value] => differences.push(format!("-{flag} is {value}, not {expected}")),
+            [] => differences.push(format!("-{flag} is missing; it must be {expected}")),
+            several => differences.push(format!(
                 "-{flag} is set {} times: {}",
                 several.len(),
                 several.join(" and ")
@@ -494,11 +501,11 @@ fn compare(place: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
     }
     for flag in &resolved.unset {
         if let Some(value) = values(given, flag).first() {
-            differ.push(format!("-{flag} is set to {value:?}, but must not be set"));
+            differences.push(format!("-{flag} is set to {value:?}, but must not be set"));
         }
     }
-    if differ.is_empty() {
-        return Report::holds(format!("{place} has the required flags"));
+    if differences.is_empty() {
+        return Report::holds(format!("{source} has the required flags"));
     }
-    Report::fails(format!("{place}: {}", differ.join("; "))).with_details(differ)
+    Report::fails(format!("{source}: {}", differences.join("; "))).with_details(differences)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tokio::time::sleep;
 
-use super::{MASTER, compare, is_same_path, log, masked::masked, store::ResolvedFlags, values};
+use super::{MASTER, compare, is_same_path, log, redact::masked, store::ResolvedFlags, values};
 use crate::{
     aurora::vars,
     client::ClientError,
@@ -45,18 +45,18 @@ type Shown<'a> = (Option<&'a Text>, Option<&'a Text>);
 pub(super) async fn look_at_process(
     context: &Context<'_>,
     service: &Text,
-    shown: Shown<'_>,
+    fallbacks: Shown<'_>,
     flags: &Flags,
 ) -> CheckResult {
-    let wanted = flags.wanted();
-    let only_compares = wanted.only_compares();
-    let mut started = started_with(context, service, shown).await;
+    let requested = flags.wanted();
+    let only_compares = requested.only_compares();
+    let mut started = started_with(context, service, fallbacks).await;
     if only_compares && started.is_err() {
         // It may be about to start again after a crash.
         sleep(AGAIN_AFTER.min(context.time_left())).await;
-        started = started_with(context, service, shown).await;
+        started = started_with(context, service, fallbacks).await;
     }
-    let (place, given) = match started {
+    let (source, given) = match started {
         Ok(started) => started,
         // A stopped service contradicts nothing.
         Err(why) if only_compares => {
@@ -66,43 +66,50 @@ pub(super) async fn look_at_process(
         }
         Err(why) => return Err(why),
     };
-    let resolved = ResolvedFlags::of(wanted, &given)?;
-    let found = compare(&place, &given, &resolved);
-    let mut differ = contradicted(&*context.host, &given, wanted.where_given).await;
+    let resolved = ResolvedFlags::of(requested, &given)?;
+    let report = compare(&source, &given, &resolved);
+    let mut differences = contradicted(&*context.host, &given, requested.where_given).await;
     if only_compares {
-        let (_, url) = shown;
-        let ask = || by_its_answer(context, wanted.where_given.get(PORT), url, wanted.version);
+        let (_, url) = fallbacks;
+        let ask = || {
+            by_its_answer(
+                context,
+                requested.where_given.get(PORT),
+                url,
+                requested.version,
+            )
+        };
         if ask().await.is_some() {
-            differ.extend(without_restart(context, service, ask).await?);
+            differences.extend(without_restart(context, service, ask).await?);
         }
     }
-    if differ.is_empty() {
+    if differences.is_empty() {
         return Ok(if only_compares {
-            Report::holds(format!("{place} runs with the values of the inventory"))
+            Report::holds(format!("{source} runs with the values of the inventory"))
         } else {
-            found
+            report
         });
     }
     // During a restore, schedulers are isolated with this flag. Then the inventory is right, and the process
     // must be restarted.
-    let is_isolated = only_compares && wanted.where_given.keys().all(|flag| flag == MASTER);
-    let words = if is_isolated {
+    let is_isolated = only_compares && requested.where_given.keys().all(|flag| flag == MASTER);
+    let message = if is_isolated {
         let started = values(&given, MASTER)
             .iter()
             .map(|value| masked(&format!("-{MASTER}={value}")))
             .joined(" ");
         format!(
-            "{place} was started with {started}, and must be restarted with the real master's address"
+            "{source} was started with {started}, and must be restarted with the real master's address"
         )
     } else {
         let why = format!(
-            "{place} runs with other values than the inventory: {}",
-            differ.join("; ")
+            "{source} runs with other values than the inventory: {}",
+            differences.join("; ")
         );
         with_advice(context, &why)
     };
-    differ.extend(found.details);
-    Ok(Report::fails(words).with_details(differ))
+    differences.extend(report.details);
+    Ok(Report::fails(message).with_details(differences))
 }
 
 fn is_same_master(one: &str, other: &str) -> bool {
@@ -116,36 +123,37 @@ fn is_same_master(one: &str, other: &str) -> bool {
 async fn contradicted(
     host: &dyn Host,
     given: &Given,
-    said: &BTreeMap<String, Text>,
+    inventory: &BTreeMap<String, Text>,
 ) -> Vec<String> {
-    let mut differ = Vec::new();
-    for (flag, wanted) in said {
+    let mut differences = Vec::new();
+    for (flag, expected) in inventory {
         let all = values(given, flag);
         let [value] = all.as_slice() else { continue };
-        let wanted = wanted.as_str().trim();
-        let is_same = value == wanted
-            || flag == MASTER && is_same_master(value, wanted)
-            || is_same_path(value, wanted)
-            || flag == PORT && (value == "0" || wanted.rsplit(':').next() == Some(value))
-            || DIRECTORIES.contains(&flag.as_str()) && !leads_elsewhere(host, value, wanted).await;
+        let expected = expected.as_str().trim();
+        let is_same = value == expected
+            || flag == MASTER && is_same_master(value, expected)
+            || is_same_path(value, expected)
+            || flag == PORT && (value == "0" || expected.rsplit(':').next() == Some(value))
+            || DIRECTORIES.contains(&flag.as_str())
+                && !leads_elsewhere(host, value, expected).await;
         if !is_same {
             let var = IN_INVENTORY
                 .iter()
                 .find(|(known, _)| known == flag)
                 .map_or(flag.as_str(), |(_, var)| *var);
-            differ.push(masked(&format!(
-                "-{flag}={value}, but the inventory has {wanted} (correct {var})"
+            differences.push(masked(&format!(
+                "-{flag}={value}, but the inventory has {expected} (correct {var})"
             )));
         }
     }
-    differ
+    differences
 }
 
 /// Returns whether two directories are different after following links. If one is not visible on the host, it
 /// may belong to a container.
-async fn leads_elsewhere(host: &dyn Host, started: &str, said: &str) -> bool {
-    match (inode(host, started).await, inode(host, said).await) {
-        (Ok(Some(started)), Ok(said)) => said != Some(started),
+async fn leads_elsewhere(host: &dyn Host, actual: &str, configured: &str) -> bool {
+    match (inode(host, actual).await, inode(host, configured).await) {
+        (Ok(Some(actual)), Ok(configured)) => configured != Some(actual),
         _ => false,
     }
 }
@@ -158,8 +166,7 @@ async fn inode(host: &dyn Host, directory: &str) -> Result<Option<(u64, u64)>, H
     Ok(stat.map(|stat| (stat.device, stat.inode)))
 }
 
-/// Compares the service's own answer with the inventory: its release, and whether it answers at all on the open
-/// port.
+/// Describes how the service's `/vars` contradicts the inventory: in its release, or in the address that answers.
 async fn by_its_answer(
     context: &Context<'_>,
     port: Option<&Text>,
@@ -169,24 +176,27 @@ async fn by_its_answer(
     let url = url?;
     match vars::fetch(context, url).await {
         Ok(vars) => {
-            if let Some(built) = vars.build_version().as_deref().and_then(release::read)
-                && let Some(said) = version.and_then(|version| release::read(version.as_str()))
-                && built != said
+            if let Some(actual) = vars.build_version().as_deref().and_then(release::read)
+                && let Some(configured) =
+                    version.and_then(|version| release::read(version.as_str()))
+                && actual != configured
             {
                 return Some(format!(
-                    "it is release {built}, but the inventory has {said} (correct version)"
+                    "it is release {actual}, but the inventory has {configured} (correct version)"
                 ));
             }
-            let at = port?.as_str().trim();
-            let refused = context.host.connect(at, context.time_left()).await == Answer::Refused;
-            refused
-                .then(|| format!("{url} answers, but {at} refuses connections (correct http_at)"))
+            let address = port?.as_str().trim();
+            let refused =
+                context.host.connect(address, context.time_left()).await == Answer::Refused;
+            refused.then(|| {
+                format!("{url} answers, but {address} refuses connections (correct http_at)")
+            })
         }
         Err(error) if error.is_refused() => {
-            let at = port?.as_str().trim();
-            let open = context.host.connect(at, context.time_left()).await == Answer::Open;
+            let address = port?.as_str().trim();
+            let open = context.host.connect(address, context.time_left()).await == Answer::Open;
             open.then(|| {
-                format!("{at} accepts connections, but {url} refuses them (correct api_url)")
+                format!("{address} accepts connections, but {url} refuses them (correct api_url)")
             })
         }
         Err(ClientError::Status { status: 404, .. }) => Some(format!(
@@ -208,18 +218,18 @@ pub(super) async fn started_with(
     service: &Text,
     (log, url): Shown<'_>,
 ) -> Result<(String, Given), String> {
-    let mut unseen = match flags_of_process(context, service).await {
+    let mut reasons = match flags_of_process(context, service).await {
         Ok(started) => return Ok(started),
         Err(why) => vec![why],
     };
     if let Some(url) = url {
         match vars::flags_of(context, url).await {
             Ok(given) => return Ok((format!("/vars of {url}"), given)),
-            Err(why) => unseen.push(why),
+            Err(why) => reasons.push(why),
         }
     }
     let Some(log) = log else {
-        return Err(unseen.join("; "));
+        return Err(reasons.join("; "));
     };
     let given = log::newest_start(&*context.host, log.as_str(), context.time_left()).await?;
     Ok((format!("the newest start in {log}"), given))
@@ -239,11 +249,11 @@ async fn flags_of_process(
         .max_by_key(|(given, _)| given.flags.len())
         .filter(|(given, _)| !given.flags.is_empty())
         .ok_or_else(|| format!("no process of {service} shows flags"))?;
-    let place = format!("{service} (process {})", process.pid);
+    let source = format!("{service} (process {})", process.pid);
     if process.is_cut_off() {
         return Err(format!(
-            "the host shows only the beginning of the command line of {place}"
+            "the host shows only the beginning of the command line of {source}"
         ));
     }
-    Ok((place, given))
+    Ok((source, given))
 }

@@ -46,7 +46,7 @@ pub(super) struct FlagsStore<'a> {
     pub path: &'a str,
     how: How,
     managed: Option<&'a Managed>,
-    /// Known answers about which flags a text results in. Each question needs a round trip to the host.
+    /// Cache of the flags that each text results in. An evaluation needs a round trip to the host.
     told: Mutex<Vec<(Vec<u8>, Handed)>>,
     /// The script that reads the file at a start.
     script: OnceCell<Option<StartScript>>,
@@ -90,11 +90,11 @@ impl<'a> FlagsStore<'a> {
             .as_ref()
             .map(|name| context.world.service(name))
             .transpose()?;
-        let named = form
+        let form_name = form
             .as_ref()
             .map(Text::to_string)
             .or_else(|| string_var(context.world, context.name, FORM_VAR));
-        let how = match named.as_deref() {
+        let how = match form_name.as_deref() {
             None => How::File(None),
             Some(BY_COMMAND) => {
                 let commands = service.and_then(|service| service.flags.clone());
@@ -102,7 +102,7 @@ impl<'a> FlagsStore<'a> {
                         "its flags are read and written by commands, but the inventory's service has no `flags`",
                     )?)
             }
-            Some(word) => How::File(Some(Form::named(word).map_err(error_text)?)),
+            Some(configured) => How::File(Some(Form::named(configured).map_err(error_text)?)),
         };
         Ok(Self {
             context,
@@ -117,15 +117,15 @@ impl<'a> FlagsStore<'a> {
     pub async fn read(&self) -> Result<Option<Content>, ActionError> {
         match &self.how {
             How::File(_) => {
-                let [found] = read_files(self.context, [self.path]).await?;
-                Ok(found)
+                let [content] = read_files(self.context, [self.path]).await?;
+                Ok(content)
             }
             How::Command(commands) => {
-                let (asked, ran) = run(self.context, &commands.read, &Quiet).await?;
+                let (command, ran) = run(self.context, &commands.read, &Quiet).await?;
                 if ran.end != End::Exited(0) || ran.stdout_cut {
                     return failed(format!(
                         "the flags could not be read: {}",
-                        ended_saying(&ran, &asked)
+                        ended_saying(&ran, &command)
                     ));
                 }
                 let directory = above(self.path);
@@ -165,20 +165,20 @@ impl<'a> FlagsStore<'a> {
             return Ok(handed.clone());
         }
         let file = self.parse(bytes)?;
-        let (host, left) = (&*self.context.host, self.context.time_left());
+        let (host, timeout) = (&*self.context.host, self.context.time_left());
         let script = self
             .script
             .get_or_try_init(|| self.start_script(file.form()))
             .await?;
         let file = script.iter().fold(file, |file, script| script.reads(file));
-        let mut found = handed(host, self.path, &file, left).await?;
+        let mut flags = handed(host, self.path, &file, timeout).await?;
         if let Some(script) = script
-            && let Some(by_script) = started(host, script, (self.path, &file), left).await?
+            && let Some(by_script) = started(host, script, (self.path, &file), timeout).await?
         {
-            found = found.started_by(by_script);
+            flags = flags.started_by(by_script);
         }
-        lock(&self.told).push((bytes.to_vec(), found.clone()));
-        Ok(found)
+        lock(&self.told).push((bytes.to_vec(), flags.clone()));
+        Ok(flags)
     }
 
     /// Returns the script that reads the file: the host's own, or else the one of the packages.
@@ -189,26 +189,28 @@ impl<'a> FlagsStore<'a> {
         ) {
             return Ok(None);
         }
-        let named = string_var(self.context.world, self.context.name, SCRIPT_VAR);
-        let places = match &named {
-            Some(word) if word == NO_SCRIPT => return Ok(None),
+        let configured = string_var(self.context.world, self.context.name, SCRIPT_VAR);
+        let paths = match &configured {
+            Some(value) if value == NO_SCRIPT => return Ok(None),
             Some(path) => vec![path.clone()],
             None => StartScript::places(self.path),
         };
-        if places.is_empty() {
+        if paths.is_empty() {
             return Ok(None);
         }
-        let places: Vec<&str> = places.iter().map(String::as_str).collect();
-        let found = self
+        let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
+        let content = self
             .context
             .host
-            .read_files(&places, CONFIG_BYTES_MAX)
+            .read_files(&paths, CONFIG_BYTES_MAX)
             .await?;
-        let script = places
+        let script = paths
             .iter()
-            .zip(found)
-            .find_map(|(place, found)| StartScript::reading(self.path, place, &found?.bytes));
-        match named.filter(|_| script.is_none()) {
+            .zip(content)
+            .find_map(|(script_path, content)| {
+                StartScript::reading(self.path, script_path, &content?.bytes)
+            });
+        match configured.filter(|_| script.is_none()) {
             Some(path) => Err(format!(
                 "{path}, which the inventory sets as {SCRIPT_VAR}, does not read {}",
                 self.path
@@ -240,17 +242,17 @@ impl<'a> FlagsStore<'a> {
         match &self.how {
             How::File(_) => replace(self.context, self.path, change).await?,
             How::Command(commands) => {
-                if let (Some(keep), Some(seen)) = (change.keep, change.seen) {
+                if let (Some(keep), Some(original)) = (change.keep, change.seen) {
                     self.context
                         .host
-                        .write_atomic(keep, &mut &*seen, change.like, None)
+                        .write_atomic(keep, &mut &*original, change.like, None)
                         .await?;
                 }
                 // The original is already saved at this point.
                 let read = self.read().await.or_else(failed)?;
                 let now = read.map(|current| current.bytes);
-                if let (Some(seen), Some(now)) = (change.seen, now)
-                    && !self.same(&now, seen)
+                if let (Some(original), Some(now)) = (change.seen, now)
+                    && !self.same(&now, original)
                 {
                     return Err(HostError::Changed(self.path.to_owned()).into());
                 }
@@ -265,12 +267,12 @@ impl<'a> FlagsStore<'a> {
                 if ran.end != End::Exited(0) {
                     return in_doubt(format!("writing the flags: {}", ended_saying(&ran, &run)));
                 }
-                let back = self
+                let written = self
                     .read()
                     .await?
                     .map(|current| current.bytes)
                     .unwrap_or_default();
-                if !self.same(&back, bytes) {
+                if !self.same(&written, bytes) {
                     return in_doubt(
                         "the command that reads the flags does not show the new flags",
                     );
@@ -304,22 +306,22 @@ impl<'a> FlagsStore<'a> {
         let is_unit = self
             .parse(bytes)
             .is_ok_and(|file| file.form() == Form::Unit);
-        let Some(asked) = self
+        let Some(argv) = self
             .managed
             .filter(|_| is_unit)
             .and_then(Managed::read_since)
         else {
             return Ok(None);
         };
-        let (_, ran) = run(self.context, &asked, &Quiet).await?;
-        let said = String::from_utf8_lossy(&ran.stdout);
-        if said.lines().any(|line| line.trim() == STALE) {
+        let (_, ran) = run(self.context, &argv, &Quiet).await?;
+        let stdout = String::from_utf8_lossy(&ran.stdout);
+        if stdout.lines().any(|line| line.trim() == STALE) {
             return Ok(Some(
                 "systemd has not read it since: run daemon-reload".to_owned(),
             ));
         }
         // The value of a variable is not shown.
-        let command = said
+        let command = stdout
             .lines()
             .find_map(|line| line.strip_prefix("ExecStart="))
             .filter(|line| !line.contains('$'));
@@ -334,16 +336,16 @@ impl<'a> FlagsStore<'a> {
 
     /// Reloads the service manager after a change of a unit or job. Repeating this does no harm.
     pub async fn reload(&self, bytes: &[u8]) -> Result<(), ActionError> {
-        let told = match (self.parse(bytes).map(|file| file.form()), self.managed) {
+        let argv = match (self.parse(bytes).map(|file| file.form()), self.managed) {
             (Ok(Form::Unit | Form::Job), Some(managed)) => managed.reload(),
             (Ok(Form::Unit), None) => ["systemctl", "daemon-reload"].map(Text::from).to_vec(),
             // Upstart notices changed files itself, and no manager reads the other forms.
             _ => Vec::new(),
         };
-        if told.is_empty() {
+        if argv.is_empty() {
             return Ok(());
         }
-        match must_run(self.context, "reload", &told).await {
+        match must_run(self.context, "reload", &argv).await {
             Ok(_) => Ok(()),
             Err(error) => failed(format!(
                 "{} is written, but the service manager was not told: {}",
@@ -356,14 +358,14 @@ impl<'a> FlagsStore<'a> {
 
 /// Sorts the flags, because a command may return them in another order.
 fn sorted(file: &FlagsFile) -> Vec<(String, Option<String>)> {
-    let mut all: Vec<_> = file
+    let mut flags: Vec<_> = file
         .flags()
         .flags
         .into_iter()
         .map(|flag| (flag.name, flag.value))
         .collect();
-    all.sort();
-    all
+    flags.sort();
+    flags
 }
 
 async fn read_files<const N: usize>(
@@ -393,7 +395,7 @@ async fn replace(
             .host
             .read_file(path, CONFIG_BYTES_MAX)
             .await
-            .is_ok_and(|back| back == change.with)
+            .is_ok_and(|written| written == change.with)
     {
         return Ok(());
     }
@@ -410,15 +412,15 @@ pub(super) struct ResolvedFlags {
 
 impl ResolvedFlags {
     /// Selects the flags. A flag that is already given proves that the release knows it.
-    pub fn of(wanted: Wanted<'_>, given: &Given) -> Result<Self, String> {
-        let text = wanted.version.map(Text::as_str).unwrap_or_default();
+    pub fn of(requested: Wanted<'_>, given: &Given) -> Result<Self, String> {
+        let text = requested.version.map(Text::as_str).unwrap_or_default();
         let version = AuroraVersion::parse(text).unwrap_or_default();
-        let mut set: BTreeMap<String, String> = wanted
+        let mut set: BTreeMap<String, String> = requested
             .set
             .iter()
             .map(|(name, value)| (name.clone(), value.0.clone()))
             .collect();
-        for (name, value) in wanted.where_known {
+        for (name, value) in requested.where_known {
             match flag_rules::knows(&version, name) {
                 FlagSupport::No => {}
                 FlagSupport::Unknown if !given.has(name) => {
@@ -436,7 +438,7 @@ impl ResolvedFlags {
         let matters = |name: &&String| {
             given.has(name) || flag_rules::knows(&version, name) != FlagSupport::No
         };
-        let unset = wanted.unset.iter().filter(matters).cloned().collect();
+        let unset = requested.unset.iter().filter(matters).cloned().collect();
         Ok(Self {
             set,
             unset,
@@ -462,14 +464,11 @@ impl ResolvedFlags {
         let file = store.parse(bytes).map_err(ActionError::Failed)?;
         let before = store.handed(bytes).await.map_err(ActionError::Failed)?;
         // First tries to edit the flags where they are, then with all variables expanded.
-        let where_it_stands = file.edit(&self.set, &self.unset);
-        let mut why = where_it_stands.as_ref().err().map(ToString::to_string);
-        for edited in [
-            where_it_stands,
-            file.spelled_out(&before, &self.set, &self.unset),
-        ]
-        .into_iter()
-        .flatten()
+        let in_place = file.edit(&self.set, &self.unset);
+        let mut why = in_place.as_ref().err().map(ToString::to_string);
+        for edited in [in_place, file.spelled_out(&before, &self.set, &self.unset)]
+            .into_iter()
+            .flatten()
         {
             match store.handed(&edited.bytes).await {
                 Ok(after) if before.becomes_whole(&after, &self.set, &self.unset) => {
@@ -499,11 +498,11 @@ impl ResolvedFlags {
     }
 
     fn checked(&self, edited: Edited, given: &Given) -> Result<Edited, String> {
-        let wrong = flag_rules::check(&self.version, given);
-        if wrong.is_empty() {
+        let problems = flag_rules::check(&self.version, given);
+        if problems.is_empty() {
             return Ok(edited);
         }
-        Err(wrong.iter().take(WRONG_MAX).joined("; "))
+        Err(problems.iter().take(WRONG_MAX).joined("; "))
     }
 
     /// Describes what could not be checked, if anything.

@@ -38,40 +38,40 @@ pub(super) async fn session(
     access: &EnsembleAccess,
     within: Duration,
 ) -> Result<Client, EnsembleError> {
-    let asking = within.mul_f32(ASKING_WHY).min(ASKING_WHY_MAX);
-    let until = Instant::now() + within.saturating_sub(asking);
+    let diagnosis_time = within.mul_f32(ASKING_WHY).min(ASKING_WHY_MAX);
+    let deadline = Instant::now() + within.saturating_sub(diagnosis_time);
     let mut waiting: VecDeque<HostPort> = access.ensemble.servers.clone().into();
     let first = fastrand::usize(..waiting.len().max(1));
     waiting.rotate_left(first);
-    let mut tries = JoinSet::new();
+    let mut attempts = JoinSet::new();
     let mut refused = None;
-    while Instant::now() < until {
+    while Instant::now() < deadline {
         match waiting.pop_front() {
             Some(server) => {
-                let one = Ensemble {
+                let ensemble = Ensemble {
                     servers: vec![server],
                     chroot: access.ensemble.chroot.clone(),
                 };
-                tries.spawn(one_session(one, access.digest.clone(), within));
+                attempts.spawn(one_session(ensemble, access.digest.clone(), within));
             }
-            None if tries.is_empty() => break,
+            None if attempts.is_empty() => break,
             None => {}
         }
         let next = if waiting.is_empty() {
-            until
+            deadline
         } else {
-            until.min(Instant::now() + NEXT_AFTER)
+            deadline.min(Instant::now() + NEXT_AFTER)
         };
-        match timeout_at(next, tries.join_next()).await {
+        match timeout_at(next, attempts.join_next()).await {
             Ok(Some(Ok(Ok(client)))) => return Ok(client),
             Ok(Some(Ok(Err(error @ ZkError::AuthFailed)))) => refused = Some(error.to_string()),
             _ => {}
         }
     }
-    drop(tries);
+    drop(attempts);
     let why = match refused {
         Some(why) => why,
-        None => reasons(&access.ensemble, asking).await,
+        None => reasons(&access.ensemble, diagnosis_time).await,
     };
     Err(EnsembleError::Failed(format!(
         "cannot open a session with ZooKeeper at {}: {why}",
@@ -80,7 +80,7 @@ pub(super) async fn session(
 }
 
 async fn one_session(
-    one: Ensemble,
+    ensemble: Ensemble,
     digest: Option<Secret>,
     within: Duration,
 ) -> Result<Client, ZkError> {
@@ -91,16 +91,16 @@ async fn one_session(
     if let Some(digest) = &digest {
         connector = connector.with_auth("digest", digest.expose().as_bytes());
     }
-    connector.connect(&one.to_string()).await
+    connector.connect(&ensemble.to_string()).await
 }
 
 /// Asks each server why it accepts no session.
 async fn reasons(ensemble: &Ensemble, within: Duration) -> String {
-    let asked = ensemble.servers.iter().map(|server| async move {
+    let questions = ensemble.servers.iter().map(|server| async move {
         let why = timeout(within, reason(server)).await;
         format!("{server} {}", why.as_deref().unwrap_or("does not answer"))
     });
-    join_all(asked).await.join("; ")
+    join_all(questions).await.join("; ")
 }
 
 async fn reason(server: &HostPort) -> String {
@@ -169,10 +169,10 @@ mod tests {
                 "is not a ZooKeeper: it answers \"HTTP/1.1 400",
             ),
         ] {
-            let said = explain(answer.as_bytes(), None);
+            let explanation = explain(answer.as_bytes(), None);
             assert!(
-                said.starts_with(meaning) && !said.contains('\x1b'),
-                "{answer:?}: {said:?}"
+                explanation.starts_with(meaning) && !explanation.contains('\x1b'),
+                "{answer:?}: {explanation:?}"
             );
         }
         assert!(super::explain(b"", Some("reset".to_owned())).contains("reset"));

@@ -30,14 +30,14 @@ const CALM: Duration = Duration::from_millis(50);
 pub async fn follow(
     access: &EnsembleAccess,
     path: &str,
-    mut tell: impl FnMut(Sighting),
+    mut on_change: impl FnMut(Sighting),
 ) -> Infallible {
     loop {
         let ended = match EnsembleReader::open(access, CONNECT_MAX).await {
-            Ok(reader) => one_session(reader, path, &mut tell).await,
+            Ok(reader) => one_session(reader, path, &mut on_change).await,
             Err(error) => Err(error),
         };
-        tell(Sighting::Blind(
+        on_change(Sighting::Blind(
             ended.map_or_else(String::from, str::to_owned),
         ));
         sleep(AGAIN_AFTER).await;
@@ -48,15 +48,15 @@ pub async fn follow(
 async fn one_session(
     mut reader: EnsembleReader,
     path: &str,
-    tell: &mut impl FnMut(Sighting),
+    on_change: &mut impl FnMut(Sighting),
 ) -> Result<&'static str, EnsembleError> {
     let mut state = reader.client.state_watcher();
     loop {
         let mut changes = JoinSet::new();
         // The time limit applies to each read, not to the session.
         reader.until = Instant::now() + REQUEST_MAX;
-        let (sighting, version) = reader.read_and_watch(path, &mut changes).await?;
-        tell(sighting);
+        let (observation, version) = reader.read_and_watch(path, &mut changes).await?;
+        on_change(observation);
         loop {
             let changed = tokio::select! {
                 biased;
@@ -73,7 +73,7 @@ async fn one_session(
             if changed {
                 break;
             }
-            tell(Sighting::Same);
+            on_change(Sighting::Same);
         }
         sleep(CALM).await;
     }
@@ -159,9 +159,9 @@ impl EnsembleReader {
 
     /// Sets a watch on a node that need not exist.
     async fn watch(&self, path: &str) -> Result<(Option<Stat>, OneshotWatcher), EnsembleError> {
-        let found = self
+        let watched = self
             .in_time(path, self.client.check_and_watch_stat(path))
             .await?;
-        found.ok_or_else(|| self.cannot_read(path, "it does not exist"))
+        watched.ok_or_else(|| self.cannot_read(path, "it does not exist"))
     }
 }

@@ -16,7 +16,7 @@ use thiserror::Error;
 use tokio::time::{Instant, timeout_at};
 use zookeeper_client::{Client, Error as ZkError, Stat};
 
-use super::waits::with_wait_message;
+use super::wait_message::with_wait_message;
 use aurora::{
     ensemble::{Ensemble, EnsembleAddressError, path_fault},
     leader::Znode,
@@ -85,7 +85,6 @@ pub enum EnsembleError {
     Failed(String),
 }
 
-/// A node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
     pub data: Vec<u8>,
@@ -104,13 +103,13 @@ pub struct EnsembleReader {
 
 impl EnsembleReader {
     /// Opens a session. Everything must be read within this time too.
-    pub async fn open(access: &EnsembleAccess, within: Duration) -> Result<Self, EnsembleError> {
-        let until = Instant::now() + within;
+    pub async fn open(access: &EnsembleAccess, timeout: Duration) -> Result<Self, EnsembleError> {
+        let until = Instant::now() + timeout;
         let connect = access.ensemble.to_string();
         let client = with_wait_message(
             &format!("ZooKeeper at {connect}"),
-            within,
-            connect::session(access, within),
+            timeout,
+            connect::session(access, timeout),
         )
         .await?;
         Ok(Self {
@@ -232,11 +231,11 @@ impl EnsembleReader {
     async fn in_time<T>(
         &self,
         path: &str,
-        asked: impl Future<Output = Result<T, ZkError>>,
+        request: impl Future<Output = Result<T, ZkError>>,
     ) -> Result<Option<T>, EnsembleError> {
-        let until = self.until.min(Instant::now() + REQUEST_MAX);
-        let why = match timeout_at(until, asked).await {
-            Ok(Ok(found)) => return Ok(Some(found)),
+        let deadline = self.until.min(Instant::now() + REQUEST_MAX);
+        let why = match timeout_at(deadline, request).await {
+            Ok(Ok(value)) => return Ok(Some(value)),
             Ok(Err(ZkError::NoNode)) => return Ok(None),
             Ok(Err(ZkError::NoAuth)) if self.with_digest => {
                 "the credentials in cluster.zookeeper_auth are not allowed to read it"
@@ -266,9 +265,9 @@ fn child_path(path: &str, name: &str) -> String {
 pub async fn serverset(
     access: &EnsembleAccess,
     path: &str,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Vec<Znode>, EnsembleError> {
-    let reader = EnsembleReader::open(access, within).await?;
+    let reader = EnsembleReader::open(access, timeout).await?;
     let nodes = reader.candidates(path).await?;
     nodes.ok_or_else(|| EnsembleError::NoPath {
         connect: access.ensemble.to_string(),

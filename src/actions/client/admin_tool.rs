@@ -8,7 +8,7 @@
 use super::{
     error::{ClientError, Sent},
     http::path_prefix,
-    waits::with_wait_message,
+    wait_message::with_wait_message,
 };
 
 use aurora::{
@@ -47,7 +47,7 @@ pub struct AdminTool {
 }
 
 impl AdminTool {
-    /// Converts a call of this method; none if the command does not support it and HTTP is used.
+    /// Converts an API call to a call of the command; `None` if the command does not support it, so that HTTP is used.
     pub(super) fn takes(method: Method, args: &Struct) -> Result<Option<AdminCall>, ClientError> {
         Ok(Some(match method {
             Method::ListBackups => AdminCall::ListBackups,
@@ -89,22 +89,24 @@ impl AdminTool {
         base: &Url,
         call: &AdminCall,
         bypass: bool,
-        within: Duration,
+        timeout: Duration,
     ) -> Result<AdminReply, AdminError> {
-        let own = OwnConfig::write(base, self.auth_mechanism.as_deref())
+        let config = OwnConfig::write(base, self.auth_mechanism.as_deref())
             .map_err(|error| AdminError::NotRun(format!("its clusters.json: {error}")))?;
         // Standard error is added to standard output, because only the end of standard error would be kept.
         let shell = ["/bin/sh", "-c", "exec \"$@\" 2>&1", "sh"].map(str::to_owned);
         let mut run = Run::new(
             [shell.to_vec(), call.argv(&self.program, bypass)].concat(),
-            within,
+            timeout,
         );
-        run.env
-            .insert("AURORA_CONFIG_ROOT".to_owned(), own.0.display().to_string());
+        run.env.insert(
+            "AURORA_CONFIG_ROOT".to_owned(),
+            config.0.display().to_string(),
+        );
         run.keep_bytes = PRINTED_BYTES_MAX;
         let ran = with_wait_message(
             &format!("aurora_admin at {base}"),
-            within,
+            timeout,
             self.host.exec(&run, &Quiet, &Stop::never()),
         )
         .await
@@ -169,18 +171,18 @@ struct OwnConfig(PathBuf);
 impl OwnConfig {
     fn write(base: &Url, auth_mechanism: Option<&str>) -> io::Result<Self> {
         static MADE: AtomicU64 = AtomicU64::new(0);
-        let at = MADE.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("{CLUSTER}-{}-{at}", std::process::id()));
+        let number = MADE.fetch_add(1, Ordering::Relaxed);
+        let path = std::env::temp_dir().join(format!("{CLUSTER}-{}-{number}", std::process::id()));
         DirBuilder::new().mode(0o700).create(&path)?;
-        let own = Self(path);
+        let config = Self(path);
         let uri = base.origin().ascii_serialization() + path_prefix(base);
         OpenOptions::new()
             .write(true)
             .create_new(true)
             .mode(0o600)
-            .open(own.0.join("clusters.json"))?
+            .open(config.0.join("clusters.json"))?
             .write_all(admin::clusters_json(&uri, auth_mechanism).as_bytes())?;
-        Ok(own)
+        Ok(config)
     }
 }
 

@@ -23,17 +23,17 @@ pub(super) fn masked(line: &str) -> String {
 /// Removes user and password from an address such as `zk://user:password@host`.
 fn without_user(line: &str) -> String {
     let mut parts = line.split("://");
-    let mut shown = parts.next().unwrap_or_default().to_owned();
+    let mut redacted = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let end = part.find([' ', '/', '"', '\'']).unwrap_or(part.len());
         let at = part.get(..end).and_then(|address| address.rfind('@'));
-        shown.push_str("://");
-        shown.push_str(&at.map_or_else(
+        redacted.push_str("://");
+        redacted.push_str(&at.map_or_else(
             || part.to_owned(),
             |at| format!("***{}", part.get(at..).unwrap_or_default()),
         ));
     }
-    shown
+    redacted
 }
 
 fn without_digest(line: &str) -> String {
@@ -66,7 +66,7 @@ fn without_digest(line: &str) -> String {
 mod tests {
     #[test]
     fn credentials_are_not_shown() {
-        for (line, wanted) in [
+        for (line, expected) in [
             ("+-zk_digest_credentials=a:b", "+-zk_digest_credentials=***"),
             (
                 " X=\"-zk_digest_credentials=a:b -c=1\"",
@@ -96,7 +96,7 @@ mod tests {
             ("X='zk://a:b@h1' http://h2/@", "X='zk://***@h1' http://h2/@"),
             ("-a=1", "-a=1"),
         ] {
-            assert_eq!(super::masked(line), wanted);
+            assert_eq!(super::masked(line), expected);
         }
     }
 }
