@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use super::{committed, impact_table::keep_table, staged_table};
+use super::{committed, impact_table::keep_table, staged_table, vars::page_of};
 use crate::{
     client::{Answer, Client, ClientError, ClientOptions, Sent},
     client_options,
@@ -163,14 +163,14 @@ impl Spec for Aurora {
                 }
             }
             Self::Unload { url, cluster } => {
-                let happened = Self::Staged {
+                let check = Self::Staged {
                     url: url.clone(),
                     cluster: cluster.clone(),
                     tasks: Some(Text::from("none")),
                     digest: None,
                 };
                 Change {
-                    happened: Some(happened.into()),
+                    happened: Some(check.into()),
                     ..Change::new("discards the staged backup")
                 }
             }
@@ -248,12 +248,7 @@ impl Spec for Aurora {
 
 /// The URL of a scheduler's API. `url` may contain the path of the API or not.
 pub(super) fn api(url: &Text) -> String {
-    let base = url.as_str().trim_end_matches('/');
-    if base.ends_with("/api") {
-        base.to_owned()
-    } else {
-        format!("{base}/api")
-    }
+    format!("{}/api", page_of(url))
 }
 
 fn tasks_wanted(tasks: Option<&Text>) -> String {
@@ -331,37 +326,38 @@ impl Action for Aurora {
             Aurora::Backup { .. } => "ask for a backup".to_owned(),
             _ => return Ok(None),
         };
-        Ok(Some(
-            match staged(context, url, cluster, None, None).await {
-                Ok(now) => feasible(format!("would {what} at {url}; now: {}", now.seen)),
-                Err(why) => Prediction::new(
-                    Finding::Unknown,
-                    format!("would {what} at {url}; now: {why}"),
-                ),
-            },
-        ))
+        let (finding, now) = match staged(context, url, cluster, None, None).await {
+            Ok(report) => (Finding::Holds, report.seen),
+            Err(why) => (Finding::Unknown, why),
+        };
+        let would = format!("would {what} at {url}; now: {now}");
+        Ok(Some(Prediction::new(finding, would)))
     }
 }
 
-/// A backup is staged in the memory of one process.
+/// The message for a scheduler that refuses connections: a backup is staged only in the memory of its process.
 const GONE: &str = "that scheduler is not running, so its staged backup is gone";
 
 /// Creates a client for one scheduler with the remaining time.
 pub(super) fn client(context: &Context<'_>, url: &Text) -> Result<Client, ClientError> {
     let total = context.time_left();
-    let connect_timeout = total.mul_f32(0.5).min(Duration::from_secs(5));
-    let read_timeout = total.min(SILENCE_MAX);
-    let total_timeout = total.mul_f32(0.95);
-    let options = client_options(&context.world.inventory.api, &context.world.hosts)?;
-    Client::new(
-        url.as_str(),
-        ClientOptions {
-            connect_timeout,
-            read_timeout,
-            total_timeout,
-            ..options
-        },
-    )
+    let options = ClientOptions {
+        connect_timeout: total.mul_f32(0.5).min(Duration::from_secs(5)),
+        read_timeout: total.min(SILENCE_MAX),
+        total_timeout: total.mul_f32(0.95),
+        ..client_options(&context.world.inventory.api, &context.world.hosts)?
+    };
+    Client::new(url.as_str(), options)
+}
+
+/// Asks a scheduler for all staged tasks.
+async fn query_staged(
+    context: &Context<'_>,
+    url: &Text,
+) -> Result<Answer<Vec<ScheduledTask>>, ClientError> {
+    client(context, url)?
+        .query_recovery(&TaskQuery::default())
+        .await
 }
 
 fn of_cluster<T>(answer: &Answer<T>, cluster: &Text) -> Result<(), String> {
@@ -383,17 +379,14 @@ fn not_begun(error: ClientError) -> ActionError {
 
 /// Converts the error of a changing call.
 fn call_failed(error: ClientError) -> ActionError {
-    let lost = if let ClientError::Status { status, .. } = error {
-        status >= 500
-    } else {
-        matches!(
-            error,
-            ClientError::NotThrift { .. }
-                | ClientError::NoResult { .. }
-                | ClientError::TooLarge { .. }
-        ) || error.sent() == Sent::Maybe
+    let is_in_doubt = match error {
+        ClientError::Status { status, .. } => status >= 500,
+        ClientError::NotThrift { .. }
+        | ClientError::NoResult { .. }
+        | ClientError::TooLarge { .. } => true,
+        _ => error.sent() == Sent::Maybe,
     };
-    if lost {
+    if is_in_doubt {
         return ActionError::InDoubt(format!("{error}; it may have happened"));
     }
     ActionError::Failed(error.to_string())
@@ -487,11 +480,11 @@ impl Caller<'_> {
             return failed("nothing is staged; nothing was sent");
         };
         if let Selection::Ids(ids) = &selection {
-            let there = ids_of(&staged);
+            let staged_ids = ids_of(&staged);
             let missing: Vec<&str> = ids
                 .iter()
                 .map(String::as_str)
-                .filter(|id| !there.contains(id))
+                .filter(|id| !staged_ids.contains(id))
                 .take(MISSING_SHOWN)
                 .collect();
             if !missing.is_empty() {
@@ -501,28 +494,28 @@ impl Caller<'_> {
                 ));
             }
         }
-        let meant: Vec<&str> = staged
+        let selected: Vec<&str> = staged
             .iter()
             .filter(|task| selection.fits(task))
             .map(ScheduledTask::id)
             .collect();
-        if meant.is_empty() {
+        if selected.is_empty() {
             return failed("no staged task matches; nothing was sent");
         }
-        let batches = meant.len().div_ceil(DELETE_BATCH);
-        for (at, batch) in meant.chunks(DELETE_BATCH).enumerate() {
+        let batches = selected.len().div_ceil(DELETE_BATCH);
+        for (index, batch) in selected.chunks(DELETE_BATCH).enumerate() {
             // If this is interrupted, the next run with the same selection deletes the rest.
             self.not_stopped()?;
             self.delete_batch(batch).await?;
             self.context.sink.note(&format!(
                 "deleted {} tasks (batch {} of {batches})",
                 batch.len(),
-                at + 1
+                index + 1
             ));
         }
         Ok(Report::holds(format!(
             "deleted {} of {} tasks from the staged backup",
-            meant.len(),
+            selected.len(),
             staged.len()
         )))
     }
@@ -539,10 +532,10 @@ impl Caller<'_> {
             .await
             .map_err(call_failed)?;
         match self.staged(&query).await {
-            Ok(Some(left)) if left.is_empty() => Ok(()),
-            Ok(Some(left)) => failed(format!(
+            Ok(Some(remaining)) if remaining.is_empty() => Ok(()),
+            Ok(Some(remaining)) => failed(format!(
                 "{} of {} tasks are still staged",
-                left.len(),
+                remaining.len(),
                 ids.len()
             )),
             Ok(None) => failed("nothing is staged any more"),
@@ -553,7 +546,7 @@ impl Caller<'_> {
     }
 
     async fn commit(&self, tasks: &str, digest: Option<&Text>) -> ActionResult {
-        let Ok(wanted) = tasks.trim().parse::<usize>() else {
+        let Ok(confirmed) = tasks.trim().parse::<usize>() else {
             return refused(format!(
                 "{tasks:?} is not a number of tasks; nothing was sent"
             ));
@@ -561,14 +554,14 @@ impl Caller<'_> {
         let Some(staged) = self.staged(&TaskQuery::default()).await? else {
             return refused("nothing is staged; nothing was sent");
         };
-        if staged.len() != wanted {
+        if staged.len() != confirmed {
             let why = format!(
-                "{} tasks are staged, not the {wanted} that were confirmed; nothing was sent",
+                "{} tasks are staged, not the {confirmed} that were confirmed; nothing was sent",
                 staged.len()
             );
             return refused(why);
         }
-        if digest.is_some_and(|wanted| wanted.as_str() != digest_of(&staged)) {
+        if digest.is_some_and(|confirmed| confirmed.as_str() != digest_of(&staged)) {
             let why = "the number of staged tasks is the confirmed one, but they are other tasks: someone else has \
                        staged something; nothing was sent";
             return refused(why);
@@ -580,7 +573,7 @@ impl Caller<'_> {
         ));
         match self.client.commit_recovery().await {
             Commit::Committed => Ok(Report::holds(format!(
-                "committed {wanted} tasks; the leader steps down"
+                "committed {confirmed} tasks; the leader steps down"
             ))),
             Commit::NotCommitted { text } => failed(format!("not committed: {text}")),
             Commit::Unknown { why } => in_doubt(format!(
@@ -602,22 +595,21 @@ async fn staged(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
-    wanted: Option<&Text>,
+    expected: Option<&Text>,
     digest: Option<&Text>,
 ) -> CheckResult {
-    let client = client(context, url)?;
-    let none_wanted = wanted.is_some_and(|text| text.as_str() == "none");
-    let answer = match client.query_recovery(&TaskQuery::default()).await {
+    let expects_none = expected.is_some_and(|text| text.as_str() == "none");
+    let answer = match query_staged(context, url).await {
         Ok(answer) => answer,
         Err(error) if is_nothing_staged(&error) => {
-            return Ok(passes_if(none_wanted, "nothing is staged"));
+            return Ok(passes_if(expects_none, "nothing is staged"));
         }
-        Err(error) if none_wanted && error.is_refused() => return Ok(Report::holds(GONE)),
+        Err(error) if expects_none && error.is_refused() => return Ok(Report::holds(GONE)),
         Err(error) => return Err(error.to_string()),
     };
     of_cluster(&answer, cluster)?;
     let tasks = &answer.value;
-    let mut report = judged(tasks.len(), wanted, "staged", "staged tasks")?;
+    let mut report = judged(tasks.len(), expected, "staged", "staged tasks")?;
     let mut ids: Vec<&str> = tasks.iter().map(ScheduledTask::id).collect();
     ids.sort_unstable();
     let mut outputs = StagedTasks {
@@ -626,12 +618,12 @@ async fn staged(
         digest: digest_of(tasks),
         ..StagedTasks::default()
     };
-    if digest.is_some_and(|wanted| wanted.0 != outputs.digest) {
+    if digest.is_some_and(|expected| expected.0 != outputs.digest) {
         report.finding = Finding::Fails;
         report.seen += "; these are not the tasks that you saw: something else was staged";
     }
     // A check that only compares the number of tasks keeps no evidence.
-    if wanted.is_none() {
+    if expected.is_none() {
         let details = &mut report.details;
         let bytes = serde_json::to_vec(&json!({ "ids": ids_of(tasks) })).unwrap_or_default();
         outputs.evidence = Some(context.keep_as_output("staged.json", bytes, details).await);
@@ -658,11 +650,7 @@ pub(super) async fn staging(
     cluster: &Text,
     digest: &Text,
 ) -> Staging {
-    let client = match client(context, url) {
-        Ok(client) => client,
-        Err(error) => return Staging::Unknown(error.to_string()),
-    };
-    match client.query_recovery(&TaskQuery::default()).await {
+    match query_staged(context, url).await {
         Ok(answer) => match of_cluster(&answer, cluster) {
             Ok(()) if digest_of(&answer.value) == digest.as_str() => Staging::Same,
             Ok(()) => Staging::Gone("something else is staged there".to_owned()),
@@ -696,8 +684,7 @@ pub(super) async fn staged_tasks(
     url: &Text,
     cluster: Option<&Text>,
 ) -> Result<Vec<ScheduledTask>, String> {
-    let client = client(context, url)?;
-    let answer = client.query_recovery(&TaskQuery::default()).await?;
+    let answer = query_staged(context, url).await?;
     if let Some(cluster) = cluster {
         of_cluster(&answer, cluster)?;
     }
@@ -705,18 +692,21 @@ pub(super) async fn staged_tasks(
 }
 
 /// Compares a number of tasks with the expected number.
-fn judged(count: usize, wanted: Option<&Text>, verb: &str, noun: &str) -> CheckResult {
-    let Some(wanted) = wanted else {
+fn judged(count: usize, expected: Option<&Text>, verb: &str, noun: &str) -> CheckResult {
+    let Some(expected) = expected else {
         return Ok(Report::holds(format!("{count} {noun}")));
     };
-    if wanted.as_str() == "none" {
+    if expected.as_str() == "none" {
         return Ok(Report::fails(format!(
             "{count} tasks are {verb}; there must be none"
         )));
     }
-    let number: usize = parse_number(wanted.as_str(), "a number of tasks")?;
-    let not = text_if(number != count, format!(", not {number}"));
-    Ok(passes_if(number == count, format!("{count} {noun}{not}")))
+    let number: usize = parse_number(expected.as_str(), "a number of tasks")?;
+    let mismatch = text_if(number != count, format!(", not {number}"));
+    Ok(passes_if(
+        number == count,
+        format!("{count} {noun}{mismatch}"),
+    ))
 }
 
 fn count(tasks: &[ScheduledTask]) -> TaskCounts {
@@ -738,7 +728,7 @@ async fn ready(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
-    wanted: Option<&Text>,
+    expected: Option<&Text>,
 ) -> CheckResult {
     let client = client(context, url)?;
     let roles = match client.get_role_summary().await {
@@ -754,7 +744,7 @@ async fn ready(
         .await?;
     let report = judged(
         tasks.value.len(),
-        wanted,
+        expected,
         "stored",
         "tasks in the storage, which is ready",
     )?;

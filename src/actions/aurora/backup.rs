@@ -1,6 +1,6 @@
 //! `backup`: decodes one backup file. Passes if the backup is safe to restore and has the expected digest.
 
-use super::backups::{decode, entry, line, problems};
+use super::backups::{entry, is_stale, line, problems, report_of};
 use crate::{
     prelude::*,
     remote_check::{self, FileProbe},
@@ -47,27 +47,22 @@ pub(crate) async fn check_here(context: &Context<'_>, backup: &Backup) -> CheckR
     if context.host.stat(path).await?.is_none() {
         return Ok(Report::fails(format!("{path} does not exist")));
     }
-    let report = decode(context, path).await?;
+    let report = report_of(&*context.host, path).await?.to_be_staged();
     let sha256 = report
         .sha256
-        .clone()
-        .unwrap_or_else(|| "unknown, because the file could not be read completely".to_owned());
-    let same = backup
+        .as_deref()
+        .unwrap_or("unknown, because the file could not be read completely");
+    let has_digest = backup
         .sha256
         .as_ref()
-        .is_none_or(|wanted| wanted.as_str().eq_ignore_ascii_case(&sha256));
-    let old = report.age_ms;
-    let stale = max_age.is_some_and(|max| {
-        old.is_none_or(|old| u128::try_from(old).map_or(true, |old| old > max.as_millis()))
-    });
+        .is_none_or(|expected| expected.as_str().eq_ignore_ascii_case(sha256));
+    let stale = max_age.is_some_and(|limit| is_stale(report.age_ms, limit));
     let mut outputs = entry(context, &report, "");
     add_member(&mut outputs, "stale", yes_no(stale).into());
     let changed = text_if(
-        !same,
+        !has_digest,
         format!("; the file has changed since it was listed (SHA-256 {sha256})"),
     );
-    let checked = passes_if(same && report.fit, line(&report) + &changed);
-    Ok(checked
-        .with_details(problems(&report))
-        .with_outputs(outputs))
+    let result = passes_if(has_digest && report.fit, line(&report) + &changed);
+    Ok(result.with_details(problems(&report)).with_outputs(outputs))
 }

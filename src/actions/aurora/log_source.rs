@@ -70,53 +70,47 @@ pub(super) struct LogSources {
 }
 
 /// Finds the sources of a configured name.
-pub(super) async fn sources(host: &dyn Host, named: &str) -> Result<LogSources, String> {
-    if let Some(unit) = named.strip_prefix(JOURNAL) {
+pub(super) async fn sources(host: &dyn Host, log_name: &str) -> Result<LogSources, String> {
+    if let Some(unit) = log_name.strip_prefix(JOURNAL) {
         return Ok(LogSources {
             sources: vec![LogSource::Journal(unit.to_owned())],
             notes: Vec::new(),
         });
     }
-    let found = host.stat(named).await?;
-    match found.as_ref().map(|stat| stat.kind) {
-        Some(FileKind::Directory) => return in_directory(host, named).await,
-        Some(FileKind::Other) => return Err(format!("{named} is neither a file nor a directory")),
-        Some(FileKind::Link) if host.list(named, NAMES_MAX).await.is_ok() => {
-            return in_directory(host, named).await;
+    let metadata = host.stat(log_name).await?;
+    match metadata.as_ref().map(|stat| stat.kind) {
+        Some(FileKind::Directory) => return in_directory(host, log_name).await,
+        Some(FileKind::Other) => {
+            return Err(format!("{log_name} is neither a file nor a directory"));
+        }
+        Some(FileKind::Link) if host.list(log_name, NAMES_MAX).await.is_ok() => {
+            return in_directory(host, log_name).await;
         }
         Some(FileKind::File | FileKind::Link) | None => {}
     }
-    let (directory, name) = named
+    let (directory, name) = log_name
         .rsplit_once('/')
-        .ok_or_else(|| format!("{named} is not an absolute path"))?;
+        .ok_or_else(|| format!("{log_name} is not an absolute path"))?;
     let directory = if directory.is_empty() { "/" } else { directory };
-    let entries = host.list(directory, NAMES_MAX).await?;
+    let mut entries = host.list(directory, NAMES_MAX).await?;
     // Files with other names may be copies that somebody made.
-    let sources = chosen(
-        directory,
-        entries
-            .into_iter()
-            .filter(|entry| {
-                entry.name == name
-                    || matches!(rotated(&entry.name), (set, age) if set == name && age != Age::Kept)
-            })
-            .collect(),
-    );
+    entries.retain(|entry| {
+        let (set, age) = rotated(&entry.name);
+        entry.name == name || set == name && age != Age::Kept
+    });
+    let sources = chosen(directory, entries);
     // A missing file must be reported.
     if sources.sources.is_empty() {
-        Err(HostError::NotFound(named.to_owned()).to_string())
+        Err(HostError::NotFound(log_name.to_owned()).to_string())
     } else {
         Ok(sources)
     }
 }
 
 async fn in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, String> {
-    let entries = host.list(directory, NAMES_MAX).await?;
-    let shown = entries
-        .into_iter()
-        .filter(|entry| is_log(&entry.name))
-        .collect();
-    let sources = chosen(directory.trim_end_matches('/'), shown);
+    let mut entries = host.list(directory, NAMES_MAX).await?;
+    entries.retain(|entry| is_log(&entry.name));
+    let sources = chosen(directory.trim_end_matches('/'), entries);
     if sources.sources.is_empty() {
         Err(format!("{directory} contains no files"))
     } else {
@@ -127,46 +121,40 @@ async fn in_directory(host: &dyn Host, directory: &str) -> Result<LogSources, St
 /// Selects the files and sorts each set by age. If there are too many, the oldest are omitted.
 fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
     let sets: BTreeSet<String> = entries.iter().map(|entry| rotated(&entry.name).0).collect();
-    let mut files: Vec<(String, Age, Entry)> = entries
+    let mut files: Vec<Entry> = entries
         .into_iter()
-        .filter(|entry| whole_log(&entry.name).is_none_or(|whole| !sets.contains(&whole)))
+        .filter(|entry| whole_log(&entry.name).is_none_or(|complete| !sets.contains(&complete)))
         .filter(|entry| matches!(entry.stat.kind, FileKind::File | FileKind::Link))
-        .map(|entry| {
-            let (base, age) = rotated(&entry.name);
-            (base, age, entry)
-        })
         .collect();
-    files.sort_by(|one, other| (&one.0, &one.1).cmp(&(&other.0, &other.1)));
-    let mut newest: Vec<&Entry> = files.iter().map(|(.., entry)| entry).collect();
+    files.sort_by_cached_key(|entry| rotated(&entry.name));
+    let mut newest: Vec<&Entry> = files.iter().collect();
     newest.sort_by_key(|entry| std::cmp::Reverse(entry.stat.modified_ms));
     let mut bytes: u64 = 0;
     let kept = newest
         .iter()
         .enumerate()
-        .take_while(|(at, entry)| {
-            let larger = if packed(&entry.name).is_some() {
+        .take_while(|(index, entry)| {
+            let ratio = if packed(&entry.name).is_some() {
                 PACKED
             } else {
                 1
             };
-            bytes = bytes.saturating_add(entry.stat.len.saturating_mul(larger));
-            *at == 0 || *at < FILES_MAX && bytes <= BYTES_MAX
+            bytes = bytes.saturating_add(entry.stat.len.saturating_mul(ratio));
+            *index == 0 || *index < FILES_MAX && bytes <= BYTES_MAX
         })
         .count();
     let oldest = newest.get(kept..).unwrap_or_default();
-    let notes = match oldest.len() {
-        0 => Vec::new(),
-        count => {
-            vec![format!(
-                "{count} older logs were not read: there are more than {FILES_MAX} or {BYTES_MAX} bytes"
-            )]
-        }
-    };
-    let oldest: Vec<String> = oldest.iter().map(|entry| entry.name.clone()).collect();
+    let mut notes = Vec::new();
+    if !oldest.is_empty() {
+        notes.push(format!(
+            "{} older logs were not read: there are more than {FILES_MAX} or {BYTES_MAX} bytes",
+            oldest.len()
+        ));
+    }
     let sources = files
         .iter()
-        .filter(|(.., entry)| !oldest.contains(&entry.name))
-        .map(|(.., entry)| LogSource::File {
+        .filter(|entry| oldest.iter().all(|old| old.name != entry.name))
+        .map(|entry| LogSource::File {
             path: format!("{directory}/{}", entry.name).replace("//", "/"),
             // The time of a link does not tell when the log was written.
             written_ms: (entry.stat.kind == FileKind::File).then_some(entry.stat.modified_ms),
@@ -175,49 +163,55 @@ fn chosen(directory: &str, entries: Vec<Entry>) -> LogSources {
     LogSources { sources, notes }
 }
 
-/// Reads a whole source. Returns a description of what was not read.
+/// Passes all bytes of a source to `consume`. Returns a note about what was not read.
 pub(super) async fn read(
     context: &Context<'_>,
-    place: &LogSource,
+    source: &LogSource,
     since_ms: Option<i64>,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
-    match place {
-        LogSource::File { path, .. } => file(context, path, take).await,
-        LogSource::Journal(unit) => {
-            let mut argv = journal(unit, ENTRIES_MAX);
-            if let Some(ms) = since_ms {
-                argv.push(format!("--since=@{}", ms.div_euclid(1000)));
-            }
-            let mut lines = 0;
-            let ran = ask(
-                &*context.host,
-                argv,
-                context.time_left(),
-                &context.stop,
-                &mut |bytes: &[u8]| {
-                    lines += memchr::memchr_iter(b'\n', bytes).count();
-                    take(bytes);
-                },
-            )
-            .await?;
-            let cut = (lines >= ENTRIES_MAX)
-                .then(|| format!("only the newest {ENTRIES_MAX} entries were read"));
-            // It prints this hint if the user may not see all entries.
-            let hint = clean::lines(&ran.stderr, 1)
-                .into_iter()
-                .next()
-                .filter(|line| !line.trim().is_empty());
-            let notes: Vec<String> = cut.into_iter().chain(hint).collect();
-            Ok((!notes.is_empty()).then(|| notes.join("; ")))
-        }
-    }
+    let note = match source {
+        LogSource::File { path, .. } => file(context, path, consume).await?,
+        LogSource::Journal(unit) => read_journal(context, unit, since_ms, consume).await?,
+    };
+    Ok(note.map(|note| format!("{}: {note}", source.name())))
+}
+
+async fn read_journal(
+    context: &Context<'_>,
+    unit: &str,
+    since_ms: Option<i64>,
+    consume: &mut (dyn FnMut(&[u8]) + Send),
+) -> Result<Option<String>, String> {
+    let mut argv = journal(unit, ENTRIES_MAX);
+    argv.extend(since_ms.map(|ms| format!("--since=@{}", ms.div_euclid(1000))));
+    let mut lines = 0;
+    let ran = ask(
+        &*context.host,
+        argv,
+        context.time_left(),
+        &context.stop,
+        &mut |bytes: &[u8]| {
+            lines += memchr::memchr_iter(b'\n', bytes).count();
+            consume(bytes);
+        },
+    )
+    .await?;
+    let cut =
+        (lines >= ENTRIES_MAX).then(|| format!("only the newest {ENTRIES_MAX} entries were read"));
+    // It prints this hint if the user may not see all entries.
+    let hint = clean::lines(&ran.stderr, 1)
+        .into_iter()
+        .next()
+        .filter(|line| !line.trim().is_empty());
+    let notes: Vec<String> = cut.into_iter().chain(hint).collect();
+    Ok((!notes.is_empty()).then(|| notes.join("; ")))
 }
 
 async fn file(
     context: &Context<'_>,
     path: &str,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Option<String>, String> {
     let host = &*context.host;
     let mut reader = host.reader(path).await?;
@@ -228,7 +222,7 @@ async fn file(
             .read(&mut bytes)
             .await
             .map_err(|error| format!("read {path}: {error}"))?;
-        if count == 0 || !unpack.feed(bytes.get(..count).unwrap_or_default(), take) {
+        if count == 0 || !unpack.feed(bytes.get(..count).unwrap_or_default(), consume) {
             break;
         }
     }
@@ -240,57 +234,63 @@ async fn file(
         .flatten()
         .map_or(0, |stat| stat.len);
     let Some(program) = unpack.program(len) else {
-        return Ok(unpack.finish(take));
+        return Ok(unpack.finish(consume));
     };
-    let mut given = 0;
+    let mut unpacked_bytes = 0;
     let ran = ask(
         host,
         program.argv(path),
         context.time_left(),
         &context.stop,
         &mut |bytes: &[u8]| {
-            given += bytes.len() as u64;
-            take(bytes);
+            unpacked_bytes += bytes.len() as u64;
+            consume(bytes);
         },
     )
     .await?;
-    Ok(program.finish(given, &ran.stderr))
+    Ok(program.finish(unpacked_bytes, &ran.stderr))
 }
 
 /// Returns the last bytes of the newest log; for a journal only the messages.
 pub(super) async fn end(
     host: &dyn Host,
-    named: &str,
+    log_name: &str,
     bytes: u64,
-    within: Duration,
+    timeout: Duration,
 ) -> Result<Vec<u8>, String> {
-    if let Some(unit) = named.strip_prefix(JOURNAL) {
+    if let Some(unit) = log_name.strip_prefix(JOURNAL) {
         let mut argv = journal(unit, ENTRIES_END);
         argv.push("--output=cat".to_owned());
-        let most = usize::try_from(bytes).unwrap_or(usize::MAX);
-        let mut kept = Vec::new();
-        ask(host, argv, within, &Stop::never(), &mut |bytes: &[u8]| {
-            kept.extend_from_slice(bytes);
-            if kept.len() / 2 > most {
-                kept.drain(..kept.len() - most);
-            }
-        })
+        let limit = usize::try_from(bytes).unwrap_or(usize::MAX);
+        let mut tail = Vec::new();
+        ask(
+            host,
+            argv,
+            timeout,
+            &Stop::never(),
+            &mut |bytes: &[u8]| {
+                tail.extend_from_slice(bytes);
+                if tail.len() / 2 > limit {
+                    tail.drain(..tail.len() - limit);
+                }
+            },
+        )
         .await?;
-        kept.drain(..kept.len().saturating_sub(most));
-        return Ok(kept);
+        tail.drain(..tail.len().saturating_sub(limit));
+        return Ok(tail);
     }
-    let found = host.stat(named).await?;
-    if found.is_some_and(|stat| stat.kind == FileKind::Directory) {
-        let newest = in_directory(host, named)
+    let metadata = host.stat(log_name).await?;
+    if metadata.is_some_and(|stat| stat.kind == FileKind::Directory) {
+        let newest = in_directory(host, log_name)
             .await?
             .sources
             .into_iter()
             .rev()
             .max_by_key(LogSource::written_ms);
-        let newest = newest.map(|place| place.name()).unwrap_or_default();
+        let newest = newest.map(|source| source.name()).unwrap_or_default();
         return Ok(host.read_end(&newest, bytes).await?);
     }
-    Ok(host.read_end(named, bytes).await?)
+    Ok(host.read_end(log_name, bytes).await?)
 }
 
 fn journal(unit: &str, entries: usize) -> Vec<String> {
@@ -324,13 +324,16 @@ impl Output for Tap<'_> {
 async fn ask(
     host: &dyn Host,
     argv: Vec<String>,
-    within: Duration,
+    timeout: Duration,
     stop: &Stop,
-    take: &mut (dyn FnMut(&[u8]) + Send),
+    consume: &mut (dyn FnMut(&[u8]) + Send),
 ) -> Result<Ran, String> {
-    let mut run = Run::new(argv, within);
+    let mut run = Run::new(argv, timeout);
     run.keep_bytes = 0;
-    let tap = Tap(Mutex::new(Tapped { take, begun: false }));
+    let tap = Tap(Mutex::new(Tapped {
+        take: consume,
+        begun: false,
+    }));
     let ran = host.exec(&run, &tap, stop).await?;
     if ran.end == End::Exited(0) {
         return Ok(ran);

@@ -3,7 +3,7 @@
 //! Names are resolved in a separate thread and with a short time limit. A name that cannot be resolved matches
 //! no scheduler, and the result is unknown.
 
-use std::{net::IpAddr, time::Duration};
+use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 use tokio::{net::lookup_host, time::timeout};
 
@@ -19,14 +19,20 @@ const NAME_BYTES_MAX: usize = 253;
 /// Maximum number of names to resolve from nodes: the leader and some others.
 const LEARNED_MAX: usize = 4;
 
-/// Returns a host variable as text.
+/// Returns a host variable if it is a string, without rendering it.
+pub(super) fn string_var(world: &World, host: &HostName, name: &str) -> Option<String> {
+    let value = world.inventory.host_var(host, name)?;
+    value.as_str().map(str::to_owned)
+}
+
+/// Returns a host variable with its placeholders rendered.
 pub(super) fn text_var(world: &World, host: &HostName, name: &str) -> Option<String> {
     world
         .render(host, &world.inventory.host_text(host, name)?.into())
         .ok()
 }
 
-/// Does the same for a variable that the host must have.
+/// Returns a rendered host variable; an error if the host does not have it.
 pub(super) fn required_var(world: &World, host: &HostName, name: &str) -> Result<String, String> {
     text_var(world, host, name).ok_or_else(|| format!("{host} has no variable {name}"))
 }
@@ -35,12 +41,12 @@ pub(super) fn required_var(world: &World, host: &HostName, name: &str) -> Result
 pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> Roster {
     let mut entries = Vec::new();
     for host in hosts {
-        let (named, http_port) = authority(&text_var(world, host, url_var).unwrap_or_default());
+        let (url_host, http_port) = authority(&text_var(world, host, url_var).unwrap_or_default());
         let mut aliases: Vec<String> = NAMES
             .iter()
             .filter_map(|name| text_var(world, host, name))
             .collect();
-        aliases.push(named);
+        aliases.push(url_host);
         aliases.retain(|alias| !alias.is_empty());
         entries.push(RosterEntry {
             host: host.0.clone(),
@@ -49,10 +55,7 @@ pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> 
         });
     }
     let resolving = entries.iter().map(|entry| {
-        let mut names = entry.aliases.clone();
-        names.push(entry.host.clone());
-        names.sort();
-        names.dedup();
+        let names: BTreeSet<String> = entry.aliases.iter().chain([&entry.host]).cloned().collect();
         names
             .into_iter()
             .map(|name| tokio::spawn(async move { addresses(&name).await }))
@@ -60,8 +63,8 @@ pub(super) async fn roster(world: &World, hosts: &[HostName], url_var: &str) -> 
     });
     let resolving: Vec<_> = resolving.collect();
     for (entry, resolving) in entries.iter_mut().zip(resolving) {
-        for found in resolving {
-            entry.aliases.extend(found.await.unwrap_or_default());
+        for lookup in resolving {
+            entry.aliases.extend(lookup.await.unwrap_or_default());
         }
     }
     Roster(entries)
@@ -83,23 +86,20 @@ pub(super) async fn learn(roster: &mut Roster, nodes: &[Znode], endpoint: &str) 
     let members = nodes.iter().filter(|node| node.is_member());
     let members =
         members.filter_map(|node| Member::parse(&node.data, endpoint).map(|member| member.host));
-    let mut names: Vec<String> = ballots
+    let names: BTreeSet<String> = ballots
         .chain(members)
         .filter(|name| roster.lacks(name))
         .collect();
-    names.sort();
-    names.dedup();
-    names.truncate(LEARNED_MAX);
     let mut unresolved = Vec::new();
-    for name in names {
+    for name in names.into_iter().take(LEARNED_MAX) {
         if name.parse::<IpAddr>().is_ok() {
             continue;
         }
-        let found = addresses(&name).await;
-        if found.is_empty() {
+        let resolved = addresses(&name).await;
+        if resolved.is_empty() {
             unresolved.push(name);
         } else {
-            roster.learn(&name, &found);
+            roster.learn(&name, &resolved);
         }
     }
     unresolved
@@ -110,7 +110,7 @@ pub(super) async fn addresses(name: &str) -> Vec<String> {
         return Vec::new();
     }
     match timeout(RESOLVE_MAX, lookup_host((name, 0))).await {
-        Ok(Ok(found)) => found.map(|address| address.ip().to_string()).collect(),
+        Ok(Ok(resolved)) => resolved.map(|address| address.ip().to_string()).collect(),
         _ => Vec::new(),
     }
 }

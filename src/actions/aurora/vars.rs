@@ -67,27 +67,24 @@ fn listed(pairs: &BTreeMap<String, Text>, between: &str) -> String {
 #[async_trait]
 impl Probe for Vars {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let client = client(context, &self.url)?;
-        let found = client.vars().await?;
-        let value = |name: &str| found.values.get(name).map(ToString::to_string);
-        let fits =
-            |value: &str, wanted: &Text| wanted.as_str().split('|').any(|one| one.trim() == value);
-        let has = self.has.iter().map(|(name, wanted)| {
-            let so = value(name).is_some_and(|found| fits(&found, wanted));
-            (name, so, wanted.as_str().replace('|', " or "))
+        let actual = fetch(context, &self.url).await?;
+        let value = |name: &str| actual.values.get(name).map(ToString::to_string);
+        let has = self.has.iter().map(|(name, expected)| {
+            let passes = value(name).is_some_and(|actual| fits(&actual, expected));
+            (name, passes, expected.as_str().replace('|', " or "))
         });
-        let at_least = self.at_least.iter().map(|(name, wanted)| {
-            let so = value(name)
-                .and_then(|found| found.parse::<f64>().ok())
-                .is_some_and(|found| found >= *wanted as f64);
-            (name, so, format!("at least {wanted}"))
+        let at_least = self.at_least.iter().map(|(name, expected)| {
+            let passes = value(name)
+                .and_then(|actual| actual.parse::<f64>().ok())
+                .is_some_and(|actual| actual >= *expected as f64);
+            (name, passes, format!("at least {expected}"))
         });
         let (mut lines, mut worst) = (Vec::new(), Finding::Holds);
-        for (name, so, wanted) in has.chain(at_least) {
+        for (name, passes, expected) in has.chain(at_least) {
             match value(name) {
-                Some(found) if so => lines.push(format!("{name} is {found}")),
-                Some(found) => {
-                    lines.insert(0, format!("{name} is {found}, not {wanted}"));
+                Some(actual) if passes => lines.push(format!("{name} is {actual}")),
+                Some(actual) => {
+                    lines.insert(0, format!("{name} is {actual}, not {expected}"));
                     worst = Finding::Fails;
                 }
                 None => {
@@ -96,31 +93,22 @@ impl Probe for Vars {
                 }
             }
         }
+        // The result of `any` is unknown only if all its metrics are missing.
+        let mut any = Finding::Unknown;
+        for (name, expected) in &self.any {
+            let Some(actual) = value(name) else {
+                lines.push(format!("{name} is missing"));
+                continue;
+            };
+            any = finding(any == Finding::Holds || fits(&actual, expected));
+            lines.push(format!("{name} is {actual}"));
+        }
         if !self.any.is_empty() {
-            let shown: Vec<(Option<bool>, String)> = self
-                .any
-                .iter()
-                .map(|(name, wanted)| match value(name) {
-                    Some(found) => (Some(fits(&found, wanted)), format!("{name} is {found}")),
-                    None => (None, format!("{name} is missing")),
-                })
-                .collect();
-            if !shown.iter().any(|(fits, _)| *fits == Some(true)) {
-                let unseen = shown.iter().all(|(fits, _)| fits.is_none());
-                worst = worse(
-                    worst,
-                    if unseen {
-                        Finding::Unknown
-                    } else {
-                        Finding::Fails
-                    },
-                );
-            }
-            lines.extend(shown.into_iter().map(|(_, line)| line));
+            worst = worse(worst, any);
         }
         let lines: Vec<String> = lines.iter().map(clean::line).collect();
-        let asked = self.has.keys().chain(self.at_least.keys());
-        let outputs: Map<String, Value> = asked
+        let names = self.has.keys().chain(self.at_least.keys());
+        let outputs: Map<String, Value> = names
             .filter_map(|name| Some((name.clone(), value(name)?.into())))
             .collect();
         Ok(Report::new(worst, lines.join("; "))
@@ -129,23 +117,30 @@ impl Probe for Vars {
     }
 }
 
+/// Returns whether a value is one of those in `allowed`, which are separated by `|`.
+fn fits(value: &str, allowed: &Text) -> bool {
+    allowed
+        .as_str()
+        .split('|')
+        .any(|option| option.trim() == value)
+}
+
 /// Returns the command-line flags that a scheduler exports.
 pub(crate) async fn flags_of(
     context: &Context<'_>,
     url: &Text,
 ) -> Result<aurora::flags::Flags, String> {
-    let client = client(context, url)?;
-    let found = client.vars().await?;
-    found
+    fetch(context, url)
+        .await?
         .flags()
         .filter(|flags| !flags.flags.is_empty())
         .ok_or_else(|| format!("/vars of {url} shows no command line"))
 }
 
-/// Returns the release that a scheduler reports.
-pub(super) async fn build_of(
+/// Reads the metrics of a scheduler.
+pub(super) async fn fetch(
     context: &Context<'_>,
     url: &Text,
-) -> Result<Option<String>, ClientError> {
-    Ok(client(context, url)?.vars().await?.build_version())
+) -> Result<aurora::vars::Vars, ClientError> {
+    client(context, url)?.vars().await
 }
