@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, de::DeserializeOwned};
 
 use runbook::{
     Mode, Problems,
@@ -144,27 +144,43 @@ impl Which {
 
 /// Reads and checks an answers file.
 pub fn load_answers(name: &str, bytes: &[u8]) -> Result<Answers, Problems> {
-    let schema = serde_json::Value::from(schemars::schema_for!(Answers));
     // Answers may be pasted from pages with unusual spaces.
     let whole = decode::whole(bytes);
     let plain = std::str::from_utf8(&whole).map(phrase::typed);
     let bytes = plain.as_ref().map_or(&*whole, |text| text.as_bytes());
-    let Document { node, value, shape } = read(name, bytes, "an answers file", &schema)?;
+    load_yaml(
+        name,
+        bytes,
+        "an answers file",
+        |mut answers: Answers, checker| {
+            answers.check(checker);
+            Some(answers)
+        },
+    )
+}
+
+/// Reads a YAML file with the schema of `T`, and returns all its problems at once. `check` reports those that the schema
+/// cannot find. `what` names the kind of file in messages.
+pub fn load_yaml<T: DeserializeOwned + JsonSchema, U>(
+    name: &str,
+    bytes: &[u8],
+    what: &str,
+    check: impl FnOnce(T, &mut Checker<'_>) -> Option<U>,
+) -> Result<U, Problems> {
+    let schema = schemars::schema_for!(T).into();
+    let Document { node, value, shape } = read(name, bytes, what, &schema)?;
     let mut checker = Checker::new(name, &node);
-    let mut answers = serde_json::from_value::<Answers>(value);
-    match &mut answers {
-        Ok(answers) => answers.check(&mut checker),
+    let checked = match serde_json::from_value(value) {
+        Ok(raw) => check(raw, &mut checker),
         Err(error) if shape.problems.0.is_empty() => {
-            let what = format!("it does not have the shape of an answers file: {error}");
-            checker.report(&DocPath::root(), what, None);
+            let message = format!("it does not have the shape of {what}: {error}");
+            checker.report(&DocPath::root(), message, None);
+            None
         }
-        Err(_) => {}
-    }
+        Err(_) => None,
+    };
     let problems = merge(shape, checker.problems);
-    match answers {
-        Ok(answers) if problems.0.is_empty() => Ok(answers),
-        _ => Err(problems),
-    }
+    checked.filter(|_| problems.0.is_empty()).ok_or(problems)
 }
 
 impl Answers {

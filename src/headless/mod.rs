@@ -10,7 +10,7 @@ mod event_line;
 mod form;
 mod gaps;
 
-pub use answers::{ANSWERS_HELP, Answers, PRACTICE_PLAN, SecretPlace, load_answers};
+pub use answers::{ANSWERS_HELP, Answers, PRACTICE_PLAN, SecretPlace, load_answers, load_yaml};
 pub use drive::{drive, ended_exit};
 pub use event_line::event_line;
 pub use form::form;

@@ -381,13 +381,8 @@ fn is_usable(entry: &Value, happened: &[Happened]) -> bool {
 /// True if a surprise damaged the file of this entry.
 fn is_damaged(entry: &Value, happened: &[Happened]) -> bool {
     let names = ["name", "path"].map(|member| text(entry, member));
-    let mut files = happened.iter().filter_map(|one| one.file.as_deref());
-    files.any(|file| {
-        names
-            .iter()
-            .flatten()
-            .any(|name| name.ends_with(file.trim()))
-    })
+    let mut names = names.into_iter().flatten();
+    names.any(|name| happened.iter().any(|one| one.has_damaged(name)))
 }
 
 /// The outputs of a register on every host.

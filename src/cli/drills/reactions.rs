@@ -36,8 +36,7 @@ pub struct Reaction {
 pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> Vec<Happening> {
     let began_ms = state.session.at.utc_ms;
     let surprises = happened.iter().map(|one| {
-        let mut later = since(records, one.at_ms);
-        let found = later.find(|record| finds(&record.event, one));
+        let found = since(records, one.at_ms).find(|record| finds(&record.event, one));
         Happening {
             kind: Some(one.what),
             what: one.words(),
@@ -110,7 +109,7 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
             Event::Answered {
                 input,
                 answer: Some(Answer::Picked { value, .. }),
-            } if is_found && avoids(value, happened) => {
+            } if is_found && happened.file.is_some() && !happened.has_damaged(value) => {
                 let input = state.runbook().input(input);
                 Some(
                     input
@@ -126,12 +125,6 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
         }
     }
     None
-}
-
-/// True if this answer is another file than the damaged one.
-fn avoids(value: &str, happened: &Happened) -> bool {
-    let file = happened.file.as_deref();
-    file.is_some_and(|file| !value.ends_with(file.trim()))
 }
 
 /// True if this record shows the surprise: a check that does not pass names its host or its file.

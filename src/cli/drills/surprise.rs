@@ -10,13 +10,13 @@ use super::{
     super::locate,
     fault::{Fault, System},
 };
+use crate::headless::load_yaml;
 use practice::Scenario;
 use runbook::{
     Problems,
     checker::Checker,
     duration_ms,
     inventory::scalar_text,
-    load::{Document, merge, read},
     model::Danger,
     problem::{DocPath, nearest, one_of},
 };
@@ -99,7 +99,7 @@ pub struct Surprise {
 }
 
 /// An event that has happened.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub struct Happened {
     /// Its position in the list of surprises.
     pub number: usize,
@@ -154,6 +154,13 @@ struct RawSurprise {
 }
 
 impl Happened {
+    /// True if this event damaged the file with this name or path.
+    pub fn has_damaged(&self, path: &str) -> bool {
+        self.file
+            .as_ref()
+            .is_some_and(|file| path.ends_with(file.trim()))
+    }
+
     /// The event as a sentence without a full stop.
     pub fn words(&self) -> String {
         let host = self.host.as_deref().unwrap_or("a host");
@@ -320,31 +327,23 @@ pub fn is_surprises(bytes: &[u8]) -> bool {
 
 /// Reads and checks a file with surprises.
 pub fn load(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problems> {
-    let schema = serde_json::Value::from(schemars::schema_for!(RawSurprises));
-    let Document { node, value, shape } = read(name, bytes, "a file with surprises", &schema)?;
-    let mut checker = Checker::new(name, &node);
-    let mut found = None;
-    match serde_json::from_value::<RawSurprises>(value) {
-        Ok(raw) => match Names::of(Path::new(name), raw.system) {
-            Ok(names) => {
-                let all = raw.surprises.into_iter().enumerate();
-                let surprises = all
-                    .filter_map(|(at, one)| names.check(&mut checker, at, one))
-                    .collect();
-                found = Some((names.system, surprises));
-            }
-            Err(error) => {
-                checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
-            }
+    load_yaml(
+        name,
+        bytes,
+        "a file with surprises",
+        |raw: RawSurprises, checker| {
+            let names = Names::of(Path::new(name), raw.system)
+                .map_err(|error| {
+                    checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
+                })
+                .ok()?;
+            let all = raw.surprises.into_iter().enumerate();
+            let surprises = all
+                .filter_map(|(at, one)| names.check(checker, at, one))
+                .collect();
+            Some((names.system, surprises))
         },
-        Err(error) if shape.problems.0.is_empty() => {
-            let message = format!("it does not have the shape of a file with surprises: {error}");
-            checker.report(&DocPath::root(), message, None);
-        }
-        Err(_) => {}
-    }
-    let problems = merge(shape, checker.problems);
-    found.filter(|_| problems.0.is_empty()).ok_or(problems)
+    )
 }
 
 /// The names that surprises for a system can use.
