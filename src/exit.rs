@@ -144,11 +144,12 @@ impl Exit {
             .map_or("", |(_, meaning)| meaning)
     }
 
-    /// The table, one line for each code.
-    pub fn table() -> String {
-        Self::ALL
-            .map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()))
-            .concat()
+    /// Lists codes and their meanings for `--help`, one per line.
+    pub fn help_table(codes: &[(Self, &str)]) -> String {
+        let lines = codes
+            .iter()
+            .map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()));
+        format!("Exit codes:\n{}", lines.collect::<String>())
     }
 }
 

@@ -149,7 +149,11 @@ enum Command {
 }
 
 fn after_help() -> String {
-    format!("Exit codes:\n{}\n{}", Exit::table(), appearance::VARIABLES)
+    format!(
+        "{}\n{}",
+        Exit::help_table(&Exit::ALL),
+        appearance::VARIABLES
+    )
 }
 
 pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {
@@ -205,9 +209,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
             return Ok(practice::run(args, command)?.try_into().unwrap_or(u8::MAX));
         }
         Command::Drill(args) => exit = drills::drill(&args)?,
-        Command::Drills { id, format, reveal } => {
-            exit = drills::drills(id.as_deref(), format, reveal)?;
-        }
+        Command::Drills { id, format, reveal } => drills::drills(id.as_deref(), format, reveal)?,
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,
         Command::Settle(args) => settle::run(args)?,

@@ -173,15 +173,10 @@ impl ClusterLocks {
 
 /// Returns the lock for a session that this machine drives.
 pub fn mark_of(inventory: &Inventory, dir: &SessionDir) -> Result<SessionMark> {
-    let session = dir
-        .path()
-        .file_name()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned();
+    let session = dir.path().file_name().unwrap_or_default();
     Ok(SessionMark {
         cluster: inventory.cluster.clone(),
-        session,
+        session: session.display().to_string(),
         claim: dir.claim()?,
         operator: locate::operator(),
         machine: locate::machine(),
@@ -215,11 +210,7 @@ pub fn unfinished_work(state: &State) -> Option<String> {
     if let Some(left) = left_changes(state) {
         return Some(left);
     }
-    let count = state
-        .attempts
-        .values()
-        .filter(|attempt| !attempt.kind.looks())
-        .count();
+    let count = open_actions(state);
     if count > 0 {
         return Some(format!("{count} of its actions have no result"));
     }
@@ -243,9 +234,13 @@ fn is_past(all: &[FoundMark]) -> bool {
 /// Returns true if a session is over and left no change that another one could take for the original. Stopped
 /// schedulers do not count: the next session is there to start them.
 fn is_over_without_changes(state: &State) -> bool {
-    state.is_over()
-        && state.changes() == 0
-        && state.attempts.values().all(|attempt| attempt.kind.looks())
+    state.is_over() && state.changes() == 0 && open_actions(state) == 0
+}
+
+/// Counts the attempts that change something and have no result.
+fn open_actions(state: &State) -> usize {
+    let attempts = state.attempts.values();
+    attempts.filter(|attempt| !attempt.kind.looks()).count()
 }
 
 /// Returns the lock with the longest copy of the journal. Copies on hosts that were away are shorter, but never

@@ -10,7 +10,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
-use super::{args::bad_input, session::at_a_terminal};
+use super::{args::bad_input, output::after, session::at_a_terminal};
 use actions::{keep_memory_private, write_whole};
 use engine::journal::SessionDir;
 use hosts::{Hosts, Login, Person, ReachEvent, Reached, Trouble, clean};
@@ -143,9 +143,7 @@ fn question(login: &Login<'_>) -> String {
     } else {
         (to.to_owned(), String::new())
     };
-    let account = login
-        .user
-        .map_or_else(String::new, |user| format!(" as {user}"));
+    let account = after(" as ", login.user);
     match login.trouble {
         Trouble::Login => {
             format!(

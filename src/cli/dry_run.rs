@@ -117,15 +117,11 @@ fn pick(state: &mut State, step: &Step, answers: &Answers) -> anyhow::Result<boo
         if Context::here(state).choices(input).is_empty() {
             continue;
         }
-        let given = Given::Pick(text.clone());
-        match decide(
-            state,
-            system_clock(),
-            &Command::Answer {
-                input: input.id.clone(),
-                given,
-            },
-        ) {
+        let command = Command::Answer {
+            input: input.id.clone(),
+            given: Given::Pick(text.clone()),
+        };
+        match decide(state, system_clock(), &command) {
             Ok(decision) => *state = decision.next,
             Err(why) => {
                 print(&format!("  REFUSED: {why}\n"))?;

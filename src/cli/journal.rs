@@ -89,10 +89,7 @@ pub fn journal_verify(root: &Path, what: &str) -> Result<String> {
         let sessions = Sessions::at(root);
         journal::verify(sessions.dir(&sessions.resolve(what)?)?.path())?
     };
-    let (first, last) = (
-        utc_text(verified.first.utc_ms),
-        utc_text(verified.last.utc_ms),
-    );
+    let [first, last] = [verified.first, verified.last].map(|at| utc_text(at.utc_ms));
     let mut out = format!(
         "complete: {} records from {first} to {last}\nhead: {}\n",
         verified.records, verified.head

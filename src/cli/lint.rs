@@ -2,7 +2,11 @@
 
 use std::{fmt::Write as _, path::Path};
 
-use super::{drills, locate, output::print, practice_system::System};
+use super::{
+    drills, locate,
+    output::print,
+    practice_system::{System, system_dir},
+};
 use crate::exit::Exit;
 use runbook::lint::lint_source;
 
@@ -13,7 +17,7 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
     for name in names {
         let directory = Path::new(name);
         let found = if directory.is_dir() {
-            let system = System::own(directory)?;
+            let system = System::Own(system_dir(directory)?);
             let found = system.runbook()?;
             if !lint_source(&found.name, &found.bytes).has_errors() {
                 system.check(&found)?;

@@ -188,7 +188,7 @@ pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
 }
 
 /// The cluster that a command names.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub enum ClusterRef {
     Inventory {
         file: String,

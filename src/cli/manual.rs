@@ -164,7 +164,7 @@ fn print_passages(page: Page, word: &str, text: &mut Text) {
         }
         if printed != heading {
             text.blank();
-            text.words("", &format!("== {}: {heading}", page.name()));
+            text.paragraph(&format!("== {}: {heading}", page.name()));
             printed = heading;
         }
         if !matches!(block, Block::Heading(_)) {
@@ -197,7 +197,7 @@ impl Block<'_> {
 
     fn print(&self, text: &mut Text) {
         match self {
-            Self::Heading(line) | Self::Paragraph(line) => text.words("", line),
+            Self::Heading(line) | Self::Paragraph(line) => text.paragraph(line),
             Self::Item(line) => text.words("- ", line),
             Self::Code(lines) => lines.iter().for_each(|line| text.line(line)),
             Self::Row(cells) => {

@@ -1,6 +1,9 @@
 //! Prints text. Text for people is cleaned of control characters; text for programs is not changed.
 
-use std::io::{self, Write};
+use std::{
+    fmt::Display,
+    io::{self, Write},
+};
 
 use anyhow::Result;
 use serde::Serialize;
@@ -47,7 +50,7 @@ pub fn ask(question: &str) -> io::Result<Option<String>> {
 }
 
 /// Returns an optional part of a sentence with the separator before it.
-pub fn after(separator: &str, part: Option<String>) -> String {
+pub fn after(separator: &str, part: Option<impl Display>) -> String {
     part.map(|part| format!("{separator}{part}"))
         .unwrap_or_default()
 }

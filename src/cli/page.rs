@@ -50,6 +50,11 @@ impl Page {
         self.push(&format!("      {command}"));
     }
 
+    /// Adds wrapped text.
+    pub fn paragraph(&mut self, text: &str) {
+        self.words("", text);
+    }
+
     /// Adds wrapped text: `lead` before the first line, as many blanks before the others.
     pub fn words(&mut self, lead: &str, text: &str) {
         let below = " ".repeat(lead.width());
@@ -87,7 +92,7 @@ impl Page {
             if lead.width() + ROOM <= WIDTH {
                 self.words(&format!("{lead}  "), &end);
             } else {
-                self.words("", lead);
+                self.paragraph(lead);
                 self.words(&" ".repeat(WIDTH - ROOM * 3), &end);
             }
         }

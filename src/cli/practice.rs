@@ -19,8 +19,8 @@ use super::{
 };
 use crate::exit::Exit;
 use practice::{
-    Cluster, Options, Reply, SPEED_DEFAULT, Scenario, Service, Verb, default_dir, exec_bound,
-    run_master, run_mesos_log, run_scheduler, run_supervisor,
+    Cluster, Options, Reply, Scenario, Service, Verb, default_dir, exec_bound, run_master,
+    run_mesos_log, run_scheduler, run_supervisor,
 };
 
 /// The exit code for a stopped service, as of `systemctl status`.
@@ -77,17 +77,15 @@ pub struct ClusterArgs {
 impl ClusterArgs {
     /// Fills in the defaults.
     pub fn options(&self) -> Result<Options> {
-        let program = std::env::current_exe().context("finding this program")?;
+        let defaults = Options::new(std::env::current_exe().context("finding this program")?);
         Ok(Options {
             dir: self.dir.clone(),
-            scenario: self.scenario.unwrap_or(Scenario::CorruptLog),
-            schedulers: self.schedulers.unwrap_or(3),
-            seed: self.seed.unwrap_or(1),
-            speed: self.speed.unwrap_or(SPEED_DEFAULT),
+            scenario: self.scenario.unwrap_or(defaults.scenario),
+            schedulers: self.schedulers.unwrap_or(defaults.schedulers),
+            seed: self.seed.unwrap_or(defaults.seed),
+            speed: self.speed.unwrap_or(defaults.speed),
             zookeeper: !self.no_zookeeper,
-            machines: None,
-            secret: false,
-            program,
+            ..defaults
         })
     }
 

@@ -19,7 +19,10 @@ use super::{
     session::{Front, Ready, Setup, reopen, serve_and_tell},
     sessions::{LOOKED_INTO, status_line},
 };
-use crate::{exit::Exit, headless::load_answers};
+use crate::{
+    exit::Exit,
+    headless::{Answers, load_answers},
+};
 use engine::journal::{Listing, Sessions, Standing};
 use practice::{Cluster, Options, Scenario, default_dir};
 use runbook::{Mode, inventory::load_inventory};
@@ -53,21 +56,24 @@ pub fn practice(args: &PracticeArgs) -> Result<Exit> {
                 return serve_and_tell(&sessions, ready, Front::Wizard)
                     .inspect(|exit| tell_if_left(*exit, &id));
             }
-            let (name, yaml) = options.scenario.answers();
-            let answers = load_answers(name, yaml.as_bytes())?;
+            let answers = scenario_answers(options.scenario)?;
             headless::walk(&sessions, ready, answers, args.headless && args.json)
         },
     )
+}
+
+/// Returns the answers that recover from a scenario without a person.
+pub fn scenario_answers(scenario: Scenario) -> Result<Answers> {
+    let (name, yaml) = scenario.answers();
+    Ok(load_answers(name, yaml.as_bytes())?)
 }
 
 /// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill goes
 /// on with its surprises, and ends with its debrief.
 pub fn with_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let (id, goes_on) = (
-        ready.id.clone(),
-        !ready.state.is_over() && ready.is_driver(),
-    );
+    let id = ready.id.clone();
+    let goes_on = !ready.state.is_over() && ready.is_driver();
     let exit = on_its_cluster(ready, |ready| {
         let _watch = drills::watched(&sessions, &ready);
         drive(ready)
@@ -196,13 +202,24 @@ fn unfinished(sessions: &Sessions, options: &Options) -> Result<Option<(String, 
     let Ok(cluster) = Cluster::open(&dir) else {
         return Ok(None);
     };
-    let found = unfinished_on(
+    let id = resumable_on(
         sessions,
         &cluster.inventory_path(),
         cluster.plan().created_ms,
     )?;
-    let free = found.filter(|listing| listing.held_by.is_none());
-    Ok(free.map(|listing| (listing.id, cluster)))
+    Ok(id.map(|id| (id, cluster)))
+}
+
+/// Returns the id of the session that [`unfinished_on`] finds, unless another process has it open.
+pub fn resumable_on(
+    sessions: &Sessions,
+    inventory: &Path,
+    created_ms: i64,
+) -> Result<Option<String>> {
+    let found = unfinished_on(sessions, inventory, created_ms)?;
+    Ok(found
+        .filter(|listing| listing.held_by.is_none())
+        .map(|listing| listing.id))
 }
 
 /// Finds the newest unfinished session on the practice cluster with this inventory. Sessions that are older than the
@@ -235,13 +252,10 @@ pub fn close_replaced(sessions: &Sessions, inventory: &Path) -> Result<()> {
 /// Asks whether to continue an unfinished session.
 pub fn asked_to_resume(sessions: &Sessions, id: &str) -> Result<bool> {
     let mut page = Page::default();
-    page.words(
-        "",
-        &format!(
-            "Unfinished session {id} on this practice cluster: {}.",
-            status_line(sessions, id)
-        ),
-    );
+    page.paragraph(&format!(
+        "Unfinished session {id} on this practice cluster: {}.",
+        status_line(sessions, id)
+    ));
     let question = format!(
         "{}[Enter] continues it, [n] starts a new one, [q] leaves: ",
         page.text()

@@ -12,7 +12,7 @@ use super::{
     practice_session::with_its_cluster,
     resume_from::take_over,
     session::{Setup, reopen},
-    start::{choose, drive, need_terminal, unfinished},
+    start::{choose, need_terminal, resume_in_wizard, unfinished},
 };
 use crate::{exit::Exit, headless::too_late};
 use engine::journal::Sessions;
@@ -63,7 +63,7 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
         ready = with_inventory(ready, inventory)?;
     }
     let Some(answers) = answers else {
-        return with_its_cluster(ready, |ready| drive(&sessions, ready));
+        return resume_in_wizard(&sessions, ready);
     };
     let opened = &ready.state.session.opened;
     let setup = Setup {

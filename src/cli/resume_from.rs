@@ -83,11 +83,10 @@ fn read_lock(host: &str, cluster: Option<&str>) -> Result<FoundMark> {
         }
         places.find_locks().await
     })?;
-    let what_next = "name the inventory that has this host and its log directory with `--cluster`";
     match found.into_iter().next() {
         Some(found) => Ok(found),
         None if unknown.is_empty() => Err(bad_input(format!(
-            "found no session on {host}; {what_next}"
+            "found no session on {host}; name the inventory that has this host and its log directory with `--cluster`"
         ))),
         None => Err(Exit::NotKnown.because(unknown.join("; "))),
     }
@@ -159,13 +158,8 @@ async fn search_host(one: &Inventory, hosts: &Hosts) -> MarkPlaces {
                 continue;
             };
             let places = MarkPlaces::at(name.clone(), host, path);
-            if places
-                .find_locks()
-                .await
-                .0
-                .iter()
-                .any(|found| !found.copy.is_empty())
-            {
+            let (locks, _) = places.find_locks().await;
+            if locks.iter().any(|found| !found.copy.is_empty()) {
                 return places;
             }
         }

@@ -38,12 +38,9 @@ pub fn run() -> anyhow::Result<()> {
         .map(|dir| dir.display().to_string())
         .collect();
     page.blank();
-    page.words(
-        "",
-        &format!(
-            "Your own runbooks go into {}. `firstlight new NAME` creates one.",
-            looked.join(" or ")
-        ),
-    );
+    page.paragraph(&format!(
+        "Your own runbooks go into {}. `firstlight new NAME` creates one.",
+        looked.join(" or ")
+    ));
     print(page.text())
 }

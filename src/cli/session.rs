@@ -387,13 +387,8 @@ impl Running {
 
     /// Records why the session is left before its end.
     pub async fn leave(&self, why: &str) -> Exit {
-        drop(
-            self.handle
-                .ask(Command::Leave {
-                    why: why.to_owned(),
-                })
-                .await,
-        );
+        let why = why.to_owned();
+        drop(self.handle.ask(Command::Leave { why }).await);
         Exit::Left
     }
 

@@ -142,13 +142,10 @@ pub(super) fn left_changes(state: &State) -> Option<String> {
         format!("{service} is STOPPED since \u{201c}{title}\u{201d}")
     });
     // After the end, this data belongs to the person who put it there.
-    let others = match state.left_as_found().count() {
-        _ if state.is_over() => None,
-        0 => None,
-        count => Some(format!(
-            "{count} of its changes cannot be undone, because someone else put data there"
-        )),
-    };
+    let count = state.left_as_found().count();
+    let others = (count > 0 && !state.is_over()).then(|| {
+        format!("{count} of its changes cannot be undone, because someone else put data there")
+    });
     let down = state.says_down().map(clean::line);
     let left: Vec<_> = [down, changes, others, stopped]
         .into_iter()

@@ -66,7 +66,7 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
         );
     }
     if let Some(id) = choose(&sessions, &same)? {
-        return with_its_cluster(reopen(&sessions, &id)?, |ready| drive(&sessions, ready));
+        return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
     let source = locate::runbook_for(&args.runbook, &inventory)?;
     let setup = Setup {
@@ -88,7 +88,7 @@ pub fn offer_unfinished() -> Result<Exit> {
     if at_a_terminal()
         && let Some(id) = choose(&sessions, &open_ones)?
     {
-        return with_its_cluster(reopen(&sessions, &id)?, |ready| drive(&sessions, ready));
+        return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
     let first = match open_ones.len() {
         0 => "There is no unfinished session on this machine.".to_owned(),
@@ -99,8 +99,13 @@ pub fn offer_unfinished() -> Result<Exit> {
     Ok(Exit::Done)
 }
 
+/// Continues a session with the wizard.
+pub fn resume_in_wizard(sessions: &Sessions, ready: Ready) -> Result<Exit> {
+    with_its_cluster(ready, |ready| drive(sessions, ready))
+}
+
 /// Runs a session with the wizard.
-pub fn drive(sessions: &Sessions, ready: Ready) -> Result<Exit> {
+fn drive(sessions: &Sessions, ready: Ready) -> Result<Exit> {
     let id = ready.id.clone();
     let exit = serve_and_tell(sessions, ready, Front::Wizard)?;
     if exit == Exit::Left {

@@ -122,10 +122,9 @@ pub fn way_on(dir: &str, wanted: Kept) -> Option<String> {
         .take(NAMED_MAX)
         .map(|place| clean::line(place.as_os_str().as_encoded_bytes()))
         .collect();
-    let more = if places.len() > NAMED_MAX {
-        format!(" and {} more", places.len() - NAMED_MAX)
-    } else {
-        String::new()
+    let more = match places.len() - names.len() {
+        0 => String::new(),
+        count => format!(" and {count} more"),
     };
     Some(format!(
         "{dir} has {} in {}{more}: use `firstlight {} {}`",

@@ -18,7 +18,7 @@ use crate::{exit::Exit, headless::ended_exit};
 use actions::{ClusterWatch, Evidence, LeaderWatch, World};
 use aurora::leadership::{History, LeaderStanding};
 use engine::{LeaderBoard, LeaderSeen, LeaderTone, Perform, journal::SessionDir, system_clock};
-use runbook::Mode;
+use runbook::{Mode, inventory::scalar_text};
 use text::clean;
 
 use ui::{TuiEnd, TuiOptions};
@@ -47,20 +47,16 @@ pub async fn run(running: &Running) -> anyhow::Result<Option<Exit>> {
     watching.abort();
     redrawing.abort();
     let state = running.state();
-    Ok(
-        match end
-            .context("the wizard crashed")?
-            .context("drawing on the terminal")?
-        {
-            TuiEnd::TerminalLost => {
-                running.finish_actions().await;
-                Some(running.leave("the terminal is gone").await)
-            }
-            _ if state.is_over() => Some(ended_exit(&state)),
-            TuiEnd::Mended => None,
-            TuiEnd::Over | TuiEnd::Left => Some(Exit::Left),
-        },
-    )
+    let end = end.context("the wizard crashed")?;
+    Ok(match end.context("drawing on the terminal")? {
+        TuiEnd::TerminalLost => {
+            running.finish_actions().await;
+            Some(running.leave("the terminal is gone").await)
+        }
+        _ if state.is_over() => Some(ended_exit(&state)),
+        TuiEnd::Mended => None,
+        TuiEnd::Over | TuiEnd::Left => Some(Exit::Left),
+    })
 }
 
 /// Draws the wizard again each time someone has stopped and continued this process, as with `kill -STOP` and
@@ -185,10 +181,7 @@ fn options(running: &Running, wakes: ui::Wakes) -> TuiOptions {
     let state = running.state();
     let inventory = state.inventory();
     let secrets = running.secrets.clone();
-    let speed = inventory.cluster_var("speed").map(|speed| match speed {
-        serde_json::Value::String(text) => text,
-        other => other.to_string(),
-    });
+    let speed = inventory.cluster_var("speed").as_ref().map(scalar_text);
     TuiOptions {
         resumed: running.resumed,
         warning: running.warning.clone(),

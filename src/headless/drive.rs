@@ -516,10 +516,8 @@ impl Current<'_> {
         let Answers {
             wait, overrides, ..
         } = self.answers;
-        let (waited, most) = (
-            Duration::from_millis(self.now.since(from)),
-            wait.unwrap_or(WAIT_DEFAULT),
-        );
+        let waited = Duration::from_millis(self.now.since(from));
+        let most = wait.unwrap_or(WAIT_DEFAULT);
         if waited <= most {
             return false;
         }

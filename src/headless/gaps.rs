@@ -82,8 +82,8 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
         let ends = step
             .ends
             .as_ref()
-            .map(|ends| start.applies(Some(&ends.when)));
-        ends_early |= comes == Some(true) && ends == Some(Some(true));
+            .and_then(|ends| start.applies(Some(&ends.when)));
+        ends_early |= comes == Some(true) && ends == Some(true);
         if left {
             for item in &step.checklist {
                 if known.is_some_and(|known| known.ticked.contains(&item.id))
@@ -91,11 +91,9 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
                 {
                     continue;
                 }
-                let applies = start.applies(item.when.as_ref());
-                let comes = if applies == Some(true) {
-                    comes
-                } else {
-                    applies
+                let comes = match start.applies(item.when.as_ref()) {
+                    Some(true) => comes,
+                    other => other,
                 };
                 gaps.lacks(
                     comes,

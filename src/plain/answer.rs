@@ -109,7 +109,12 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
             ("", Some(default)) => give(input, Given::Text(default.clone())),
             _ => give(input, Given::Text(line.to_owned())),
         },
-        Takes::Offer(input, values, default, is_pick) => {
+        Takes::Offer {
+            input,
+            values,
+            default,
+            is_pick,
+        } => {
             let number = line
                 .parse::<usize>()
                 .ok()
@@ -323,17 +328,21 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
                 None => say("this step has no failed check"),
             }
         }
-        "back" | "b" => match asked_before(state, &id) {
-            Some(step) => match no_way_back(state, &step) {
-                None if reason.is_empty() => ask(Command::GoBack {
-                    step,
-                    reason: "no reason given".to_owned(),
-                }),
-                None => ask(Command::GoBack { step, reason }),
-                Some(why) => say(format!("cannot go back: {why}")),
-            },
-            None => say("no earlier step asked anything"),
-        },
+        "back" | "b" => go_back(state, &id, reason),
         _ => return None,
     })
+}
+
+/// Goes back to the last step that asked something.
+fn go_back(state: &State, current: &StepId, mut reason: String) -> Meant {
+    let Some(step) = asked_before(state, current) else {
+        return say("no earlier step asked anything");
+    };
+    if let Some(why) = no_way_back(state, &step) {
+        return say(format!("cannot go back: {why}"));
+    }
+    if reason.is_empty() {
+        reason = "no reason given".to_owned();
+    }
+    ask(Command::GoBack { step, reason })
 }

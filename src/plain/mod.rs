@@ -92,8 +92,9 @@ pub async fn run(handle: Handle, mut lines: Lines, secrets: Secrets, terminal: T
     loop {
         let snapshot = dialogue.handle.snapshots.borrow_and_update().clone();
         while let Ok(entry) = events.try_recv() {
-            if is_told(&entry.2)
-                && let Some(line) = event_line(&snapshot.state, &entry.2, "you")
+            let (_, _, event) = &*entry;
+            if is_told(event)
+                && let Some(line) = event_line(&snapshot.state, event, "you")
             {
                 dialogue.says(&hang("", "  ", &line, usize::from(question::WIDTH)).join("\n"));
             }
@@ -118,14 +119,8 @@ pub async fn run(handle: Handle, mut lines: Lines, secrets: Secrets, terminal: T
             None => Some("the input ended"),
         };
         if let Some(why) = left {
-            drop(
-                dialogue
-                    .handle
-                    .ask(Command::Leave {
-                        why: why.to_owned(),
-                    })
-                    .await,
-            );
+            let why = why.to_owned();
+            drop(dialogue.handle.ask(Command::Leave { why }).await);
             return Exit::Left;
         }
     }
@@ -300,8 +295,8 @@ impl Dialogue {
         let question = self.asked.as_ref().map(|(question, _)| question);
         // This line was visible, so it is no secret.
         let question = question.filter(|question| !prompted || !question.is_secret());
-        let offered =
-            question.filter(|question| matches!(question.takes, Takes::Offer(..) | Takes::Tick(_)));
+        let offered = question
+            .filter(|question| matches!(question.takes, Takes::Offer { .. } | Takes::Tick(_)));
         let chosen = offered
             .and_then(|question| question.step.clone())
             .filter(|_| !line.starts_with(':'));
@@ -355,13 +350,11 @@ impl Dialogue {
     async fn entered(&mut self, input: InputId, secret: Option<String>) {
         if let Some(secret) = secret {
             self.secrets.put(input.clone(), secret);
-            if !self
-                .ask(vec![Command::Answer {
-                    input: input.clone(),
-                    given: Given::Secret,
-                }])
-                .await
-            {
+            let command = Command::Answer {
+                input: input.clone(),
+                given: Given::Secret,
+            };
+            if !self.ask(vec![command]).await {
                 self.entering = None;
             }
         }

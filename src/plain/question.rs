@@ -20,9 +20,15 @@ pub enum Takes {
     Begin,
     /// Tick an item.
     Tick(ItemId),
-    /// One of these values, by its number or its text; then the default, counted from 0, and whether it is a list of
-    /// found things.
-    Offer(InputId, Vec<String>, Option<usize>, bool),
+    /// One of these values, by its number or its text.
+    Offer {
+        input: InputId,
+        values: Vec<String>,
+        /// The index of the default.
+        default: Option<usize>,
+        /// True if the values are entries of a list that the session found.
+        is_pick: bool,
+    },
     /// Any text, and the default.
     Text(InputId, Option<String>),
     /// A hidden text. If it is true, one was entered before, and an empty line keeps it.
@@ -235,7 +241,12 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
     let values = offered.into_iter().map(|offer| offer.value).collect();
     ask(
         step,
-        Takes::Offer(input.id.clone(), values, at, is_pick),
+        Takes::Offer {
+            input: input.id.clone(),
+            values,
+            default: at,
+            is_pick,
+        },
         format!("{text}{} Choose a number{default}", input.title),
     )
 }
@@ -397,10 +408,9 @@ pub fn last_words(state: &State, now: Stamp) -> String {
 /// Changes that were not undone, one per line.
 pub fn not_undone(state: &State) -> Vec<String> {
     let others = state.left_as_found().map(|entry| {
-        let seen = if let UndoStatus::Left { seen, .. } = &entry.status {
-            seen.as_str()
-        } else {
-            ""
+        let seen = match &entry.status {
+            UndoStatus::Left { seen, .. } => seen,
+            _ => "",
         };
         format!("NOT UNDONE on {}: {seen}", entry.host)
     });

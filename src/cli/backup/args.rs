@@ -12,7 +12,7 @@ use super::{
 use crate::exit::Exit;
 
 /// Subcommands of `backup`.
-#[derive(Debug, Subcommand)]
+#[derive(Subcommand)]
 pub enum BackupCommand {
     /// List backups, newest first: contents, gaps, and which ones are safe.
     List {
@@ -64,7 +64,7 @@ pub enum BackupCommand {
 
 /// Returns the exit codes for the help.
 pub fn after_help() -> String {
-    let codes = [
+    Exit::help_table(&[
         (
             Exit::Done,
             "safe to restore; `list`: at least one is; `diff`: equal; `impact`: no kills",
@@ -81,9 +81,7 @@ pub fn after_help() -> String {
         (Exit::Differs, "`diff`: they differ"),
         (Exit::Kills, Exit::Kills.meaning()),
         (Exit::NotKnown, Exit::NotKnown.meaning()),
-    ];
-    let lines = codes.map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()));
-    format!("Exit codes:\n{}", lines.concat())
+    ])
 }
 
 pub fn run(command: BackupCommand) -> anyhow::Result<Exit> {

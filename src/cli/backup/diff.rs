@@ -1,6 +1,6 @@
 //! `backup diff`: compares two backups.
 
-use std::io::Read;
+use std::{fmt::Display, io::Read};
 
 use super::{
     open,
@@ -10,13 +10,16 @@ use super::{
 use crate::{
     cli::{
         args::EndsWith,
-        output::{print, print_json},
-        page::{Page, Side},
+        output::{self, print, print_json},
+        page::{
+            Page,
+            Side::{Left, Right},
+        },
     },
     exit::Exit,
 };
 use ::text::words;
-use aurora::backups::{BackupDiff, BackupReport, Before, DiffError, ItemKind, Verdict, diff};
+use aurora::backups::{BackupDiff, BackupReport, Before, ItemKind, Verdict, diff};
 
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 12;
@@ -34,19 +37,15 @@ pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyho
             .iter()
             .map(|said| said.message.as_str())
             .collect();
-        let why = format!("{} cannot be compared: {}", bad.path, why.join("; "));
-        return Err(EndsWith::new(Exit::Unreadable, why).into());
+        return Err(unreadable(&bad.path, why.join("; ")).into());
     }
-    let first = Before::read(opened(before)?).map_err(|error| unreadable(before, &error))?;
-    let found = diff(&first, opened(after)?).map_err(|error| unreadable(after, &error))?;
+    let first = Before::read(opened(before)?).map_err(|error| unreadable(before, error))?;
+    let found = diff(&first, opened(after)?).map_err(|error| unreadable(after, error))?;
     if json {
         print_json(&found)?;
     } else {
-        print(&text(
-            &found,
-            &reports,
-            if all { usize::MAX } else { ROWS_SHOWN },
-        ))?;
+        let rows = if all { usize::MAX } else { ROWS_SHOWN };
+        print(&text(&found, &reports, rows))?;
     }
     Ok(if found.equal {
         Exit::Done
@@ -58,12 +57,12 @@ pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyho
 fn opened(path: &str) -> Result<Box<dyn Read>, EndsWith> {
     if path == "-" {
         let why = "`diff` reads each backup twice, so it cannot use standard input: save it to a file first";
-        return Err(EndsWith::new(Exit::Usage, why.to_owned()));
+        return Err(EndsWith::new(Exit::Usage, why));
     }
     open::open_or_end(path)
 }
 
-fn unreadable(path: &str, error: &DiffError) -> EndsWith {
+fn unreadable(path: &str, error: impl Display) -> EndsWith {
     EndsWith::new(
         Exit::Unreadable,
         format!("{path} cannot be compared: {error}"),
@@ -77,11 +76,10 @@ fn text(found: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String 
         let taken = report
             .timestamp_ms
             .map_or_else(|| "at an unknown time".to_owned(), words::moment);
-        let tasks = report
-            .counts
-            .tasks
-            .map(|tasks| format!(", {}", words::count(tasks, "task")))
-            .unwrap_or_default();
+        let tasks = output::after(
+            ", ",
+            report.counts.tasks.map(|tasks| words::count(tasks, "task")),
+        );
         page.words(
             "   ",
             &format!("taken {taken}, {} ago{tasks}", words::age(report.age_ms)),
@@ -91,7 +89,7 @@ fn text(found: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String 
         }
     }
     page.blank();
-    page.words("", &headline(found));
+    page.paragraph(&headline(found));
     if found.framework_changed {
         page.words(
             "! ",
@@ -155,7 +153,7 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
                 ]
             })
             .collect();
-        page.table(&[Side::Left, Side::Right, Side::Left], &lines);
+        page.table(&[Left, Right, Left], &lines);
         rest(page, tasks.transitions.len(), rows, 0);
     }
     if tasks.moved > 0 {
@@ -174,14 +172,13 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
         );
     }
     for (lead, side) in [("    + ", &tasks.added), ("    - ", &tasks.removed)] {
-        let shown = side.ids.len().min(rows);
-        for id in side.ids.iter().take(shown) {
+        for id in side.ids.iter().take(rows) {
             page.words(lead, id);
         }
         rest(
             page,
             side.ids.len(),
-            shown,
+            rows,
             side.count - side.ids.len() as u64,
         );
     }
@@ -223,16 +220,7 @@ fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
                 .collect(),
         );
     }
-    let sides = [
-        Side::Left,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Left,
-    ];
-    page.table(&sides, &table);
+    page.table(&[Left, Right, Right, Right, Right, Right, Left], &table);
     rest(page, sorted.len(), rows, jobs.more);
 }
 
@@ -248,10 +236,9 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
     let items = found.items(kind);
     if !items.compared {
         page.blank();
-        page.words(
-            "",
-            &format!("{title}: not compared, because one of the backups has them as SQL"),
-        );
+        page.paragraph(&format!(
+            "{title}: not compared, because one of the backups has them as SQL"
+        ));
         return;
     }
     if items.list.is_empty() {

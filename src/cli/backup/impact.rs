@@ -9,19 +9,18 @@ use clap::{Args, ValueEnum};
 use super::{live, open, verdict};
 use crate::{
     cli::{
-        args::EndsWith,
+        cluster_identity,
         locate::{self, ClusterRef},
         output::{print, print_exact, print_json},
+        page::WIDTH,
     },
     exit::Exit,
 };
 use aurora::backups::Code;
-use aurora::impact::{self, BackupSide, CsvOf, Impact, LiveSide, Master, SideError, Verdict};
+use aurora::impact::{self, BackupSide, CsvOf, LiveSide, Master, SideError, Verdict};
 use aurora::snapshot::read_backup_from;
 use runbook::inventory::Inventory;
 
-/// Columns of the text: what a chat and a terminal have.
-const WIDTH: usize = 80;
 /// Longest time for the master: a state of a million tasks is about a gigabyte.
 const MASTER_TIME: Duration = Duration::from_mins(5);
 /// The cluster variable with the master's address.
@@ -29,7 +28,7 @@ const MASTER_VAR: &str = "master_url";
 /// The host variable with a scheduler's address.
 const SCHEDULER_VAR: &str = "api_url";
 
-#[derive(Debug, Args)]
+#[derive(Args)]
 pub struct ImpactArgs {
     /// The backup file, or `-` for standard input.
     pub file: String,
@@ -56,7 +55,7 @@ pub struct ImpactArgs {
     pub csv: Option<Rows>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, ValueEnum)]
 pub enum Rows {
     /// A row for each task.
     Tasks,
@@ -73,7 +72,7 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
         } else {
             Exit::Unreadable
         };
-        EndsWith::new(exit, format!("{}: {error}", args.file))
+        exit.because(format!("{}: {error}", args.file))
     })?;
     let addresses = Addresses::of(args)?;
     let live = ask(&side, &addresses, args.installed.clone())?;
@@ -95,16 +94,12 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
     } else {
         print(&impact.to_text(WIDTH))?;
     }
-    Ok(exit(&impact))
-}
-
-fn exit(impact: &Impact) -> Exit {
-    match impact.verdict {
+    Ok(match impact.verdict {
         Verdict::KillsNone => Exit::Done,
         Verdict::Kills => Exit::Kills,
         Verdict::MustNotRestore => Exit::Unfit,
         Verdict::Unknown => Exit::NotKnown,
-    }
+    })
 }
 
 /// The addresses of the master and the schedulers.
@@ -140,9 +135,8 @@ impl Addresses {
     }
 
     fn in_inventory(inventory: &Inventory) -> Self {
-        let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
         let mut known = BTreeSet::new();
-        let schedulers = hosts
+        let schedulers = cluster_identity::hosts(inventory)
             .filter_map(|host| inventory.host_var(&host.name, SCHEDULER_VAR).and_then(text))
             .filter(|url| known.insert(url.clone()))
             .collect();

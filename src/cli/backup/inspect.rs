@@ -4,13 +4,16 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{
     open,
-    rows::{heading, rest, table_of},
+    rows::{cell, counted_heading, heading, rest, table_of},
     verdict,
 };
 use crate::{
     cli::{
-        output::{print, print_json},
-        page::{Page, Side},
+        output::{after, print, print_json},
+        page::{
+            Page,
+            Side::{Left, Right},
+        },
     },
     exit::Exit,
 };
@@ -79,10 +82,7 @@ fn writer(page: &mut Page, report: &BackupReport) {
             let revision = ["build.git.revision", "git.revision"]
                 .iter()
                 .find_map(|key| writer.build.get(*key));
-            let revision = revision
-                .map(|text| format!(", revision {text}"))
-                .unwrap_or_default();
-            format!("Aurora {version}{revision}")
+            format!("Aurora {version}{}", after(", revision ", revision))
         }
         None if report.verdict == Verdict::Unreadable => "not read".to_owned(),
         None => "unknown, as in versions before 0.10".to_owned(),
@@ -101,10 +101,7 @@ fn counted_early(found: &BackupCounts) -> String {
 
 fn contents(page: &mut Page, report: &BackupReport) {
     let count = &report.counts;
-    let jobs = count
-        .jobs
-        .map(|jobs| format!(" of {}", words::count(jobs, "job")))
-        .unwrap_or_default();
+    let jobs = after(" of ", count.jobs.map(|jobs| words::count(jobs, "job")));
     let tasks = words::count(count.tasks.unwrap_or_default(), "task");
     let active = words::grouped(count.active_tasks.unwrap_or_default());
     let parts = [
@@ -208,27 +205,18 @@ fn groups(page: &mut Page, by: &str, found: &BTreeMap<String, JobCount>, rows: u
             name.to_owned(),
         ]);
     }
-    heading(
-        page,
-        &format!("Tasks by {by} ({})", words::grouped(found.len() as u64)),
-    );
-    page.table(&[Side::Right, Side::Right, Side::Left], &table);
+    counted_heading(page, &format!("Tasks by {by}"), found.len() as u64);
+    page.table(&[Right, Right, Left], &table);
     rest(page, sorted.len(), rows, 0);
 }
 
 fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
-    if report.lists.cron_jobs.is_empty() {
+    let BackupReport { lists, counts, .. } = report;
+    if lists.cron_jobs.is_empty() {
         return;
     }
-    heading(
-        page,
-        &format!(
-            "Cron jobs ({})",
-            words::grouped(report.counts.cron_jobs.unwrap_or_default())
-        ),
-    );
-    let table: Vec<Vec<String>> = report
-        .lists
+    counted_heading(page, "Cron jobs", counts.cron_jobs.unwrap_or_default());
+    let table: Vec<_> = lists
         .cron_jobs
         .iter()
         .take(rows)
@@ -240,40 +228,28 @@ fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
             ]
         })
         .collect();
-    page.table(&[Side::Left, Side::Right, Side::Left], &table);
+    page.table(&[Left, Right, Left], &table);
     rest(
         page,
-        report.lists.cron_jobs.len(),
+        lists.cron_jobs.len(),
         rows,
-        report.lists.not_listed.cron_jobs,
+        lists.not_listed.cron_jobs,
     );
 }
 
 fn quotas(page: &mut Page, report: &BackupReport, rows: usize) {
-    if report.lists.quotas.is_empty() {
+    let BackupReport { lists, counts, .. } = report;
+    if lists.quotas.is_empty() {
         return;
     }
     let mut table = table_of(&["CPU", "RAM MiB", "disk MiB", ""]);
-    for quota in report.lists.quotas.iter().take(rows) {
-        let cpus = quota
-            .cpus
-            .map_or_else(|| "?".to_owned(), |cpus| cpus.to_string());
+    for quota in lists.quotas.iter().take(rows) {
+        let cpus = cell(quota.cpus, |cpus| cpus.to_string());
         let [ram, disk] = [quota.ram_mb, quota.disk_mb]
-            .map(|mb| mb.map_or_else(|| "?".to_owned(), |mb| words::grouped(mb.unsigned_abs())));
+            .map(|mb| cell(mb, |mb| words::grouped(mb.unsigned_abs())));
         table.push(vec![cpus, ram, disk, quota.role.clone()]);
     }
-    heading(
-        page,
-        &format!(
-            "Quotas ({})",
-            words::grouped(report.counts.quotas.unwrap_or_default())
-        ),
-    );
-    page.table(&[Side::Right, Side::Right, Side::Right, Side::Left], &table);
-    rest(
-        page,
-        report.lists.quotas.len(),
-        rows,
-        report.lists.not_listed.quotas,
-    );
+    counted_heading(page, "Quotas", counts.quotas.unwrap_or_default());
+    page.table(&[Right, Right, Right, Left], &table);
+    rest(page, lists.quotas.len(), rows, lists.not_listed.quotas);
 }

@@ -10,13 +10,21 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{open, rows::table_of, verdict};
+use super::{
+    open,
+    rows::{cell, table_of},
+    verdict,
+};
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
+        cluster_identity,
         locate::{self, ClusterRef},
         output::{print, print_json},
-        page::{Page, Side},
+        page::{
+            Page,
+            Side::{Left, Right},
+        },
         suggested_command::{Kept, below, is_backup, way_on},
     },
     exit::Exit,
@@ -194,7 +202,7 @@ async fn of_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> anyhow::Re
             client.base_url(),
             cluster.name()
         );
-        return Err(EndsWith::new(Exit::Differs, clean::line(why)).into());
+        return Err(Exit::Differs.because(clean::line(why)));
     }
     let (names, others): (Vec<String>, Vec<String>) = answer
         .value
@@ -208,7 +216,7 @@ async fn of_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> anyhow::Re
 async fn of_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::Result<()> {
     let hosts = Hosts::new(inventory, None);
     let mut any = false;
-    for host in inventory.groups.values().flat_map(|group| &group.hosts) {
+    for host in cluster_identity::hosts(inventory) {
         let directory = inventory.host_var(&host.name, DIR_VAR);
         let Some(directory) = directory.as_ref().and_then(serde_json::Value::as_str) else {
             continue;
@@ -264,9 +272,9 @@ fn text(list: &BackupList, left_out: u64) -> String {
     // First, because the list looks complete otherwise.
     if !list.unread.is_empty() {
         page.line("UNKNOWN, because it could not be read:");
-        list.unread
-            .iter()
-            .for_each(|unread| page.words("  ? ", &format!("{} {}", unread.place, unread.message)));
+        for unread in &list.unread {
+            page.words("  ? ", &format!("{} {}", unread.place, unread.message));
+        }
         page.blank();
     }
     let mut table = table_of(&["age", "tasks", "jobs", "size", "safe", "in", "backup"]);
@@ -289,16 +297,7 @@ fn text(list: &BackupList, left_out: u64) -> String {
             });
         }
     } else {
-        let sides = [
-            Side::Right,
-            Side::Right,
-            Side::Right,
-            Side::Right,
-            Side::Left,
-            Side::Right,
-            Side::Left,
-        ];
-        page.whole_table(&sides, &table);
+        page.whole_table(&[Right, Right, Right, Right, Left, Right, Left], &table);
         page.blank();
         for (place, number) in directories.iter().zip(1..) {
             page.words(&format!("  [{number}] "), place);
@@ -309,13 +308,11 @@ fn text(list: &BackupList, left_out: u64) -> String {
 }
 
 fn row(backup: &ListedBackup, directory: usize) -> Vec<String> {
-    let [tasks, jobs] = [backup.counts.tasks, backup.counts.jobs]
-        .map(|count| count.map_or_else(|| "?".to_owned(), words::grouped));
     vec![
         words::age(backup.age_ms),
-        tasks,
-        jobs,
-        backup.size.map_or_else(|| "?".to_owned(), words::bytes),
+        cell(backup.counts.tasks, words::grouped),
+        cell(backup.counts.jobs, words::grouped),
+        cell(backup.size, words::bytes),
         verdict::word(backup.verdict).to_owned(),
         directory.to_string(),
         cut_front(file_name(&backup.path), NAME_WIDTH, '…'),
@@ -326,18 +323,15 @@ fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
     named(page, list);
     if list.backups.is_empty() && !list.named.is_empty() {
         page.blank();
-        page.words(
-            "",
-            &format!(
-                "{}, not checked.",
-                words::count(list.named.len() as u64, "backup")
-            ),
-        );
+        page.paragraph(&format!(
+            "{}, not checked.",
+            words::count(list.named.len() as u64, "backup")
+        ));
     } else if !list.backups.is_empty() || list.unread.is_empty() {
         let fit = list.backups.iter().filter(|backup| backup.fit).count();
         let read = words::count(list.backups.len() as u64, "backup");
         page.blank();
-        page.words("", &format!("{read}, {fit} safe to restore."));
+        page.paragraph(&format!("{read}, {fit} safe to restore."));
     }
     for backup in list
         .backups
@@ -365,30 +359,8 @@ fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
             );
         }
     }
-    for line in warnings(list, &[Code::Inside(ProblemCode::Compressed)]) {
+    for line in anomalies(list, left_out) {
         page.words("  ! ", &line);
-    }
-    misnamed(page, list);
-    list.gaps
-        .iter()
-        .for_each(|gap| page.words("  ! ", &gap.words()));
-    if list.framework_ids.len() > 1 {
-        let ids = list.framework_ids.join(", ");
-        page.words(
-            "  ! ",
-            &format!(
-                "their framework ids differ: several clusters, or one that was reinitialized: {ids}"
-            ),
-        );
-    }
-    if left_out > 0 {
-        page.words(
-            "  ! ",
-            &format!(
-                "{} with older names were not read",
-                words::count(left_out, "backup")
-            ),
-        );
     }
     if list.other_files > 0 {
         page.words(
@@ -406,15 +378,11 @@ fn named(page: &mut Page, list: &BackupList) {
     let Some(first) = list.named.first() else {
         return;
     };
-    page.words(
-        "",
-        &format!("Names from the scheduler at {}:", first.scheduler),
-    );
+    page.paragraph(&format!("Names from the scheduler at {}:", first.scheduler));
     for backup in &list.named {
         page.words("  ", &backup.name);
     }
-    page.words(
-        "",
+    page.paragraph(
         "To check them, run `firstlight backup list DIR` on that host, with the directory in its -backup_dir.",
     );
 }
@@ -434,20 +402,32 @@ fn warnings(list: &BackupList, codes: &[Code]) -> Vec<String> {
     lines
 }
 
-/// Lists backups whose name does not match the time inside, or whose time is in the future.
-fn misnamed(page: &mut Page, list: &BackupList) {
-    let said = warnings(
+/// Lists compressed and misnamed backups, gaps, mixed clusters, and backups that were not read.
+fn anomalies(list: &BackupList, left_out: u64) -> Vec<String> {
+    let mut lines = warnings(list, &[Code::Inside(ProblemCode::Compressed)]);
+    let misnamed = warnings(
         list,
         &[FileCode::NameOfAnotherTime, FileCode::OfTheFuture].map(Code::File),
     );
-    for line in said.iter().take(STRANGE_SHOWN) {
-        page.words("  ! ", line);
-    }
-    let more = said.len().saturating_sub(STRANGE_SHOWN);
+    let more = misnamed.len().saturating_sub(STRANGE_SHOWN);
+    lines.extend(misnamed.into_iter().take(STRANGE_SHOWN));
     if more > 0 {
-        page.words(
-            "  ! ",
-            &format!("{more} more have names that do not match the time inside"),
-        );
+        lines.push(format!(
+            "{more} more have names that do not match the time inside"
+        ));
     }
+    for gap in &list.gaps {
+        lines.push(gap.words());
+    }
+    if list.framework_ids.len() > 1 {
+        let ids = list.framework_ids.join(", ");
+        lines.push(format!(
+            "their framework ids differ: several clusters, or one that was reinitialized: {ids}"
+        ));
+    }
+    if left_out > 0 {
+        let count = words::count(left_out, "backup");
+        lines.push(format!("{count} with older names were not read"));
+    }
+    lines
 }

@@ -79,16 +79,16 @@ fn check_is_file(path: &str, stat: Result<Stat, Errno>) -> Result<(), NotOpened>
     let stat = stat.map_err(|error| refused(path, error))?;
     let what = match FileType::from_raw_mode(stat.st_mode) {
         FileType::RegularFile => return Ok(()),
-        FileType::Directory if Path::new(path).join("CURRENT").exists() => {
-            let message = format!(
-                "{path} is a replica of the replicated log, not a backup: use `firstlight log inspect {path}`"
-            );
-            return Err(NotOpened::file(FileCode::IsADirectory, message));
-        }
         FileType::Directory => {
-            let message = format!(
-                "{path} is a directory: list its backups with `firstlight backup list {path}`"
-            );
+            let message = if Path::new(path).join("CURRENT").exists() {
+                format!(
+                    "{path} is a replica of the replicated log, not a backup: use `firstlight log inspect {path}`"
+                )
+            } else {
+                format!(
+                    "{path} is a directory: list its backups with `firstlight backup list {path}`"
+                )
+            };
             return Err(NotOpened::file(FileCode::IsADirectory, message));
         }
         FileType::Fifo => "a pipe",

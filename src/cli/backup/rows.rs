@@ -24,6 +24,16 @@ pub(super) fn heading(page: &mut Page, title: &str) {
     page.line(title);
 }
 
+/// Begins a section whose title ends with a number of entries.
+pub(super) fn counted_heading(page: &mut Page, title: &str, count: u64) {
+    heading(page, &format!("{title} ({})", words::grouped(count)));
+}
+
+/// Returns a cell for a value that may be unknown.
+pub(super) fn cell<T>(value: Option<T>, show: impl Fn(T) -> String) -> String {
+    value.map_or_else(|| "?".to_owned(), show)
+}
+
 /// Returns a table that has only these column names.
 pub(super) fn table_of(columns: &[&str]) -> Vec<Vec<String>> {
     vec![columns.iter().map(|name| (*name).to_owned()).collect()]

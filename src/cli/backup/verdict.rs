@@ -6,6 +6,7 @@ use crate::{
 };
 use ::text::words;
 use aurora::backups::{BackupReport, Code, Verdict};
+use runbook::inventory::scalar_text;
 
 pub(super) fn exit_of(verdict: Verdict) -> Exit {
     match verdict {
@@ -23,8 +24,8 @@ pub(super) fn page(report: &BackupReport) -> Page {
         Verdict::Unreadable => "DO NOT RESTORE this file: it cannot be read completely",
     };
     let mut page = Page::default();
-    page.words("", &report.path);
-    page.words("", headline);
+    page.paragraph(&report.path);
+    page.paragraph(headline);
     reasons(&mut page, report);
     page
 }
@@ -51,10 +52,7 @@ pub(super) fn word(verdict: Verdict) -> &'static str {
 
 /// Returns a code as in the JSON output.
 pub(super) fn code(code: Code) -> String {
-    serde_json::to_value(code)
-        .ok()
-        .and_then(|value| value.as_str().map(str::to_owned))
-        .unwrap_or_default()
+    scalar_text(&serde_json::json!(code))
 }
 
 /// Adds the problems and warnings.

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use anyhow::{Context as _, anyhow};
 use serde::{Deserialize, Serialize};
 
-use super::super::{
+use crate::cli::{
+    args::DEFAULT_RUNBOOK,
     locate::{self, RunbookSource},
     practice_system::{self, Damage, HEALTHY},
 };
@@ -70,10 +71,7 @@ impl System {
             Self::Own(dir) if !dir.is_dir() => Err(anyhow!(
                 "use aurora, etcd, or the directory of your own practice system"
             )),
-            Self::Own(dir) => match practice_system::System::own(&dir)? {
-                practice_system::System::Own(dir) => Ok(Self::Own(dir)),
-                practice_system::System::Etcd => Ok(Self::Etcd),
-            },
+            Self::Own(dir) => practice_system::system_dir(&dir).map(Self::Own),
             known => Ok(known),
         }
     }
@@ -105,7 +103,7 @@ impl System {
     pub fn runbook(&self) -> anyhow::Result<RunbookSource> {
         match self.scripts() {
             Some(system) => system.runbook(),
-            None => locate::runbook("aurora-restore-from-backup"),
+            None => locate::runbook(DEFAULT_RUNBOOK),
         }
     }
 

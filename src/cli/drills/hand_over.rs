@@ -10,8 +10,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::{activity, can_ask, join, record::DrillRecord, watch::DrillCluster};
-use crate::cli::session::Ready;
+use super::{activity, join, record::DrillRecord, watch::DrillCluster};
+use crate::cli::{plain, session::Ready};
 use engine::journal::Sessions;
 
 /// The file in the cluster's directory that names the directory of the drill's session.
@@ -57,7 +57,7 @@ fn copy_files(sessions: &Sessions, ready: &Ready) -> anyhow::Result<()> {
         let earlier = Sessions::at(from.parent().unwrap_or(&from)).dir(&ready.id)?;
         earlier.keep_went_on("a colleague took the drill over")?;
     }
-    if can_ask() {
+    if plain::has_person() {
         join(
             sessions,
             &ready.id,

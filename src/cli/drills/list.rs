@@ -5,7 +5,10 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    super::page::{Page, Side},
+    super::{
+        output::after,
+        page::{Page, Side},
+    },
     fault::System,
     record::DrillRecord,
 };
@@ -26,7 +29,7 @@ const COMPARED_MAX: usize = 12;
 const CSV_COLUMNS: &str = "session,began,system,seed,names,scenario,took_ms,diagnosis_ms,outage_ms,still_down,lost,best_lost,surprises,not_recommended,mistyped,help_pages";
 
 /// The format of the list.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
 pub enum Format {
     /// A table for people.
     Table,
@@ -158,8 +161,7 @@ fn table(rows: &[Row]) -> String {
     let mut page = Page::default();
     page.table(&sides, &lines);
     page.blank();
-    page.words(
-        "",
+    page.paragraph(
         "LOST counts tasks, or revisions of etcd. * marks a drill with surprises. `firstlight drills last` prints the newest debrief.",
     );
     page.text().to_owned()
@@ -170,19 +172,16 @@ fn csv(rows: &[Row]) -> anyhow::Result<String> {
     writer.write_record(CSV_COLUMNS.split(','))?;
     for row in rows {
         let members = serde_json::to_value(row)?;
-        writer.write_record(
-            CSV_COLUMNS
-                .split(',')
-                .map(|column| match members.get(column) {
-                    None | Some(Value::Null) => String::new(),
-                    // People typed these, so a spreadsheet must not read them as formulas.
-                    Some(_) if column == "names" => csv_cell(&row.names.join("; ")).into_owned(),
-                    Some(Value::String(text)) if column == "surprises" => {
-                        csv_cell(text).into_owned()
-                    }
-                    Some(value) => scalar_text(value),
-                }),
-        )?;
+        let cells = CSV_COLUMNS
+            .split(',')
+            .map(|column| match members.get(column) {
+                None | Some(Value::Null) => String::new(),
+                // People typed these, so a spreadsheet must not read them as formulas.
+                Some(_) if column == "names" => csv_cell(&row.names.join("; ")).into_owned(),
+                Some(Value::String(text)) if column == "surprises" => csv_cell(text).into_owned(),
+                Some(value) => scalar_text(value),
+            });
+        writer.write_record(cells)?;
     }
     Ok(String::from_utf8(writer.into_inner()?)?)
 }
@@ -219,10 +218,7 @@ pub fn earlier(sessions: &Sessions, id: &str, scenario: &str) -> anyhow::Result<
         .filter(|row| row.session != id && row.scenario.as_deref() == Some(scenario));
     let told = rows.take(EARLIER_MAX).map(|row| {
         let [_, _, _, took, outage, lost, ..] = row.cells();
-        let lost = match row.system.unit() {
-            Some(_) => format!(", lost {lost}"),
-            None => String::new(),
-        };
+        let lost = after(", lost ", row.system.unit().and(Some(lost)));
         let surprises = row.surprises.as_ref().map_or("", |_| ", with surprises");
         format!(
             "{}: took {took}, outage {outage}{lost}{surprises}",

@@ -20,7 +20,7 @@ mod watch;
 
 use std::{
     fs,
-    io::{Write as _, stderr, stdin},
+    io::{Write as _, stderr},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -31,20 +31,17 @@ use super::{
     args::bad_input,
     headless,
     locate::{self, RunbookSource},
-    output::{print, print_exact},
+    output::{ask, print, print_exact},
     page::Page,
     plain,
     practice_session::{
-        asked_to_resume, close_replaced, open_on, stopped_after, tell_if_left, unfinished_on,
-        with_its_cluster,
+        asked_to_resume, close_replaced, open_on, resumable_on, scenario_answers, stopped_after,
+        tell_if_left, with_its_cluster,
     },
     practice_system::RunningSystem,
-    session::{Front, Ready, at_a_terminal, reopen, serve},
+    session::{Front, Ready, reopen, serve},
 };
-use crate::{
-    exit::Exit,
-    headless::{Answers, load_answers},
-};
+use crate::{exit::Exit, headless::Answers};
 pub use activity::recorder;
 use engine::{
     journal::{Sessions, Standing},
@@ -66,7 +63,7 @@ use watch::{DrillCluster, Watch, watch};
 const WITHOUT_PERSON_MAX: Duration = Duration::from_secs(100);
 
 /// Options of `drill`.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 pub struct DrillArgs {
     /// `aurora`, `etcd`, or the directory of your own practice system.
     #[arg(default_value = "aurora", value_parser = System::parse)]
@@ -101,7 +98,7 @@ pub struct DrillArgs {
 /// Runs `drill`.
 pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
-    let has_person = !args.headless && can_ask();
+    let has_person = !args.headless && plain::has_person();
     if let Some(id) = &args.take_over {
         return take_over(&sessions, id, has_person);
     }
@@ -133,11 +130,6 @@ pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     record.names = welcome(args, &dir, has_person)?;
     let answers = (!has_person).then(|| answers(&record)).transpose()?;
     begin(&sessions, &record, dir, answers)
-}
-
-/// Returns whether questions can be asked.
-fn can_ask() -> bool {
-    at_a_terminal() || plain::is_asked_for()
 }
 
 /// Chooses the seed and reads the surprises.
@@ -185,23 +177,18 @@ fn unfinished(sessions: &Sessions, dir: &Path) -> anyhow::Result<Option<String>>
         (_, Some(cluster)) => (cluster.inventory_path(), cluster.created_ms()),
         _ => return Ok(None),
     };
-    let found = unfinished_on(sessions, &inventory, created_ms)?;
-    Ok(found
-        .filter(|listing| listing.held_by.is_none())
-        .map(|listing| listing.id))
+    resumable_on(sessions, &inventory, created_ms)
 }
 
 /// Explains the drill, and asks who takes part.
 fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
     let mut page = Page::default();
-    page.words(
-        "",
+    page.paragraph(
         "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
          end you see what it was, and how long each decision took.",
     );
     if args.system == System::Aurora {
-        page.words(
-            "",
+        page.paragraph(
             "If you want a colleague in the data centre to switch a dead host on, type this in another terminal:",
         );
         let dir = dir.display().to_string();
@@ -225,10 +212,7 @@ fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec
 
 /// Asks for names.
 fn asked(question: &str) -> anyhow::Result<Vec<String>> {
-    write!(stderr(), "{question}")?;
-    let mut line = String::new();
-    stdin().read_line(&mut line)?;
-    Ok(split(&line))
+    Ok(split(&ask(question)?.unwrap_or_default()))
 }
 
 fn split(names: &str) -> Vec<String> {
@@ -254,25 +238,23 @@ fn join(sessions: &Sessions, id: &str, question: &str) -> anyhow::Result<()> {
 
 /// The answers for a drill without a person.
 fn answers(record: &DrillRecord) -> anyhow::Result<Answers> {
+    let system = &record.system;
     let (mut answers, course) = match record.fault()? {
-        Fault::Aurora(scenario) => {
-            let (scenario, course) = match scenario {
-                Scenario::Healthy => (Scenario::CorruptLog, Some("do not restore")),
-                broken => (broken, None),
-            };
-            let (name, yaml) = scenario.answers();
-            (load_answers(name, yaml.as_bytes())?, course)
-        }
+        Fault::Aurora(Scenario::Healthy) => (
+            scenario_answers(Scenario::CorruptLog)?,
+            Some("do not restore"),
+        ),
+        Fault::Aurora(scenario) => (scenario_answers(scenario)?, None),
         // The other files are for practice with a known damage, and have another runbook or mode.
         Fault::Etcd(damage) if damage.name != "all-lost" => {
             let is_up = matches!(damage.name.as_str(), "healthy" | "lost-member");
             (
-                record.system.needed_scripts()?.answers("lost-quorum")?,
+                system.needed_scripts()?.answers("lost-quorum")?,
                 is_up.then_some("leave it"),
             )
         }
         Fault::Etcd(damage) | Fault::Own(damage) => {
-            (record.system.needed_scripts()?.answers(&damage.name)?, None)
+            (system.needed_scripts()?.answers(&damage.name)?, None)
         }
     };
     if let Some(course) = course {
@@ -323,8 +305,7 @@ fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<
     let record = named_drill(sessions, id)?;
     let mut page = Page::default();
     page.blank();
-    page.words(
-        "",
+    page.paragraph(
         "The session was KILLED, as if this machine had lost its power. The cluster is as it was at that moment. The next \
          person takes over, and continues at the same action.",
     );
@@ -494,18 +475,17 @@ fn debriefed(
 }
 
 /// Runs `drills`: lists all drills, or prints the debrief of one.
-pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<Exit> {
+pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
     match id {
         Some(id) => print(&debrief_of(
             &sessions,
             &list::resolve(&sessions, id)?,
             reveal,
-        )?)?,
-        None if format == Format::Table => print(&list::list(&sessions, format)?)?,
-        None => print_exact(&list::list(&sessions, format)?)?,
+        )?),
+        None if format == Format::Table => print(&list::list(&sessions, format)?),
+        None => print_exact(&list::list(&sessions, format)?),
     }
-    Ok(Exit::Done)
 }
 
 fn debrief_of(sessions: &Sessions, id: &str, reveal: bool) -> anyhow::Result<String> {

@@ -29,7 +29,7 @@ pub fn page(
         " with "
     };
     let (names, began) = (debrief.people.join(", "), moment(debrief.began_ms));
-    page.words("", &format!("DEBRIEF of the drill{with}{names}, {began}"));
+    page.paragraph(&format!("DEBRIEF of the drill{with}{names}, {began}"));
     page.field("fault", &format!("{} ({})", fault.lesson().0, fault.name()));
     page.field(
         "diagnosis",

@@ -258,11 +258,8 @@ impl Watcher {
         drop(self.read_on());
         let now = system_clock().utc_ms;
         for (number, one) in self.record.surprises.clone().into_iter().enumerate() {
-            if self
-                .record
-                .happened
-                .iter()
-                .any(|past| past.number == number)
+            let mut happened = self.record.happened.iter();
+            if happened.any(|past| past.number == number)
                 || !self.steps.has_come(&one.when, now - self.began_ms)
             {
                 continue;

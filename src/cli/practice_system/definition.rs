@@ -72,7 +72,7 @@ const ETCD: &[(&str, &str)] = files![
 ];
 
 /// A practice system.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum System {
     Etcd,
@@ -90,25 +90,25 @@ pub struct Damage {
     pub best: String,
 }
 
-impl System {
-    /// Opens the practice system in a directory.
-    pub fn own(dir: &Path) -> Result<Self> {
-        let whole = dir
-            .canonicalize()
-            .map_err(|error| bad_input(format!("{}: {error}", dir.display())))?;
-        let missing = [INVENTORY].into_iter().chain(SCRIPTS);
-        let missing: Vec<&str> = missing.filter(|name| !whole.join(name).is_file()).collect();
-        if missing.is_empty() {
-            return Ok(Self::Own(whole));
-        }
-        Err(bad_input(format!(
-            "{} is no practice system, because it has no {}. `firstlight new --practice DIR` creates one, and `firstlight manual \
-             runbooks` explains it",
-            dir.display(),
-            missing.join(", ")
-        )))
+/// Returns the absolute path of a directory, if it has the files of a practice system.
+pub fn system_dir(dir: &Path) -> Result<PathBuf> {
+    let whole = dir
+        .canonicalize()
+        .map_err(|error| bad_input(format!("{}: {error}", dir.display())))?;
+    let mut missing = vec![INVENTORY, UP, DAMAGE, DOWN];
+    missing.retain(|name| !whole.join(name).is_file());
+    if missing.is_empty() {
+        return Ok(whole);
     }
+    Err(bad_input(format!(
+        "{} is no practice system, because it has no {}. `firstlight new --practice DIR` creates one, and `firstlight manual \
+         runbooks` explains it",
+        dir.display(),
+        missing.join(", ")
+    )))
+}
 
+impl System {
     /// Its name for people.
     pub fn name(&self) -> String {
         match self {
@@ -136,8 +136,7 @@ impl System {
                 name.retain(|char| char.is_ascii_alphanumeric() || "-_".contains(char));
                 // Two systems can have the same name.
                 let hash = text::digest::sha256_hex(dir.as_os_str().as_encoded_bytes());
-                let hash = hash.get(..6).unwrap_or_default();
-                Ok(default_dir(&format!("{kind}{name}-{hash}"))?)
+                Ok(default_dir(&format!("{kind}{name}-{hash:.6}"))?)
             }
         }
     }

@@ -27,7 +27,7 @@ use super::{
     write_report,
 };
 use crate::{exit::Exit, headless::Answers};
-pub use definition::{Damage, HEALTHY, System, new};
+pub use definition::{Damage, HEALTHY, System, new, system_dir};
 use engine::journal::{Listing, Sessions};
 use runbook::Mode;
 pub use running::RunningSystem;
@@ -103,7 +103,7 @@ pub fn run_own(words: &[OsString]) -> Result<Exit> {
             if own.plain {
                 plain::ask_for(true);
             }
-            run(&System::own(&own.system)?, &own.args)
+            run(&System::Own(system_dir(&own.system)?), &own.args)
         }
         Err(error) => Ok(print_usage(&error)),
     }
@@ -140,11 +140,10 @@ pub fn run(system: &System, args: &SystemArgs) -> Result<Exit> {
     }
     let damage = system.damage(args.scenario.as_deref())?;
     let has_person = !args.headless && plain::has_person();
-    let answers = if has_person || args.only.is_some() {
-        None
-    } else {
-        Some(system.answers(&damage.name)?)
-    };
+    let needs_answers = !has_person && args.only.is_none();
+    let answers = needs_answers
+        .then(|| system.answers(&damage.name))
+        .transpose()?;
     let sessions = locate::sessions()?;
     if let Some(id) = unfinished(&sessions, &dir, args.fresh)? {
         if !has_person || args.only.is_some() {

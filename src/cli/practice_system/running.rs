@@ -27,13 +27,12 @@ const FILE: &str = "practice-system.json";
 const FILE_OF_ETCD: &str = "etcd-practice";
 
 /// A copy of a practice system, which may be stopped.
-#[derive(Debug, Clone)]
 pub struct RunningSystem {
     dir: PathBuf,
     about: About,
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct About {
     system: System,
     #[serde(default)]

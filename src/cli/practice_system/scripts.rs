@@ -58,10 +58,11 @@ impl Script<'_> {
         let end = self
             .run_to(&log)
             .with_context(|| format!("running {}", self.dir.join(self.name).display()))?;
-        let output = String::from_utf8_lossy(&fs::read(&log).unwrap_or_default()).into_owned();
+        let bytes = fs::read(&log).unwrap_or_default();
+        let output = String::from_utf8_lossy(&bytes);
         let (exit, how) = match end {
             End::Exited(status) if status.success() => {
-                let last = output.lines().rev().find(|line| !line.trim().is_empty());
+                let last = output.lines().rfind(|line| !line.trim().is_empty());
                 return Ok(last.unwrap_or_default().to_owned());
             }
             End::Exited(status) => (Exit::BadInput, format!("failed ({status})")),
