@@ -133,7 +133,6 @@ impl Exit {
         ),
     ];
 
-    /// The number.
     pub fn code(self) -> u8 {
         self as u8
     }
@@ -159,8 +158,8 @@ mod tests {
 
     #[test]
     fn the_table_is_in_the_order_of_the_codes() {
-        for (at, (exit, _)) in Exit::ALL.into_iter().enumerate() {
-            assert_eq!(usize::from(exit.code()), at);
+        for (index, (exit, _)) in Exit::ALL.into_iter().enumerate() {
+            assert_eq!(usize::from(exit.code()), index);
         }
     }
 }

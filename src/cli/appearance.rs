@@ -15,7 +15,7 @@ pub fn is_console() -> bool {
     variable("TERM").as_deref() == Some("linux")
 }
 
-/// Returns the theme, until the terminal tells its background.
+/// Returns the theme, to use until the terminal reports its background.
 pub fn theme() -> Theme {
     let signs = if variable("FIRSTLIGHT_ASCII").is_some() || !speaks_utf8() {
         Signs::Ascii

@@ -7,8 +7,8 @@ use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
     appearance, backup, brief, cluster, completions, discover, doctor, drills, help, journal, lint,
-    log, man, manual, new, pasted, plain, plan, practice, report, resume, run, runbooks, schema,
-    sessions, settle, start, static_binary, unused_options,
+    log, man, manual, new, pasted_args, plain, plan, practice, report, resume, run, runbooks,
+    schema, sessions, settle, start, static_binary, unused_options,
 };
 use crate::{exit::Exit, headless::ANSWERS_HELP};
 use actions::client::{ClientError, EnsembleError, tell_waits};
@@ -177,7 +177,7 @@ pub fn main() -> ExitCode {
 }
 
 fn parse() -> Result<Cli, clap::Error> {
-    let matches = help::command().try_get_matches_from(pasted::arguments())?;
+    let matches = help::command().try_get_matches_from(pasted_args::arguments())?;
     let cli = Cli::from_arg_matches(&matches)?;
     unused_options::warn(&matches);
     Ok(cli)
@@ -197,7 +197,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
     {
         static_binary::warn();
     }
-    // Other commands have a screen, or say themselves what they wait for.
+    // Other commands have a screen, or report their waits themselves.
     if let Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_) = command {
         tell_waits(|text| tell!("firstlight: {text}"));
     }
@@ -279,8 +279,8 @@ pub fn bad_input(why: impl Into<String>) -> anyhow::Error {
 }
 
 fn exit_of(error: &anyhow::Error) -> Exit {
-    if let Some(ends) = cause::<EndsWith>(error) {
-        ends.exit
+    if let Some(own) = cause::<EndsWith>(error) {
+        own.exit
     } else if has::<Problems>(error) {
         Exit::BadInput
     } else if has::<ClientError>(error) || has::<EnsembleError>(error) {

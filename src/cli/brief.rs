@@ -7,10 +7,10 @@ use super::{
 };
 use engine::system_clock;
 
-pub fn run(word: Option<String>) -> anyhow::Result<()> {
+pub fn run(id: Option<String>) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
-    let word = word.or_else(|| Some(sessions.unfinished(LOOKED_INTO).ok()?.next()?.id));
-    let (_, state, listing) = load_and_warn(sessions.root(), word.as_deref().unwrap_or("last"))?;
+    let id = id.or_else(|| Some(sessions.unfinished(LOOKED_INTO).ok()?.next()?.id));
+    let (_, state, listing) = load_and_warn(sessions.root(), id.as_deref().unwrap_or("last"))?;
     print(&ui::report::brief(
         &state,
         system_clock(),

@@ -14,8 +14,8 @@ use text::clean;
 
 /// An answer from another cluster is an error.
 pub fn run(name: &str) -> anyhow::Result<()> {
-    let found = locate::cluster(name)?;
-    let text = super::runtime()?.block_on(describe(&found))?;
+    let cluster = locate::cluster(name)?;
+    let text = super::runtime()?.block_on(describe(&cluster))?;
     print(&text)
 }
 
@@ -27,8 +27,8 @@ async fn describe(cluster: &ClusterRef) -> anyhow::Result<String> {
         .lifecycle()
         .map_or_else(|why| why.to_string(), |state| state.to_string());
     let health = leader_health(&client).await;
-    let (storage, answers_as) = storage(&client, &vars).await;
-    if let Some(other) = &answers_as
+    let (storage, reported_name) = storage(&client, &vars).await;
+    if let Some(other) = &reported_name
         && other != name
     {
         let why = format!("the scheduler belongs to cluster {other:?}, not to {name}");
@@ -43,7 +43,7 @@ async fn describe(cluster: &ClusterRef) -> anyhow::Result<String> {
         line("state", &state),
         line("/leaderhealth", health),
         line("storage", &storage),
-        line("answers as", answers_as.as_deref().unwrap_or("unknown")),
+        line("answers as", reported_name.as_deref().unwrap_or("unknown")),
         line("reads", if is_binary { "TBinary" } else { "TJSON" }),
     ]);
     Ok(text)

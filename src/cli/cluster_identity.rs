@@ -7,9 +7,9 @@ use serde_json::Value;
 use runbook::inventory::{Host, Inventory, Reach};
 
 /// Returns false if the two inventories share no host, no ZooKeeper and no Mesos master.
-pub fn may_be_same(one: &Inventory, other: &Inventory) -> bool {
-    let (one, other) = (addresses(one), addresses(other));
-    one.is_empty() || other.is_empty() || !one.is_disjoint(&other)
+pub fn may_be_same(first: &Inventory, second: &Inventory) -> bool {
+    let (first, second) = (addresses(first), addresses(second));
+    first.is_empty() || second.is_empty() || !first.is_disjoint(&second)
 }
 
 /// Describes the hosts, the ZooKeeper and the Mesos master in one line.
@@ -68,16 +68,16 @@ mod tests {
 
     #[test]
     fn clusters_of_one_name_are_told_apart() {
-        let one = west("10.0.0.1:2181", "{ ssh: { to: root@s1.one } }");
+        let first = west("10.0.0.1:2181", "{ ssh: { to: root@s1.one } }");
         for (other, same) in [
             (west("10.0.0.1:2181", "{ ssh: { to: root@s1.one } }"), true),
             (west("10.9.9.9:2181", "{ ssh: { to: admin@s1.one } }"), true),
             (west("10.9.9.9:2181", "{ ssh: { to: root@s1.two } }"), false),
-            // Nothing tells.
+            // It has no address to compare.
             (west("none", "local"), true),
         ] {
-            assert_eq!(may_be_same(&one, &other), same, "{}", words(&other));
+            assert_eq!(may_be_same(&first, &other), same, "{}", words(&other));
         }
-        assert_eq!(words(&one), "hosts s1; ZooKeeper 10.0.0.1:2181");
+        assert_eq!(words(&first), "hosts s1; ZooKeeper 10.0.0.1:2181");
     }
 }

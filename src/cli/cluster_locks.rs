@@ -20,7 +20,7 @@ use runbook::{inventory::Inventory, model::Danger};
 use session::{Event, State};
 use text::{clean, words};
 
-/// Most abandoned sessions of this user whose locks are removed before a new session begins.
+/// Maximum number of abandoned sessions of this user whose locks are removed before a new session begins.
 const PASSED_MAX: u32 = 16;
 
 /// The unfinished sessions of this user that do not prevent a new one.
@@ -36,12 +36,12 @@ pub enum UnfinishedPolicy {
 pub struct ClusterLocks {
     places: MarkPlaces,
     mark: SessionMark,
-    /// True if the session left locks, and no host could be asked for them.
+    /// True if the session had locks before, and no host confirmed them.
     had: bool,
 }
 
 impl ClusterLocks {
-    /// Locks the cluster for a session, unless another one is at work there.
+    /// Locks the cluster for a session, unless another session has locked it.
     pub fn begin(
         sessions: &Sessions,
         state: &State,
@@ -51,18 +51,18 @@ impl ClusterLocks {
     ) -> Result<Self> {
         let runtime = super::runtime()?;
         let places = runtime.block_on(MarkPlaces::of(state.inventory(), hosts));
-        let mark = mark_of(state.inventory(), dir)?;
+        let lock = mark_of(state.inventory(), dir)?;
         let cluster = &state.session.opened.inventory_name;
         // False again once the locks are removed.
-        let had = dir.was_claimed();
+        let had_locks = dir.was_claimed();
         for _ in 0..PASSED_MAX {
-            let found = match runtime.block_on(places.begin(&mark)) {
+            let holder = match runtime.block_on(places.begin(&lock)) {
                 Begun::Marked {
                     before: 0,
                     new: 1..,
                     ..
-                } if had => {
-                    runtime.block_on(places.let_go(&mark));
+                } if had_locks => {
+                    runtime.block_on(places.let_go(&lock));
                     dir.keep_went_on(MARK_GONE)?;
                     return Err(gone(dir));
                 }
@@ -73,40 +73,40 @@ impl ClusterLocks {
                 } => {
                     tell_without(&without);
                     if before + new > 0 {
-                        dir.keep_claim(&mark.claim)?;
+                        dir.keep_claim(&lock.claim)?;
                     }
                     dir.forget_went_on()?;
                     return Ok(Self {
                         places,
-                        mark,
-                        had: had && before == 0,
+                        mark: lock,
+                        had: had_locks && before == 0,
                     });
                 }
-                Begun::Others(found) => found,
+                Begun::Others(holder) => holder,
             };
             // Only the newest record of a session may be continued, wherever it is.
-            if found.mark.session == mark.session {
+            if holder.mark.session == lock.session {
                 let SessionMark {
                     operator,
                     machine,
                     since,
                     ..
-                } = &found.mark;
+                } = &holder.mark;
                 dir.keep_went_on(&format!("{operator} on {machine} took it over at {since}"))?;
-                return Err(refused(sessions, &found, cluster));
+                return Err(refused(sessions, &holder, cluster));
             }
-            let (mut all, _) = runtime.block_on(places.find_locks());
-            all.retain(|one| one.mark.session == found.mark.session);
-            if is_past(&all) {
+            let (mut held, _) = runtime.block_on(places.find_locks());
+            held.retain(|other| other.mark.session == holder.mark.session);
+            if is_past(&held) {
                 tell!(
                     "firstlight: session {} is over; removing its lock",
-                    found.mark.session
+                    holder.mark.session
                 );
-            } else if !may_ignore_lock(sessions, &found, &mark, policy)? {
-                return Err(refused(sessions, &found, cluster));
+            } else if !may_ignore_lock(sessions, &holder, &lock, policy)? {
+                return Err(refused(sessions, &holder, cluster));
             }
-            for one in &all {
-                runtime.block_on(places.let_go(&one.mark));
+            for other in &held {
+                runtime.block_on(places.let_go(&other.mark));
             }
         }
         Err(Exit::Journal.because("other sessions keep locking this cluster; try again"))
@@ -124,12 +124,12 @@ impl ClusterLocks {
 
     /// Returns whether someone else took this session over.
     async fn is_driven_elsewhere(&self) -> bool {
-        let (found, _) = self.places.find_locks().await;
-        let mut marks = found.iter().map(|found| &found.mark);
-        marks.any(|mark| mark.session == self.mark.session && mark.claim != self.mark.claim)
+        let (held, _) = self.places.find_locks().await;
+        let mut locks = held.iter().map(|held_lock| &held_lock.mark);
+        locks.any(|lock| lock.session == self.mark.session && lock.claim != self.mark.claim)
     }
 
-    /// Removes the locks, or says why they stay.
+    /// Removes the locks, or prints why they stay.
     pub async fn end(&self, copies: &JournalCopies, dir: &SessionDir, state: &State) {
         if let Some(why) = copies.taken() {
             if why == MARK_GONE || self.is_driven_elsewhere().await {
@@ -141,14 +141,14 @@ impl ClusterLocks {
         if self.places.count() == 0 {
             return;
         }
-        let mut said = copies.finish().await;
+        let mut messages = copies.finish().await;
         match unfinished_work(state) {
             // An unreachable host keeps its lock. The other hosts know that the session is over, so the next session
             // removes it.
-            None if state.is_over() && !said.is_empty() => {}
-            Some(left) => {
+            None if state.is_over() && !messages.is_empty() => {}
+            Some(work) => {
                 let id = &self.mark.session;
-                let how = if is_over_without_changes(state) {
+                let advice = if is_over_without_changes(state) {
                     "the next session on this cluster takes it over".to_owned()
                 } else if state.is_over() {
                     format!(
@@ -159,15 +159,15 @@ impl ClusterLocks {
                     "it is removed when the session is over".to_owned()
                 };
                 tell!(
-                    "firstlight: the session's lock stays on the cluster's hosts, because {left}; {how}"
+                    "firstlight: the session's lock stays on the cluster's hosts, because {work}; {advice}"
                 );
             }
             None => {
-                said = self.places.let_go(&self.mark).await;
-                said.extend(dir.forget_claim().err().map(|error| error.to_string()));
+                messages = self.places.let_go(&self.mark).await;
+                messages.extend(dir.forget_claim().err().map(|error| error.to_string()));
             }
         }
-        tell_all(said);
+        tell_all(messages);
     }
 }
 
@@ -194,12 +194,12 @@ fn gone(dir: &SessionDir) -> anyhow::Error {
     Exit::Journal.because(why)
 }
 
-fn tell_without(without: &[String]) {
-    if !without.is_empty() {
+fn tell_without(hosts: &[String]) {
+    if !hosts.is_empty() {
         tell!(
             "firstlight: these hosts have no lock against other sessions and no copy of the record: {}. If nobody may write next to the log, \
              name another directory as `session_dir` in the inventory",
-            without.join("; ")
+            hosts.join("; ")
         );
     }
 }
@@ -207,27 +207,27 @@ fn tell_without(without: &[String]) {
 /// Describes what a session has left on its cluster: changes, actions without a result, or a procedure that is half
 /// done.
 pub fn unfinished_work(state: &State) -> Option<String> {
-    if let Some(left) = left_changes(state) {
-        return Some(left);
+    if let Some(changes) = left_changes(state) {
+        return Some(changes);
     }
     let count = open_actions(state);
     if count > 0 {
         return Some(format!("{count} of its actions have no result"));
     }
-    let acted = state.steps.iter().any(|step| {
+    let has_acted = state.steps.iter().any(|step| {
         state
             .model(&step.id)
             .is_some_and(|step| step.danger != Danger::Reads)
             && step.rows.iter().any(|row| row.has_acted)
     });
-    (acted && !state.is_over()).then(|| "it is in the middle of its procedure".to_owned())
+    (has_acted && !state.is_over()).then(|| "it is in the middle of its procedure".to_owned())
 }
 
 /// Returns true if the lock's session is over and left nothing changed, so that a new session may take the lock. Uses
 /// the newest copy of the journal.
-fn is_past(all: &[FoundMark]) -> bool {
-    newest(all)
-        .and_then(|found| state_of_copy(found).ok())
+fn is_past(locks: &[FoundMark]) -> bool {
+    newest(locks)
+        .and_then(|lock| state_of_copy(lock).ok())
         .is_some_and(|state| is_over_without_changes(&state))
 }
 
@@ -245,21 +245,22 @@ fn open_actions(state: &State) -> usize {
 
 /// Returns the lock with the longest copy of the journal. Copies on hosts that were away are shorter, but never
 /// different.
-pub fn newest(all: &[FoundMark]) -> Option<&FoundMark> {
-    all.iter()
-        .max_by_key(|found| found.copy.iter().rposition(|byte| *byte == b'\n'))
+pub fn newest(locks: &[FoundMark]) -> Option<&FoundMark> {
+    locks
+        .iter()
+        .max_by_key(|lock| lock.copy.iter().rposition(|byte| *byte == b'\n'))
 }
 
-/// Returns true if the locks belong to a session of this machine that nobody drives and that may be ignored. Writes
-/// this into its record.
+/// Gives up the lock of a session of this machine if nobody drives it and `policy` allows it, and notes this in its
+/// record. Returns whether the lock may be removed from the hosts.
 fn may_ignore_lock(
     sessions: &Sessions,
-    found: &FoundMark,
-    by: &SessionMark,
+    holder: &FoundMark,
+    new_lock: &SessionMark,
     policy: UnfinishedPolicy,
 ) -> Result<bool> {
-    let id = &found.mark.session;
-    let Some(dir) = driven_here(sessions, found) else {
+    let id = &holder.mark.session;
+    let Some(dir) = driven_here(sessions, holder) else {
         return Ok(false);
     };
     let now = system_clock();
@@ -270,14 +271,14 @@ fn may_ignore_lock(
         Err(error) => return Err(error.into()),
     };
     let state = state_of(records)?;
-    let left = unfinished_work(&state);
-    if left.is_some() && policy == UnfinishedPolicy::AllowUnchanged {
+    let work = unfinished_work(&state);
+    if work.is_some() && policy == UnfinishedPolicy::AllowUnchanged {
         return Ok(false);
     }
-    let left = left.unwrap_or_else(|| "it had changed nothing".to_owned());
+    let work = work.unwrap_or_else(|| "it had changed nothing".to_owned());
     let text = format!(
-        "its lock was removed from the cluster's hosts for session {}; {left}",
-        by.session
+        "its lock was removed from the cluster's hosts for session {}; {work}",
+        new_lock.session
     );
     journal.append(now, &[Event::Noted { text: text.clone() }])?;
     // If it is resumed later, it must not expect its lock.
@@ -287,85 +288,87 @@ fn may_ignore_lock(
 }
 
 /// Returns the directory of a session that this machine drove last, if its record can be read.
-pub fn driven_here(sessions: &Sessions, found: &FoundMark) -> Option<SessionDir> {
+pub fn driven_here(sessions: &Sessions, lock: &FoundMark) -> Option<SessionDir> {
     let dir = sessions
-        .dir(&found.mark.session)
+        .dir(&lock.mark.session)
         .ok()
         .filter(|dir| dir.path().is_dir())?;
-    let is_own = dir.claim().is_ok_and(|own| own == found.mark.claim);
-    (is_own && sessions.open_read_only(&found.mark.session).is_ok()).then_some(dir)
+    let is_own = dir.claim().is_ok_and(|claim| claim == lock.mark.claim);
+    (is_own && sessions.open_read_only(&lock.mark.session).is_ok()).then_some(dir)
 }
 
 /// Replaces the copy of the journal with the one on this machine if that is longer. A host that was away at the end has
 /// an old copy.
-pub fn with_local_copy(sessions: &Sessions, mut found: FoundMark) -> FoundMark {
-    let own = driven_here(sessions, &found).and_then(|dir| fs::read(dir.journal()).ok());
-    if let Some(copy) = own.filter(|own| own.len() > found.copy.len()) {
-        found.copy = copy;
+pub fn with_local_copy(sessions: &Sessions, mut lock: FoundMark) -> FoundMark {
+    let local = driven_here(sessions, &lock).and_then(|dir| fs::read(dir.journal()).ok());
+    if let Some(copy) = local.filter(|local| local.len() > lock.copy.len()) {
+        lock.copy = copy;
     }
-    found
+    lock
 }
 
 /// Returns the session's state from a copy of its journal.
-pub fn state_of_copy(found: &FoundMark) -> Result<State, String> {
-    let place = format!(
+pub fn state_of_copy(lock: &FoundMark) -> Result<State, String> {
+    let path = format!(
         "{}:{}/{}/journal.jsonl",
-        found.host, found.path, found.mark.claim
+        lock.host, lock.path, lock.mark.claim
     );
     let (records, _) =
-        read(found.copy.as_slice(), Path::new(&place)).map_err(|error| error.to_string())?;
+        read(lock.copy.as_slice(), Path::new(&path)).map_err(|error| error.to_string())?;
     if records.is_empty() {
         return Err("it has started nothing".to_owned());
     }
-    state_of(records).map_err(|error| format!("{place}: {error}"))
+    state_of(records).map_err(|error| format!("{path}: {error}"))
 }
 
 /// Describes a lock: who has it, how far the session is, and when it was last active.
-pub fn words(found: &FoundMark) -> String {
+pub fn words(lock: &FoundMark) -> String {
     let SessionMark {
         operator,
         machine,
         since,
         session,
         ..
-    } = &found.mark;
-    let at = clean::line(match state_of_copy(found) {
+    } = &lock.mark;
+    let status = clean::line(match state_of_copy(lock) {
         Ok(state) => ui::report::outcome(&state) + &after("; ", unfinished_work(&state)),
         Err(why) => why,
     });
-    let silent = found
+    let silent = lock
         .silent
         .map(|silent| format!("; last active {} ago", words::span(silent)))
         .unwrap_or_default();
-    format!("{operator} on {machine}, since {since}: session {session}, {at}{silent}")
+    format!("{operator} on {machine}, since {since}: session {session}, {status}{silent}")
 }
 
 /// Returns what to do about a session that has locked a cluster.
-pub fn how_to_continue(sessions: &Sessions, found: &FoundMark, cluster: &str) -> String {
-    let FoundMark { host, mark, .. } = found;
-    let id = &mark.session;
-    match state_of_copy(found) {
+pub fn how_to_continue(sessions: &Sessions, holder: &FoundMark, cluster: &str) -> String {
+    let FoundMark {
+        host, mark: lock, ..
+    } = holder;
+    let id = &lock.session;
+    match state_of_copy(holder) {
         Ok(state) if state.is_over() => {
             format!(
                 "It is over. When nobody has it open, remove its lock: `firstlight sessions --cluster {cluster} --unmark {id}`"
             )
         }
-        _ if driven_here(sessions, found).is_some() => {
+        _ if driven_here(sessions, holder).is_some() => {
             format!("Continue it with `firstlight resume {id}`")
         }
         _ => format!(
             "Speak with {}. If that machine is lost, take the session over: `firstlight resume --from {host} --cluster {cluster}`",
-            mark.operator
+            lock.operator
         ),
     }
 }
 
-fn refused(sessions: &Sessions, found: &FoundMark, cluster: &str) -> anyhow::Error {
+fn refused(sessions: &Sessions, holder: &FoundMark, cluster: &str) -> anyhow::Error {
     let why = format!(
         "nothing was started, because ANOTHER SESSION is at work on {}: {}. {}",
-        found.mark.cluster,
-        words(found),
-        how_to_continue(sessions, found, cluster)
+        holder.mark.cluster,
+        words(holder),
+        how_to_continue(sessions, holder, cluster)
     );
     Exit::Journal.because(why)
 }

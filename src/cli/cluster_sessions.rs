@@ -39,46 +39,46 @@ fn with_locks(
     let hosts = connect::hosts(&inventory)?;
     let locks = super::runtime()?.block_on(async {
         let places = MarkPlaces::of(&inventory, &hosts).await;
-        let (found, unknown) = places.find_locks().await;
-        let found = found
+        let (held, unknown) = places.find_locks().await;
+        let held = held
             .into_iter()
-            .map(|found| with_local_copy(sessions, found))
+            .map(|lock| with_local_copy(sessions, lock))
             .collect();
         Locks {
             cluster: inventory.cluster,
             places,
-            found,
+            found: held,
             unknown,
         }
     });
-    let done = then(&locks);
+    let result = then(&locks);
     connect::close(&hosts)?;
-    done
+    result
 }
 
 /// Returns each session once, with its longest copy and the hosts that know it.
-fn by_session(found: &[FoundMark]) -> Vec<(&FoundMark, Vec<&str>)> {
+fn by_session(locks: &[FoundMark]) -> Vec<(&FoundMark, Vec<&str>)> {
     let mut sessions: BTreeMap<&str, (&FoundMark, Vec<&str>)> = BTreeMap::new();
-    for one in found {
+    for lock in locks {
         let (newest, hosts) = sessions
-            .entry(&one.mark.session)
-            .or_insert((one, Vec::new()));
-        hosts.push(one.host.as_str());
-        if one.copy.len() > newest.copy.len() {
-            *newest = one;
+            .entry(&lock.mark.session)
+            .or_insert((lock, Vec::new()));
+        hosts.push(lock.host.as_str());
+        if lock.copy.len() > newest.copy.len() {
+            *newest = lock;
         }
     }
     sessions.into_values().collect()
 }
 
-/// Lists the sessions at work on a cluster.
+/// Lists the sessions that have locked a cluster.
 pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<String> {
     with_locks(sessions, cluster, |locks| {
-        let found = by_session(&locks.found);
+        let held = by_session(&locks.found);
         if as_json {
-            let list: Vec<_> = found
+            let list: Vec<_> = held
                 .iter()
-                .map(|(found, hosts)| as_value(found, hosts))
+                .map(|(lock, hosts)| as_value(lock, hosts))
                 .collect();
             return Ok(format!(
                 "{:#}\n",
@@ -86,13 +86,13 @@ pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<Stri
             ));
         }
         let mut out = String::new();
-        for (found, hosts) in &found {
+        for (lock, hosts) in &held {
             writeln!(
                 out,
                 "{}\n  locks {}. {}",
-                words(found),
+                words(lock),
                 hosts.join(", "),
-                how_to_continue(sessions, found, cluster)
+                how_to_continue(sessions, lock, cluster)
             )?;
         }
         for why in &locks.unknown {
@@ -105,15 +105,15 @@ pub fn at_work(sessions: &Sessions, cluster: &str, as_json: bool) -> Result<Stri
     })
 }
 
-fn as_value(found: &FoundMark, hosts: &[&str]) -> serde_json::Value {
-    let state = state_of_copy(found);
+fn as_value(lock: &FoundMark, hosts: &[&str]) -> serde_json::Value {
+    let state = state_of_copy(lock);
     json!({
-        "id": found.mark.session,
-        "operator": found.mark.operator,
-        "machine": found.mark.machine,
-        "since": found.mark.since,
+        "id": lock.mark.session,
+        "operator": lock.mark.operator,
+        "machine": lock.mark.machine,
+        "since": lock.mark.since,
         "hosts": hosts,
-        "silent_seconds": found.silent.map(|silent| silent.as_secs()),
+        "silent_seconds": lock.silent.map(|silent| silent.as_secs()),
         "stands_at": state.as_ref().ok().map(ui::report::outcome),
         "leaves": state.as_ref().ok().and_then(unfinished_work),
         "over": state.as_ref().ok().map(State::is_over),
@@ -126,11 +126,11 @@ pub fn unmark(
     sessions: &Sessions,
     cluster: &str,
     id: &str,
-    because: Option<&str>,
+    reason: Option<&str>,
 ) -> Result<String> {
     with_locks(sessions, cluster, |locks| {
-        let all = by_session(&locks.found);
-        let Some((newest, hosts)) = all.into_iter().find(|(found, _)| found.mark.session == id)
+        let by_id = by_session(&locks.found);
+        let Some((newest, hosts)) = by_id.into_iter().find(|(lock, _)| lock.mark.session == id)
         else {
             let why = format!(
                 "session {id} has no lock on {}; `firstlight sessions --cluster` lists the locks",
@@ -140,7 +140,7 @@ pub fn unmark(
         };
         let state = state_of_copy(newest);
         let is_over = newest.copy.is_empty() || state.as_ref().is_ok_and(State::is_over);
-        if !is_over && because.is_none() {
+        if !is_over && reason.is_none() {
             let why = format!(
                 "it is not over: {}. {}",
                 words(newest),
@@ -148,34 +148,34 @@ pub fn unmark(
             );
             return Err(Exit::Journal.because(why));
         }
-        let left = after("; ", state.ok().as_ref().and_then(unfinished_work));
-        let because = after(": ", because.map(clean::line));
+        let work = after("; ", state.ok().as_ref().and_then(unfinished_work));
+        let reason = after(": ", reason.map(clean::line));
         let (operator, machine) = (locate::operator(), locate::machine());
         let text = format!(
-            "its lock on {} was removed by {operator} on {machine}{because}{left}",
+            "its lock on {} was removed by {operator} on {machine}{reason}{work}",
             locks.cluster
         );
         record(sessions, newest, &text)?;
         let runtime = super::runtime()?;
-        let mut said = format!("session {id}: {text}; hosts: {}\n", hosts.join(", "));
-        for found in locks.found.iter().filter(|found| found.mark.session == id) {
-            for still in runtime.block_on(locks.places.let_go(&found.mark)) {
-                writeln!(said, "{still}")?;
+        let mut out = format!("session {id}: {text}; hosts: {}\n", hosts.join(", "));
+        for lock in locks.found.iter().filter(|lock| lock.mark.session == id) {
+            for message in runtime.block_on(locks.places.let_go(&lock.mark)) {
+                writeln!(out, "{message}")?;
             }
         }
-        Ok(said)
+        Ok(out)
     })
 }
 
 /// Writes a note into the session's record. Copies the record from the hosts if it is not on this machine.
-fn record(sessions: &Sessions, found: &FoundMark, text: &str) -> Result<()> {
-    if found.copy.is_empty() {
+fn record(sessions: &Sessions, lock: &FoundMark, text: &str) -> Result<()> {
+    if lock.copy.is_empty() {
         return Ok(());
     }
-    let (id, now) = (&found.mark.session, system_clock());
+    let (id, now) = (&lock.mark.session, system_clock());
     let holder = locate::holder();
     let dir = sessions.dir(id)?;
-    if dir.path().is_dir() && dir.claim()? == found.mark.claim {
+    if dir.path().is_dir() && dir.claim()? == lock.mark.claim {
         let (mut journal, ..) = sessions.open_for_writing(id, &holder)?;
         journal.append(
             now,
@@ -186,13 +186,13 @@ fn record(sessions: &Sessions, found: &FoundMark, text: &str) -> Result<()> {
         dir.forget_claim()?;
         return Ok(());
     }
-    let from = format!("the copy on {}", found.host);
-    let taken = Elsewhere {
-        copy: &found.copy,
+    let from = format!("the copy on {}", lock.host);
+    let remote = Elsewhere {
+        copy: &lock.copy,
         from: Path::new(&from),
-        claim: &found.mark.claim,
+        claim: &lock.mark.claim,
         why: text,
     };
-    sessions.adopt(&taken, &holder, now)?;
+    sessions.adopt(&remote, &holder, now)?;
     Ok(())
 }

@@ -22,7 +22,7 @@ pub fn hosts(inventory: &Inventory) -> Result<Hosts> {
     more_hosts(inventory, None)
 }
 
-/// Does the same for hosts that are found later. The user does not log in to a jump host again.
+/// Connects to hosts that are discovered later. The user does not log in to a jump host again.
 pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Hosts> {
     // From now on, this process may learn passwords.
     keep_memory_private();
@@ -40,18 +40,18 @@ pub fn more_hosts(inventory: &Inventory, earlier: Option<&Hosts>) -> Result<Host
     } else {
         Person::Away
     };
-    let doubles = runtime.block_on(async {
+    let duplicates = runtime.block_on(async {
         let reached = hosts.connect(person, &tell).await;
-        let doubles = hosts.doubles(&reached);
-        if !doubles.is_empty() {
+        let duplicates = hosts.doubles(&reached);
+        if !duplicates.is_empty() {
             hosts.close().await;
         }
-        doubles
+        duplicates
     });
-    if doubles.is_empty() {
+    if duplicates.is_empty() {
         return Ok(hosts);
     }
-    Err(bad_input(doubles.join("\n")))
+    Err(bad_input(duplicates.join("\n")))
 }
 
 /// Refuses a resumed session if a host is another machine than before, because its changes are on the old one.
@@ -64,26 +64,26 @@ pub fn same_machines(hosts: &Hosts, dir: &SessionDir) -> Result<()> {
             path.display()
         )
     })?;
-    let (mut others, before) = (Vec::new(), known.len());
-    for (name, found) in hosts.machines() {
-        let found = Machine {
-            host_name: found.host_name.clone(),
-            machine_id: found.machine_id.clone(),
+    let (mut mismatches, known_before) = (Vec::new(), known.len());
+    for (name, machine) in hosts.machines() {
+        let machine = Machine {
+            host_name: machine.host_name.clone(),
+            machine_id: machine.machine_id.clone(),
         };
         match known.get(&name.0) {
-            Some(then) if *then != found => others.push(format!(
-                "{name} is another machine now: {found}. When this session began, it was {then}. If you replaced it on purpose, remove \
+            Some(original) if *original != machine => mismatches.push(format!(
+                "{name} is another machine now: {machine}. When this session began, it was {original}. If you replaced it on purpose, remove \
                  its entry from {}",
                 path.display()
             )),
             Some(_) => {}
-            None => drop(known.insert(name.0.clone(), found)),
+            None => drop(known.insert(name.0.clone(), machine)),
         }
     }
-    if !others.is_empty() {
-        return Err(bad_input(others.join("\n")));
+    if !mismatches.is_empty() {
+        return Err(bad_input(mismatches.join("\n")));
     }
-    if known.len() > before {
+    if known.len() > known_before {
         write_whole(dir.path(), &path, &serde_json::to_vec_pretty(&known)?)?;
     }
     Ok(())
@@ -126,45 +126,52 @@ pub fn close(hosts: &Hosts) -> Result<()> {
 pub fn with_hosts<T>(inventory: &Inventory, task: impl AsyncFnOnce(&Hosts) -> T) -> Result<T> {
     let hosts = hosts(inventory)?;
     let runtime = super::runtime()?;
-    let done = runtime.block_on(task(&hosts));
+    let result = runtime.block_on(task(&hosts));
     close(&hosts)?;
-    Ok(done)
+    Ok(result)
 }
 
-/// Says which machine asks whom for what, because ssh's own question may be only `Password:`.
+/// Explains which machine asks for what, because ssh's own question may be only `Password:`.
 fn question(login: &Login<'_>) -> String {
     let Login { hosts, why, .. } = login;
-    let to = login.to.rsplit_once('@').map_or(login.to, |(_, host)| host);
-    let (machine, once) = if login.is_jump_host {
+    let destination = login.to.rsplit_once('@').map_or(login.to, |(_, host)| host);
+    let (machine, jump_note) = if login.is_jump_host {
         (
-            format!("the jump host {to}"),
+            format!("the jump host {destination}"),
             format!("\nYou do this once, for all hosts behind it: {hosts}."),
         )
     } else {
-        (to.to_owned(), String::new())
+        (destination.to_owned(), String::new())
     };
     let account = after(" as ", login.user);
     match login.trouble {
         Trouble::Login => {
             format!(
-                "\nLOG IN to {machine}{account}: none of your keys is accepted there.{once}\nssh asks for {to} now:"
+                "\nLOG IN to {machine}{account}: none of your keys is accepted there.{jump_note}\nssh asks for {destination} now:"
             )
         }
         Trouble::UnknownKey => {
             format!(
-                "\nThe host key of {machine} is unknown on this machine. Compare it.{once}\nssh asks for {to} now:"
+                "\nThe host key of {machine} is unknown on this machine. Compare it.{jump_note}\nssh asks for {destination} now:"
             )
         }
-        _ => format!("\n{hosts}: {why}\nssh asks for {to} now:"),
+        _ => format!("\n{hosts}: {why}\nssh asks for {destination} now:"),
     }
 }
 
-fn tell(step: ReachEvent<'_>) {
-    match step {
+fn tell(event: ReachEvent<'_>) {
+    match event {
         ReachEvent::Asks(login) => tell!("{}", question(&login)),
-        ReachEvent::Settled(Reached { name, to, found }) => match found {
-            Ok(found) => {
-                let (host, user) = (clean::line(&found.host_name), clean::line(&found.user));
+        ReachEvent::Settled(Reached {
+            name,
+            to,
+            found: identity,
+        }) => match identity {
+            Ok(identity) => {
+                let (host, user) = (
+                    clean::line(&identity.host_name),
+                    clean::line(&identity.user),
+                );
                 tell!("{name} ({to}): reached {host} as {user}");
             }
             Err(why) => tell!("{name} ({to}): NOT reached: {why}"),

@@ -15,7 +15,7 @@ use session::{Command, State, decide, inventory_differences};
 
 /// A corrected inventory for a session.
 pub struct Corrected {
-    /// The differences, in words.
+    /// Descriptions of the differences from the session's inventory.
     pub differs: Vec<String>,
     take: Command,
     inventory: Inventory,
@@ -26,49 +26,49 @@ pub fn load_corrected(state: &State, cluster: &str) -> Result<Corrected> {
     let (name, inventory) = locate::inventory(cluster)?;
     let opened = &state.session.opened;
     locate::usable(state.runbook(), &name, &inventory, opened.mode)?;
-    let differs = inventory_differences(state.inventory(), &inventory);
-    let take = Command::TakeInventory {
+    let differences = inventory_differences(state.inventory(), &inventory);
+    let command = Command::TakeInventory {
         operator: locate::operator(),
         name,
         inventory: Box::new(inventory.clone()),
     };
-    decide(state, system_clock(), &take)
+    decide(state, system_clock(), &command)
         .map_err(|why| bad_input(format!("the session cannot use {cluster}: {why}")))?;
     Ok(Corrected {
-        differs,
-        take,
+        differs: differences,
+        take: command,
         inventory,
     })
 }
 
 /// Returns the session with another inventory. It must not run yet.
-pub fn with_inventory(mut ready: Ready, cluster: &str) -> Result<Ready> {
+pub fn with_inventory(mut session: Ready, cluster: &str) -> Result<Ready> {
     let Corrected {
-        differs,
-        take,
+        differs: differences,
+        take: command,
         inventory,
-    } = load_corrected(&ready.state, cluster)?;
-    if differs.is_empty() {
+    } = load_corrected(&session.state, cluster)?;
+    if differences.is_empty() {
         tell!("firstlight: the session already has this version of {cluster}");
-        return Ok(ready);
+        return Ok(session);
     }
-    if mark_paths(ready.state.inventory()) != mark_paths(&inventory) {
-        remove_locks(&ready)?;
+    if mark_paths(session.state.inventory()) != mark_paths(&inventory) {
+        remove_locks(&session)?;
     }
-    ready.record(&take)?;
+    session.record(&command)?;
     tell!(
         "firstlight: the session continues with {cluster}: {}",
-        differs.join("; ")
+        differences.join("; ")
     );
-    Ok(ready)
+    Ok(session)
 }
 
-/// Removes the locks from the old directories. `serve` sets them again.
-fn remove_locks(ready: &Ready) -> Result<()> {
-    let old = ready.state.inventory();
-    let mark = mark_of(old, &ready.dir)?;
+/// Removes the locks from the old directories. `run_session` sets them again.
+fn remove_locks(session: &Ready) -> Result<()> {
+    let old = session.state.inventory();
+    let lock = mark_of(old, &session.dir)?;
     tell_all(connect::with_hosts(old, async |hosts| {
-        MarkPlaces::of(old, hosts).await.let_go(&mark).await
+        MarkPlaces::of(old, hosts).await.let_go(&lock).await
     })?);
-    Ok(ready.dir.forget_claim()?)
+    Ok(session.dir.forget_claim()?)
 }

@@ -62,8 +62,8 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
         "DRY RUN of {}: nothing is changed.\n",
         runbook.title
     ))?;
-    let mut before = Before::new();
-    let (mut answers_fit, mut possible, mut ended) = (true, Finding::Holds, false);
+    let mut earlier = Before::new();
+    let (mut answers_valid, mut possible, mut has_ended) = (true, Finding::Holds, false);
     for (phase, step) in runbook.steps() {
         print(&format!(
             "\n{} / {} [{:?}]\n",
@@ -73,24 +73,25 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
             print(&format!("  skipped by the answers file: {why}\n"))?;
             continue;
         }
-        answers_fit &= pick(&mut state, step, answers)?;
-        let (foreseen, found) = runtime.block_on(predict_step(&world, &state, step, &mut before));
-        for line in foreseen.lines {
+        answers_valid &= pick(&mut state, step, answers)?;
+        let (predicted, check_outputs) =
+            runtime.block_on(predict_step(&world, &state, step, &mut earlier));
+        for line in predicted.lines {
             print(&format!("  {line}\n"))?;
         }
         // Steps after an early end are shown, but do not count.
-        if !ended {
-            possible = predict::worse(possible, foreseen.possible);
+        if !has_ended {
+            possible = predict::worse(possible, predicted.possible);
         }
-        store_outputs(&mut state, step, found);
-        ended |= step
+        store_outputs(&mut state, step, check_outputs);
+        has_ended |= step
             .ends
             .as_ref()
             .is_some_and(|end| Context::here(&state).applies(&end.when).unwrap_or(false));
     }
     connect::close(&hosts)?;
     Ok(match possible {
-        _ if !answers_fit => Exit::MissingAnswer,
+        _ if !answers_valid => Exit::MissingAnswer,
         Finding::Holds => Exit::Done,
         Finding::Fails => {
             tell!(
@@ -109,7 +110,7 @@ pub fn dry_run(setup: Setup, answers: &Answers) -> anyhow::Result<Exit> {
 
 /// Applies the answers of a step that choose from a list. Returns false if one is not in the list.
 fn pick(state: &mut State, step: &Step, answers: &Answers) -> anyhow::Result<bool> {
-    let mut fits = true;
+    let mut is_valid = true;
     for input in step.inputs.iter().filter(|input| is_pick(input)) {
         let Some(text) = answers.inputs.get(&input.id) else {
             continue;
@@ -125,11 +126,11 @@ fn pick(state: &mut State, step: &Step, answers: &Answers) -> anyhow::Result<boo
             Ok(decision) => *state = decision.next,
             Err(why) => {
                 print(&format!("  REFUSED: {why}\n"))?;
-                fits = false;
+                is_valid = false;
             }
         }
     }
-    Ok(fits)
+    Ok(is_valid)
 }
 
 fn is_pick(input: &Input) -> bool {
@@ -144,16 +145,17 @@ async fn predict_step(
     world: &World,
     state: &State,
     step: &Step,
-    before: &mut Before,
+    earlier: &mut Before,
 ) -> (predict::Foreseen, Found) {
-    let found = RefCell::new(Vec::new());
-    let foreseen = predict::step(state, step, before, async |host, kind, before| {
+    let check_outputs = RefCell::new(Vec::new());
+    let predicted = predict::step(state, step, earlier, async |host, kind, earlier| {
         if !passes_outputs_on(kind) {
-            let within = Duration::from_millis(step.timeout_ms);
-            return predict_within(world, host, kind, &EarlierOutputs::new(), before, within).await;
+            let timeout = Duration::from_millis(step.timeout_ms);
+            return predict_within(world, host, kind, &EarlierOutputs::new(), earlier, timeout)
+                .await;
         }
         let outputs = state.outputs.iter();
-        let asked = CheckRequest {
+        let request = CheckRequest {
             purpose: Purpose::Happened {
                 attempt: AttemptId(0),
             },
@@ -165,15 +167,15 @@ async fn predict_step(
             after_ms: 0,
             timeout_ms: step.timeout_ms,
         };
-        let report = check(world, &asked).await;
-        let would = format!("would check ({}); now: {}", kind.name(), report.seen);
-        found
+        let report = check(world, &request).await;
+        let description = format!("would check ({}); now: {}", kind.name(), report.seen);
+        check_outputs
             .borrow_mut()
-            .push((asked.host, asked.kind, report.outputs));
-        Prediction::new(report.finding, would).with(report.details)
+            .push((request.host, request.kind, report.outputs));
+        Prediction::new(report.finding, description).with(report.details)
     })
     .await;
-    (foreseen, found.into_inner())
+    (predicted, check_outputs.into_inner())
 }
 
 /// Returns whether a dry run passes the outputs of this check to later steps. Checks of Aurora need files that only a
@@ -187,12 +189,12 @@ fn passes_outputs_on(kind: &Kind) -> bool {
 }
 
 /// Stores the outputs of a step's checks under the names that later steps use.
-fn store_outputs(state: &mut State, step: &Step, found: Found) {
-    for (host, kind, outputs) in found {
+fn store_outputs(state: &mut State, step: &Step, check_outputs: Found) {
+    for (host, kind, outputs) in check_outputs {
         let action = step.actions.iter().find(|action| {
             Context::new(state, &host)
                 .kind(&action.kind)
-                .is_ok_and(|own| own == kind)
+                .is_ok_and(|rendered| rendered == kind)
         });
         if let Some(register) = action.and_then(|action| action.register.clone())
             && !outputs.is_null()

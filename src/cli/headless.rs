@@ -22,10 +22,10 @@ use session::State;
 /// Permissions of everybody but the file's owner.
 const OTHERS: u32 = 0o077;
 
-/// Runs a session with answers, and prints the place of its record.
-pub fn walk(sessions: &Sessions, ready: Ready, answers: Answers, json: bool) -> Result<Exit> {
+/// Runs a session with answers, and prints the path of its record.
+pub fn walk(sessions: &Sessions, session: Ready, answers: Answers, json: bool) -> Result<Exit> {
     let answers = Box::new(answers);
-    serve_and_tell(sessions, ready, Front::Headless { answers, json })
+    serve_and_tell(sessions, session, Front::Headless { answers, json })
 }
 
 /// Answers and prints the events until the session is over or cannot continue.
@@ -65,7 +65,7 @@ pub fn read_answers(path: &Path) -> Result<Answers> {
     let name = path.display().to_string();
     let bytes = fs::read(path).with_context(|| format!("reading the answers {name}"))?;
     let answers = load_answers(&name, &bytes)?;
-    // Now, because a session would have to wait for a missing one.
+    // Read the secrets now, because a missing one would stop the session in the middle.
     read_secrets(&answers)?;
     Ok(answers)
 }
@@ -74,8 +74,8 @@ pub fn read_answers(path: &Path) -> Result<Answers> {
 pub fn read_secrets(answers: &Answers) -> Result<Secrets> {
     keep_memory_private();
     let secrets = Secrets::default();
-    for (input, place) in &answers.secrets {
-        let secret = read_secret(place).map_err(|error| {
+    for (input, source) in &answers.secrets {
+        let secret = read_secret(source).map_err(|error| {
             Exit::MissingAnswer.because(format!("the secret `{input}`: {error:#}"))
         })?;
         secrets.put(input.clone(), secret);
@@ -83,8 +83,8 @@ pub fn read_secrets(answers: &Answers) -> Result<Secrets> {
     Ok(secrets)
 }
 
-fn read_secret(place: &SecretPlace) -> Result<String> {
-    let secret = match place {
+fn read_secret(source: &SecretPlace) -> Result<String> {
+    let secret = match source {
         SecretPlace::Env(name) => {
             std::env::var(name).with_context(|| format!("the environment variable {name}"))?
         }
@@ -105,7 +105,7 @@ fn read_secret(place: &SecretPlace) -> Result<String> {
     Ok(secret)
 }
 
-/// Typed confirmations count only for the plan that they were written for.
+/// Refuses answers for another runbook or plan. Phrases count only for the plan that they were written for.
 pub fn check_binding(answers: &Answers, setup: &Setup) -> Result<()> {
     let (runbook, inventory) = (setup.checked()?, &setup.inventory);
     let why = if runbook.id != answers.runbook {
@@ -123,9 +123,9 @@ pub fn check_binding(answers: &Answers, setup: &Setup) -> Result<()> {
             inventory.cluster
         )
     } else {
-        let [plan, of_any_mode] =
+        let [plan, any_mode_plan] =
             [Some(answers.mode), None].map(|mode| plan_of(&runbook, Some(inventory), mode));
-        if plan.digest() == answers.plan || of_any_mode.digest() == answers.plan {
+        if plan.digest() == answers.plan || any_mode_plan.digest() == answers.plan {
             return Ok(());
         }
         format!(
@@ -144,8 +144,8 @@ pub fn check_binding(answers: &Answers, setup: &Setup) -> Result<()> {
 /// Refuses answers that are incomplete before anything begins.
 pub fn check_gaps(state: &State, answers: &Answers) -> Result<()> {
     let Gaps { certain, possible } = gaps(state, answers);
-    for what in possible {
-        tell!("firstlight: warning: the session stops if this is asked: {what}");
+    for problem in possible {
+        tell!("firstlight: warning: the session stops if this is asked: {problem}");
     }
     if certain.is_empty() {
         return Ok(());

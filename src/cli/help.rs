@@ -59,15 +59,15 @@ pub fn for_man() -> Command {
 /// Hides `--plain` where nothing is asked. Released versions accept it everywhere, so that it stays an option of all
 /// commands.
 fn adjusted(command: Command, plain: Option<&Arg>) -> Command {
-    let asks = ASKING.contains(&command.get_name());
+    let is_interactive = ASKING.contains(&command.get_name());
     let command = command.args(
         plain
-            .filter(|_| !asks)
+            .filter(|_| !is_interactive)
             .map(|plain| plain.clone().hide(true)),
     );
     command
         .mut_args(with_full_stop)
-        .mut_subcommands(|below| adjusted(below, plain))
+        .mut_subcommands(|subcommand| adjusted(subcommand, plain))
 }
 
 /// The derive macro drops the last full stop, which several sentences need.
@@ -89,14 +89,14 @@ fn groups(command: &Command) -> String {
     let mut text = String::new();
     for (title, names) in GROUPS {
         let _ = writeln!(text, "{title}:");
-        for below in names
+        for subcommand in names
             .iter()
             .filter_map(|name| command.find_subcommand(name))
         {
-            let names: Vec<_> = iter::once(below.get_name())
-                .chain(below.get_visible_aliases())
+            let names: Vec<_> = iter::once(subcommand.get_name())
+                .chain(subcommand.get_visible_aliases())
                 .collect();
-            let about = about(below);
+            let about = about(subcommand);
             let _ = writeln!(text, "  {:<18}{about}", names.join(", "));
         }
         text.push('\n');
@@ -142,10 +142,10 @@ mod tests {
             (&["lint"], false),
             (&["log", "scan"], false),
         ] {
-            let below = path.iter().fold(&command, |command, name| {
+            let subcommand = path.iter().fold(&command, |command, name| {
                 command.find_subcommand(name).unwrap()
             });
-            let help = below.clone().render_help().to_string();
+            let help = subcommand.clone().render_help().to_string();
             assert_eq!(help.contains("--plain"), shown, "{path:?}: {help}");
         }
         let matches = command

@@ -19,13 +19,13 @@ pub fn with_copy(sessions: &Sessions, id: &str, error: JournalError) -> anyhow::
         JournalError::Damaged { .. } | JournalError::Empty(_) => {}
         _ => return error.into(),
     }
-    let way_on = how_to_continue(sessions, id).unwrap_or_else(|why| {
+    let advice = how_to_continue(sessions, id).unwrap_or_else(|why| {
         format!(
             "The hosts of its cluster may have a copy, but could not be asked ({why:#}). To continue from the copy on a host: \
              `firstlight resume --from HOST`"
         )
     });
-    Exit::Journal.because(format!("{error}.\n{way_on}"))
+    Exit::Journal.because(format!("{error}.\n{advice}"))
 }
 
 fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
@@ -36,12 +36,12 @@ fn how_to_continue(sessions: &Sessions, id: &str) -> anyhow::Result<String> {
     });
     let opened = opened.context("its first record is damaged, too")?;
     let inventory = &opened.inventory;
-    let (mut found, unknown) = connect::with_hosts(inventory, async |hosts| {
+    let (mut locks, unknown) = connect::with_hosts(inventory, async |hosts| {
         MarkPlaces::of(inventory, hosts).await.find_locks().await
     })?;
-    found.retain(|found| found.mark.session == id && cluster_locks::state_of_copy(found).is_ok());
+    locks.retain(|lock| lock.mark.session == id && cluster_locks::state_of_copy(lock).is_ok());
     let cluster = quoted(&opened.inventory_name);
-    Ok(match cluster_locks::newest(&found) {
+    Ok(match cluster_locks::newest(&locks) {
         Some(newest) => format!(
             "{host} has a complete copy. To continue the session from that copy:\n  firstlight resume --from {host} --cluster {cluster} \
              --because 'the journal is damaged'",

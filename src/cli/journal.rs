@@ -41,21 +41,21 @@ pub fn run(command: JournalCommand) -> Result<()> {
 
 /// Prints the records of a session, one per line, in words or as JSON. Damage is reported at the end. Records that
 /// contradict each other are printed as JSON.
-pub fn journal_show(root: &Path, word: &str, as_json: bool) -> Result<String> {
+pub fn journal_show(root: &Path, id: &str, as_json: bool) -> Result<String> {
     let sessions = Sessions::at(root);
-    let session = sessions.resolve(word)?;
+    let session = sessions.resolve(id)?;
     let (records, end) = sessions.salvage(&session)?;
     let mut out = String::new();
-    let mut wrong = end.map(|error| error.to_string());
+    let mut damage = end.map(|error| error.to_string());
     match fold(&session, &records) {
         Ok(state) if !as_json => {
-            for told in ui::report::tell(&records, &state).timeline {
+            for entry in ui::report::tell(&records, &state).timeline {
                 writeln!(
                     out,
                     "{:>6}  {}  {}",
-                    told.seq,
-                    told.at.at,
-                    clean::line(&told.words)
+                    entry.seq,
+                    entry.at.at,
+                    clean::line(&entry.words)
                 )?;
             }
         }
@@ -71,23 +71,23 @@ pub fn journal_show(root: &Path, word: &str, as_json: bool) -> Result<String> {
                     escaped(&event)
                 )?;
             }
-            wrong = wrong.or(folded.err().map(|error| error.to_string()));
+            damage = damage.or(folded.err().map(|error| error.to_string()));
         }
     }
-    if let Some(wrong) = wrong {
-        writeln!(out, "{wrong}")?;
+    if let Some(damage) = damage {
+        writeln!(out, "{damage}")?;
     }
     Ok(out)
 }
 
-/// Checks a journal. `what` is a session, or the path of a journal or of a session's directory.
-pub fn journal_verify(root: &Path, what: &str) -> Result<String> {
-    let path = Path::new(what);
-    let verified = if what.contains('/') && path.exists() {
+/// Checks a journal. `id_or_path` is a session's id, or the path of a journal or of a session's directory.
+pub fn journal_verify(root: &Path, id_or_path: &str) -> Result<String> {
+    let path = Path::new(id_or_path);
+    let verified = if id_or_path.contains('/') && path.exists() {
         journal::verify(path)?
     } else {
         let sessions = Sessions::at(root);
-        journal::verify(sessions.dir(&sessions.resolve(what)?)?.path())?
+        journal::verify(sessions.dir(&sessions.resolve(id_or_path)?)?.path())?
     };
     let [first, last] = [verified.first, verified.last].map(|at| utc_text(at.utc_ms));
     let mut out = format!(

@@ -16,31 +16,31 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
     let mut exit = Exit::Done;
     for name in names {
         let directory = Path::new(name);
-        let found = if directory.is_dir() {
+        let source = if directory.is_dir() {
             let system = System::Own(system_dir(directory)?);
-            let found = system.runbook()?;
-            if !lint_source(&found.name, &found.bytes).has_errors() {
-                system.check(&found)?;
+            let source = system.runbook()?;
+            if !lint_source(&source.name, &source.bytes).has_errors() {
+                system.check(&source)?;
             }
-            found
+            source
         } else {
             locate::runbook(name)?
         };
-        if is_inventory(&found.bytes) {
+        if is_inventory(&source.bytes) {
             writeln!(
                 out,
                 "{0}: this is an inventory, not a runbook. Check it with `firstlight doctor {0}`",
-                found.name
+                source.name
             )?;
             exit = Exit::BadInput;
             continue;
         }
-        let problems = if drills::is_surprises(&found.bytes) {
-            drills::load_surprises(&found.name, &found.bytes)
+        let problems = if drills::is_surprises(&source.bytes) {
+            drills::load_surprises(&source.name, &source.bytes)
                 .err()
                 .unwrap_or_default()
         } else {
-            lint_source(&found.name, &found.bytes)
+            lint_source(&source.name, &source.bytes)
         };
         if problems.has_errors() {
             exit = Exit::BadInput;
@@ -49,7 +49,7 @@ pub fn run(names: &[String]) -> anyhow::Result<Exit> {
             writeln!(out, "{problem}")?;
         }
         if problems.0.is_empty() {
-            writeln!(out, "{}: good", found.name)?;
+            writeln!(out, "{}: good", source.name)?;
         }
     }
     print(&out)?;

@@ -39,7 +39,7 @@ use runbook::{
     shipped::{Named, RUNBOOKS},
 };
 
-/// Longest silence of one of several schedulers that are asked for the leader.
+/// Timeout for each scheduler that is asked whether it leads.
 const LOOK_MAX: Duration = Duration::from_secs(3);
 /// Longest silence of the leader. Its pages are small.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
@@ -67,11 +67,11 @@ pub fn sessions() -> Result<Sessions> {
 /// Returns the name of the person who runs Firstlight, also behind sudo.
 pub fn operator() -> String {
     let names = ["SUDO_USER", "USER", "LOGNAME"];
-    let named = names
+    let from_env = names
         .iter()
         .find_map(|name| env::var(name).ok().filter(|value| !value.is_empty()));
     let uid = rustix::process::getuid().as_raw();
-    named
+    from_env
         .or_else(|| user_name(uid))
         .unwrap_or_else(|| format!("uid {uid}"))
 }
@@ -101,13 +101,13 @@ pub fn zone() -> TimeZone {
 /// Reads a runbook: a shipped one, one of the user's or the team's by its name, or a file.
 pub fn runbook(name: &str) -> Result<RunbookSource> {
     match runbook::shipped::find(name) {
-        Named::Embedded(found) => Ok(RunbookSource {
-            name: found.file.to_owned(),
-            bytes: found.whole(),
+        Named::Embedded(embedded) => Ok(RunbookSource {
+            name: embedded.file.to_owned(),
+            bytes: embedded.whole(),
         }),
         Named::Path(path) => {
             let bytes = fs::read(path).with_context(|| format!("reading the runbook {path}"))?;
-            // Tells a file in this directory from the shipped runbook with the same name.
+            // Distinguishes a file in this directory from the shipped runbook with the same name.
             let is_shipped = RUNBOOKS.iter().any(|shipped| shipped.file == name);
             let name = if is_shipped {
                 format!("./{name}")
@@ -124,10 +124,10 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
                 return runbook(&path.display().to_string());
             }
             let known = own_runbooks::names();
-            let meant = nearest(name, known.iter().map(String::as_str))
+            let suggestion = nearest(name, known.iter().map(String::as_str))
                 .map_or_else(|| ".".to_owned(), |word| format!("; did you mean {word}?"));
             let why = format!(
-                "there is no runbook {name}{meant} There are {}. A path must contain a slash or end in .yaml.",
+                "there is no runbook {name}{suggestion} There are {}. A path must contain a slash or end in .yaml.",
                 known.join(", ")
             );
             Err(bad_input(why))
@@ -137,13 +137,13 @@ pub fn runbook(name: &str) -> Result<RunbookSource> {
 
 /// Adds the scripts next to a runbook to its text. The loader reports a missing one, because it knows the line.
 fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
-    let mut found = Vec::new();
+    let mut texts = Vec::new();
     for name in scripts::missing(&bytes) {
-        let beside = Path::new(&name)
+        let is_below = Path::new(&name)
             .components()
             .all(|part| matches!(part, Component::Normal(_)));
         let file = path.parent().unwrap_or(Path::new(".")).join(&name);
-        if !beside || !file.is_file() {
+        if !is_below || !file.is_file() {
             continue;
         }
         let text = fs::read_to_string(&file)
@@ -155,26 +155,26 @@ fn with_scripts(path: &Path, bytes: Vec<u8>) -> Result<Vec<u8>> {
             );
             return Err(bad_input(why));
         }
-        found.push((name, text));
+        texts.push((name, text));
     }
-    Ok(if found.is_empty() {
+    Ok(if texts.is_empty() {
         bytes
     } else {
-        scripts::with(&bytes, &found)
+        scripts::with(&bytes, &texts)
     })
 }
 
 /// Returns the runbook for a cluster. If the default one for schedulers does not fit the inventory's groups, uses the
-/// first shipped runbook that does, and says so.
+/// first shipped runbook that does, and prints a notice.
 pub fn runbook_for(name: &str, inventory: &Inventory) -> Result<RunbookSource> {
     let is_default = RUNBOOKS.first().is_some_and(|first| first.name == name);
-    let fitting = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
+    let matching = RUNBOOKS.iter().filter(|_| is_default).find(|shipped| {
         load_runbook(shipped.file, &shipped.whole()).is_ok_and(|runbook| {
             let mut groups = runbook.needs.groups.keys();
             groups.all(|group| inventory.groups.contains_key(group))
         })
     });
-    match fitting.filter(|other| other.name != name) {
+    match matching.filter(|other| other.name != name) {
         Some(other) => {
             tell!(
                 "firstlight: {} has no schedulers; using the runbook {}",
@@ -220,14 +220,14 @@ impl ClusterRef {
             Self::Clusters { entry, .. } => {
                 let mut options = ClientOptions::default();
                 if entry.auth_mechanism.is_some() {
-                    let nobody = Inventory {
+                    let no_hosts = Inventory {
                         cluster: entry.name.clone(),
                         ..Inventory::default()
                     };
                     options.command = Some(tool(
                         Vec::new(),
                         entry.auth_mechanism.clone(),
-                        &Hosts::new(&nobody, None),
+                        &Hosts::new(&no_hosts, None),
                     )?);
                 } else {
                     options.credentials = Credentials::Netrc;
@@ -288,7 +288,7 @@ async fn leader_of(
         )));
     }
     // Schedulers that are down do not matter if another one leads.
-    let (mut answered, mut silent) = (Vec::new(), Vec::new());
+    let (mut answered, mut unanswered) = (Vec::new(), Vec::new());
     for (host, url) in &urls {
         let quick = ClientOptions {
             connect_timeout: LOOK_MAX,
@@ -297,10 +297,10 @@ async fn leader_of(
         };
         match Client::new(url, quick)?.vars().await {
             Ok(vars) => answered.push((host.clone(), VarsSight::Answered(vars.lifecycle()))),
-            Err(error) => silent.push(format!("{host}: {error}")),
+            Err(error) => unanswered.push(format!("{host}: {error}")),
         }
     }
-    let seen = match by_vars(&answered) {
+    let reason = match by_vars(&answered) {
         Sight::Leader(host) => {
             let url = urls
                 .into_iter()
@@ -314,13 +314,13 @@ async fn leader_of(
         Sight::Unknown(why) => why,
         _ => "none of the schedulers that answer leads".to_owned(),
     };
-    let silent = if silent.is_empty() {
+    let unanswered = if unanswered.is_empty() {
         String::new()
     } else {
-        format!(" ({})", silent.join("; "))
+        format!(" ({})", unanswered.join("; "))
     };
     Err(Exit::NotKnown.because(format!(
-        "found no leader among the schedulers in {file}: {seen}{silent}"
+        "found no leader among the schedulers in {file}: {reason}{unanswered}"
     )))
 }
 
@@ -404,7 +404,7 @@ pub fn cluster(cluster: &str) -> Result<ClusterRef> {
 }
 
 fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
-    let mut looked = Vec::new();
+    let mut searched = Vec::new();
     match env.inventory_path(cluster) {
         Some(path) if is_path(cluster) || path.exists() => {
             let file = path.display().to_string();
@@ -413,18 +413,18 @@ fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
             let inventory = Box::new(load_inventory(&file, &bytes)?);
             return Ok(ClusterRef::Inventory { file, inventory });
         }
-        Some(path) => looked.push(format!("{} does not exist", path.display())),
-        None => looked.push("neither XDG_CONFIG_HOME nor HOME is set".to_owned()),
+        Some(path) => searched.push(format!("{} does not exist", path.display())),
+        None => searched.push("neither XDG_CONFIG_HOME nor HOME is set".to_owned()),
     }
-    let (found, known) = entry(cluster, env, &mut looked)?;
-    if let Some((file, entry)) = found {
+    let (named, known) = entry(cluster, env, &mut searched)?;
+    if let Some((file, entry)) = named {
         return Ok(ClusterRef::Clusters { file, entry });
     }
-    let meant = nearest(cluster, known.iter().map(String::as_str))
+    let suggestion = nearest(cluster, known.iter().map(String::as_str))
         .map_or_else(String::new, |word| format!(" Did you mean {word}?"));
     let why = format!(
-        "unknown cluster {cluster}: {}.{meant} The path of an inventory must contain a slash or end in .yaml",
-        looked.join("; ")
+        "unknown cluster {cluster}: {}.{suggestion} The path of an inventory must contain a slash or end in .yaml",
+        searched.join("; ")
     );
     Err(bad_input(why))
 }
@@ -432,13 +432,13 @@ fn find_cluster(cluster: &str, env: Env) -> Result<ClusterRef> {
 /// An entry with its file, and the names of all entries.
 type Entries = (Option<(String, Box<ClusterEntry>)>, Vec<String>);
 
-/// Looks a name up in `clusters.json`. Adds the files that it read to `looked`.
-fn entry(cluster: &str, env: Env, looked: &mut Vec<String>) -> Result<Entries> {
+/// Looks a name up in `clusters.json`. Describes the files that it tried in `searched`.
+fn entry(cluster: &str, env: Env, searched: &mut Vec<String>) -> Result<Entries> {
     let mut known = Vec::new();
-    let mut found = None;
+    let mut matching = None;
     for path in clusters::search_paths(env.aurora_config, env.home) {
         let file = path.display().to_string();
-        let Some(bytes) = if_exists(read_at_most(&path), &file, looked)? else {
+        let Some(bytes) = if_exists(read_at_most(&path), &file, searched)? else {
             continue;
         };
         let parsed = clusters::parse(&bytes)
@@ -447,7 +447,7 @@ fn entry(cluster: &str, env: Env, looked: &mut Vec<String>) -> Result<Entries> {
             0 => String::new(),
             count => format!(", and {count} without a name"),
         };
-        looked.push(format!(
+        searched.push(format!(
             "{file} has {} clusters{nameless}",
             parsed.clusters.len()
         ));
@@ -456,21 +456,21 @@ fn entry(cluster: &str, env: Env, looked: &mut Vec<String>) -> Result<Entries> {
             return Err(bad_input(format!("{file} cannot be used: {why}")));
         }
         if let Some(entry) = parsed.clusters.get(cluster) {
-            found = Some((file, Box::new(entry.clone())));
+            matching = Some((file, Box::new(entry.clone())));
         }
     }
-    Ok((found, known))
+    Ok((matching, known))
 }
 
-/// Returns the content of a file that need not exist. Adds a missing one to `looked`.
+/// Returns the content of a file that need not exist. Adds a missing one to `searched`.
 fn if_exists(
     read: io::Result<Vec<u8>>,
     file: &str,
-    looked: &mut Vec<String>,
+    searched: &mut Vec<String>,
 ) -> Result<Option<Vec<u8>>> {
     match read {
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            looked.push(format!("{file} does not exist"));
+            searched.push(format!("{file} does not exist"));
             Ok(None)
         }
         read => read.map(Some).with_context(|| format!("reading {file}")),
@@ -488,22 +488,22 @@ pub struct Before {
     pub is_replaced: bool,
     /// Its entry in `clusters.json`, with the file.
     pub entry: Option<(String, Box<ClusterEntry>)>,
-    /// Files that were read or do not exist, in words.
+    /// Descriptions of the files that were read or do not exist.
     pub looked: Vec<String>,
 }
 
 pub fn before(cluster: &str) -> Result<Before> {
     let env = Env::now();
     let file = env.inventory_path(cluster);
-    let mut looked = Vec::new();
+    let mut searched = Vec::new();
     let mut inventory = None;
     if let Some(path) = &file {
         let file = path.display().to_string();
-        if let Some(bytes) = if_exists(fs::read(path), &file, &mut looked)? {
+        if let Some(bytes) = if_exists(fs::read(path), &file, &mut searched)? {
             inventory = Some(load_unfinished(&file, &bytes)?);
         }
     }
-    let (entry, _) = entry(cluster, env, &mut looked)?;
+    let (entry, _) = entry(cluster, env, &mut searched)?;
     let is_replaced = inventory
         .as_ref()
         .zip(entry.as_ref())
@@ -513,7 +513,7 @@ pub fn before(cluster: &str) -> Result<Before> {
         inventory: inventory.filter(|_| !is_replaced),
         is_replaced,
         entry,
-        looked,
+        looked: searched,
     })
 }
 
@@ -522,13 +522,13 @@ fn is_other_practice(inventory: &Inventory, entry: &ClusterEntry) -> bool {
     let is_same = match entry.way() {
         Way::ZooKeeper { connect, .. } => inventory
             .cluster_var("zookeeper")
-            .is_some_and(|own| own == connect.as_str()),
+            .is_some_and(|configured| configured == connect.as_str()),
         Way::Direct(uri) => inventory.groups.keys().any(|group| {
             let hosts = inventory.hosts_of(group);
-            let mut ats = hosts
+            let mut addresses = hosts
                 .iter()
                 .filter_map(|host| inventory.host_text(host, "http_at"));
-            ats.any(|at| uri.trim_end_matches('/').ends_with(&format!("//{at}")))
+            addresses.any(|address| uri.trim_end_matches('/').ends_with(&format!("//{address}")))
         }),
         Way::Missing(_) => true,
     };
@@ -564,7 +564,11 @@ pub fn inventories() -> Vec<(String, Inventory)> {
         .flatten()
         .map(|entry| entry.path().display().to_string())
         .collect();
-    files.retain(|file| Path::new(file).extension().is_some_and(|end| end == "yaml"));
+    files.retain(|file| {
+        Path::new(file)
+            .extension()
+            .is_some_and(|extension| extension == "yaml")
+    });
     files.sort();
     files
         .into_iter()
@@ -579,17 +583,17 @@ fn is_path(cluster: &str) -> bool {
     cluster.contains('/') || own_runbooks::is_yaml(Path::new(cluster))
 }
 
-pub fn loaded(found: &RunbookSource) -> Result<Runbook> {
-    Ok(load_runbook(&found.name, &found.bytes)?)
+pub fn loaded(source: &RunbookSource) -> Result<Runbook> {
+    Ok(load_runbook(&source.name, &source.bytes)?)
 }
 
 /// Loads a runbook and checks that the inventory has what it needs.
 pub fn checked(
-    found: &RunbookSource,
+    source: &RunbookSource,
     inventory_name: &str,
     inventory: &Inventory,
 ) -> Result<Runbook> {
-    let runbook = loaded(found)?;
+    let runbook = loaded(source)?;
     check_against(inventory_name, &runbook, inventory)?;
     Ok(runbook)
 }
@@ -623,13 +627,13 @@ pub fn unreadable_values(
         .and_then(|bytes| locate(inventory_name, &bytes).ok());
     let problems = unreadable(runbook, inventory, mode)
         .into_iter()
-        .map(|one| Problem {
+        .map(|value| Problem {
             severity: Severity::Error,
             file: inventory_name.to_owned(),
-            place: places.as_ref().map(|node| node.nearest(&one.path).place),
-            path: one.path,
-            message: one.why,
-            suggestion: one
+            place: places.as_ref().map(|node| node.nearest(&value.path).place),
+            path: value.path,
+            message: value.why,
+            suggestion: value
                 .step
                 .map(|step| format!("the step \u{201c}{step}\u{201d} needs it")),
         });
@@ -698,13 +702,13 @@ mod tests {
         let error = find_cluster("westt", env(dir.path()))
             .unwrap_err()
             .to_string();
-        for said in [
+        for expected in [
             "config/firstlight/westt.yaml does not exist",
             "aurora/clusters.json does not exist",
             "home/.aurora/clusters.json has 1 clusters, and 1 without a name",
             "Did you mean west?",
         ] {
-            assert!(error.contains(said), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
         write(&dir.path().join("aurora/clusters.json"), "[{]");
         let error = find_cluster("west", env(dir.path()))

@@ -8,12 +8,12 @@ use clap::{
     builder::{PossibleValue, TypedValueParser},
 };
 
-use super::{output::print, page::Page as Text};
+use super::{output::print, page::Page};
 use crate::exit::Exit;
 
 /// A page of the manual.
 #[derive(Clone, Copy, ValueEnum)]
-enum Page {
+enum ManualPage {
     /// Recover a real cluster, from ssh to the last page.
     Quickstart,
     /// Find a cluster, check it, describe it.
@@ -52,7 +52,7 @@ enum Page {
     Glossary,
 }
 
-impl Page {
+impl ManualPage {
     fn markdown(self) -> &'static str {
         match self {
             Self::Quickstart => include_str!("../../assets/manual/quickstart.md"),
@@ -109,9 +109,9 @@ impl TypedValueParser for TopicParser {
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         Some(Box::new(
-            Page::value_variants()
+            ManualPage::value_variants()
                 .iter()
-                .filter_map(Page::to_possible_value),
+                .filter_map(ManualPage::to_possible_value),
         ))
     }
 }
@@ -123,10 +123,10 @@ pub fn run(topic: Option<&str>) -> anyhow::Result<()> {
 
 /// Lists the pages, prints one, or prints the passages that contain a word. `None` if no page contains it.
 fn manual(topic: Option<&str>) -> Option<String> {
-    let mut text = Text::default();
+    let mut text = Page::default();
     match topic {
         None => {
-            for page in Page::value_variants() {
+            for page in ManualPage::value_variants() {
                 text.line(&format!(
                     "firstlight manual {:<17}{}",
                     page.name(),
@@ -136,13 +136,13 @@ fn manual(topic: Option<&str>) -> Option<String> {
             text.blank();
             text.line("firstlight manual WORD searches all pages.");
         }
-        Some(name) if let Ok(page) = Page::from_str(name, true) => {
+        Some(name) if let Ok(page) = ManualPage::from_str(name, true) => {
             for block in blocks(page.markdown()) {
                 block.print(&mut text);
             }
         }
         Some(word) => {
-            for page in Page::value_variants() {
+            for page in ManualPage::value_variants() {
                 print_passages(*page, word, &mut text);
             }
         }
@@ -152,14 +152,14 @@ fn manual(topic: Option<&str>) -> Option<String> {
 
 /// Prints the passages of a page that contain `word`, below the name of the page and the nearest heading. If that
 /// heading contains the word, prints its whole section.
-fn print_passages(page: Page, word: &str, text: &mut Text) {
-    let wanted = word.to_lowercase();
+fn print_passages(page: ManualPage, word: &str, text: &mut Page) {
+    let needle = word.to_lowercase();
     let (mut heading, mut printed) = ("", "");
     for block in blocks(page.markdown()) {
         if let Block::Heading(title) = block {
             heading = title.trim_start_matches(['#', ' ']);
         }
-        if !block.contains(&wanted) && !heading.to_lowercase().contains(&wanted) {
+        if !block.contains(&needle) && !heading.to_lowercase().contains(&needle) {
             continue;
         }
         if printed != heading {
@@ -195,7 +195,7 @@ impl Block<'_> {
         }
     }
 
-    fn print(&self, text: &mut Text) {
+    fn print(&self, text: &mut Page) {
         match self {
             Self::Heading(line) | Self::Paragraph(line) => text.paragraph(line),
             Self::Item(line) => text.words("- ", line),
@@ -271,7 +271,7 @@ mod tests {
     #[test]
     fn every_page_is_printed_completely() {
         let pages = manual(None).unwrap();
-        for page in Page::value_variants() {
+        for page in ManualPage::value_variants() {
             assert!(
                 pages.contains(&format!("firstlight manual {}", page.name())),
                 "{pages}"
@@ -288,7 +288,7 @@ mod tests {
                 |line: &&str| !line.starts_with("```") && !is_header(page.markdown(), line);
             for word in page.markdown().lines().filter(fences).flat_map(words) {
                 assert!(
-                    printed.any(|found| found == word),
+                    printed.any(|candidate| candidate == word),
                     "{word} is missing on the page {}",
                     page.name()
                 );
@@ -310,13 +310,19 @@ mod tests {
         };
         let page = manual(Some(&parse("hosts"))).unwrap();
         assert!(
-            page.starts_with(&format!("# {}", Page::Hosts.title())),
+            page.starts_with(&format!("# {}", ManualPage::Hosts.title())),
             "{page}"
         );
-        let found = manual(Some(&parse("Known_Hosts"))).unwrap();
-        assert!(found.starts_with("== quickstart: 1. Test ssh"), "{found}");
-        assert!(found.contains("== hosts: Over ssh"), "{found}");
-        assert!(found.contains("== security: What is trusted"), "{found}");
+        let passages = manual(Some(&parse("Known_Hosts"))).unwrap();
+        assert!(
+            passages.starts_with("== quickstart: 1. Test ssh"),
+            "{passages}"
+        );
+        assert!(passages.contains("== hosts: Over ssh"), "{passages}");
+        assert!(
+            passages.contains("== security: What is trusted"),
+            "{passages}"
+        );
         let section = manual(Some(&parse("pause"))).unwrap();
         assert!(
             section.contains("Nobody can reach the schedulers"),

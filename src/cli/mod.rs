@@ -3,7 +3,7 @@
 /// Prints a message on standard error.
 macro_rules! tell {
     ($($text:tt)*) => {
-        $crate::cli::output::tell(&format!($($text)*))
+        $crate::cli::output::print_stderr(&format!($($text)*))
     };
 }
 
@@ -63,15 +63,15 @@ mod write_report;
 mod args;
 mod connect;
 mod help;
-mod helper;
 mod locate;
 mod output;
 mod own_runbooks;
 mod page;
-mod pasted;
+mod pasted_args;
+mod remote_helper;
 mod static_binary;
 mod suggested_command;
 mod unused_options;
 
 pub use args::main;
-pub use helper::helper;
+pub use remote_helper::helper;

@@ -38,16 +38,16 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
 
 /// Creates a small runbook that already runs.
 fn new_runbook(name: &str) -> anyhow::Result<()> {
-    let fits = name.starts_with(|char: char| char.is_ascii_lowercase())
+    let is_valid = name.starts_with(|char: char| char.is_ascii_lowercase())
         && name
             .chars()
             .all(|char| char.is_ascii_lowercase() || char.is_ascii_digit() || "-_".contains(char));
-    if !fits {
+    if !is_valid {
         return Err(bad_input(format!(
             "`{name}` cannot be a runbook's name: use lower-case letters, digits, `-` and `_`, and begin with a letter"
         )));
     }
-    if names().iter().any(|taken| taken == name) {
+    if names().iter().any(|existing| existing == name) {
         return Err(bad_input(format!(
             "the runbook {name} exists already; `firstlight runbooks` shows where"
         )));

@@ -30,7 +30,7 @@ pub fn print_json(value: &impl Serialize) -> Result<()> {
 }
 
 /// Prints a message on standard error. If it is closed (`firstlight … 2>&1 | head`), the program continues.
-pub fn tell(text: &str) {
+pub fn print_stderr(text: &str) {
     drop(writeln!(io::stderr().lock(), "{}", clean::text(text)));
 }
 

@@ -29,28 +29,28 @@ pub fn all() -> impl Iterator<Item = (String, PathBuf)> {
 }
 
 fn in_directory(dir: &Path) -> Vec<(String, PathBuf)> {
-    let mut found = Vec::new();
+    let mut runbooks = Vec::new();
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
         let path = entry.path();
         if let Some(name) = path.file_stem().and_then(|name| name.to_str())
             && is_yaml(&path)
             && path.is_file()
         {
-            found.push((name.to_owned(), path));
+            runbooks.push((name.to_owned(), path));
         }
     }
-    found.sort();
-    found
+    runbooks.sort();
+    runbooks
 }
 
 pub fn is_yaml(path: &Path) -> bool {
     path.extension()
-        .is_some_and(|end| end == "yaml" || end == "yml")
+        .is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
 /// Finds the file of a runbook that is not shipped.
 pub fn find(name: &str) -> Option<PathBuf> {
-    all().find_map(|(found, path)| (found == name).then_some(path))
+    all().find_map(|(candidate, path)| (candidate == name).then_some(path))
 }
 
 pub fn names() -> Vec<String> {

@@ -7,9 +7,9 @@ use text::{clean, cut, hang};
 /// Columns that every terminal has.
 pub const WIDTH: usize = 80;
 /// Columns of the names at the left of a field.
-const LABEL: usize = 12;
+const LABEL_WIDTH: usize = 12;
 
-/// Fewest columns in which the last cell of a row is wrapped.
+/// Minimum width for wrapping the last cell of a row.
 const ROOM: usize = 20;
 
 /// The alignment of a column.
@@ -57,8 +57,8 @@ impl Page {
 
     /// Adds wrapped text: `lead` before the first line, as many blanks before the others.
     pub fn words(&mut self, lead: &str, text: &str) {
-        let below = " ".repeat(lead.width());
-        for line in hang(lead, &below, &clean::line(text), WIDTH) {
+        let indent = " ".repeat(lead.width());
+        for line in hang(lead, &indent, &clean::line(text), WIDTH) {
             self.push(&line);
         }
     }
@@ -70,51 +70,51 @@ impl Page {
 
     /// Adds a name and its value.
     pub fn field(&mut self, name: &str, text: &str) {
-        self.words(&format!("  {name:<LABEL$}"), text);
+        self.words(&format!("  {name:<LABEL_WIDTH$}"), text);
     }
 
     /// Adds a table. The last column is cut at the end of the line.
-    pub fn table(&mut self, sides: &[Side], rows: &[Vec<String>]) {
-        for line in columns(sides, rows) {
+    pub fn table(&mut self, aligns: &[Side], rows: &[Vec<String>]) {
+        for line in columns(aligns, rows) {
             self.push(&cut(line.trim_end(), WIDTH, '…'));
         }
     }
 
     /// Adds a table whose last column is wrapped, so that nothing is cut.
-    pub fn whole_table(&mut self, sides: &[Side], rows: &[Vec<String>]) {
-        let (ends, before): (Vec<String>, Vec<Vec<String>>) = rows
+    pub fn whole_table(&mut self, aligns: &[Side], rows: &[Vec<String>]) {
+        let (last_cells, before): (Vec<String>, Vec<Vec<String>>) = rows
             .iter()
             .filter_map(|row| row.split_last())
             .map(|(last, before)| (last.clone(), before.to_vec()))
             .unzip();
-        let sides = sides.split_last().map_or(sides, |(_, before)| before);
-        for (lead, end) in columns(sides, &before).iter().zip(ends) {
+        let aligns = aligns.split_last().map_or(aligns, |(_, before)| before);
+        for (lead, last_cell) in columns(aligns, &before).iter().zip(last_cells) {
             if lead.width() + ROOM <= WIDTH {
-                self.words(&format!("{lead}  "), &end);
+                self.words(&format!("{lead}  "), &last_cell);
             } else {
                 self.paragraph(lead);
-                self.words(&" ".repeat(WIDTH - ROOM * 3), &end);
+                self.words(&" ".repeat(WIDTH - ROOM * 3), &last_cell);
             }
         }
     }
 }
 
 /// Returns each row as one line, with aligned columns.
-fn columns(sides: &[Side], rows: &[Vec<String>]) -> Vec<String> {
+fn columns(aligns: &[Side], rows: &[Vec<String>]) -> Vec<String> {
     let rows: Vec<Vec<String>> = rows
         .iter()
         .map(|row| row.iter().map(clean::line).collect())
         .collect();
     let mut lines = vec![String::new(); rows.len()];
-    for (at, side) in sides.iter().enumerate() {
-        let cells = rows.iter().filter_map(|row| row.get(at));
+    for (index, align) in aligns.iter().enumerate() {
+        let cells = rows.iter().filter_map(|row| row.get(index));
         let width = cells.map(|cell| cell.width()).max().unwrap_or(0);
         for (line, row) in lines.iter_mut().zip(&rows) {
-            let Some(cell) = row.get(at) else {
+            let Some(cell) = row.get(index) else {
                 continue;
             };
             let pad = " ".repeat(width - cell.width());
-            match side {
+            match align {
                 Side::Left => line.extend(["  ", cell, &pad]),
                 Side::Right => line.extend(["  ", &pad, cell]),
             }
@@ -174,14 +174,14 @@ mod tests {
                 &[Side::Left, Side::Left],
                 &[vec![name.to_owned(), words.to_owned()]],
             );
-            let said = page
+            let printed = page
                 .text()
                 .split_at(before)
                 .1
                 .split_whitespace()
                 .collect::<Vec<_>>()
                 .join(" ");
-            assert!(said.ends_with(words), "{said}");
+            assert!(printed.ends_with(words), "{printed}");
         }
         assert!(
             page.text().lines().all(|line| line.width() <= WIDTH),

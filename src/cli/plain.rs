@@ -39,7 +39,7 @@ pub fn is_chosen() -> bool {
 }
 
 /// Shows or hides typed characters.
-fn echo(shown: bool) {
+fn set_echo(shown: bool) {
     if let Ok(mut modes) = tcgetattr(stdin()) {
         modes.local_modes.set(LocalModes::ECHO, shown);
         let _ = tcsetattr(stdin(), OptionalActions::Now, &modes);
@@ -47,28 +47,28 @@ fn echo(shown: bool) {
 }
 
 /// Rings the terminal's bell.
-fn ring() {
+fn ring_bell() {
     if stdout().is_terminal() {
         drop(print_exact("\u{7}"));
     }
 }
 
 /// Prints a line. A closed standard output must not stop a recovery.
-fn say(text: &str) {
+fn print_line(text: &str) {
     drop(print(&format!("{text}\n")));
 }
 
 /// Asks line by line until the session is over, or is left.
 pub async fn run(running: &Running) -> anyhow::Result<Exit> {
     if let Some(warning) = &running.warning {
-        say(&format!("! {warning}"));
+        print_line(&format!("! {warning}"));
     }
     let lines = plain::typed_lines().context("reading the terminal")?;
     let watching = watch_leader(running);
     let terminal = plain::Terminal {
-        say,
-        echo,
-        ring,
+        say: print_line,
+        echo: set_echo,
+        ring: ring_bell,
         on_activity: drills::recorder(running.dir.path()),
     };
     let dialogue = plain::run(
@@ -82,6 +82,6 @@ pub async fn run(running: &Running) -> anyhow::Result<Exit> {
         Err(why) => running.leave(&why).await,
     };
     watching.abort();
-    echo(true);
+    set_echo(true);
     Ok(exit)
 }

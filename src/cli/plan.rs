@@ -49,8 +49,8 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
         }
         (Some(cluster), mode) => {
             let (name, inventory) = locate::inventory(cluster)?;
-            let found = locate::runbook_for(&args.runbook, &inventory)?;
-            let runbook = locate::checked(&found, &name, &inventory)?;
+            let source = locate::runbook_for(&args.runbook, &inventory)?;
+            let runbook = locate::checked(&source, &name, &inventory)?;
             let wrong = locate::unreadable_values(
                 &runbook,
                 &name,
@@ -67,8 +67,9 @@ pub fn run(args: &PlanArgs) -> anyhow::Result<()> {
             plan_of(&runbook, Some(&inventory), mode)
         }
         (None, mode) => {
-            let found = locate::runbook(&args.runbook)?;
-            let runbook = load_runbook(&found.name, &found.bytes).context("loading the runbook")?;
+            let source = locate::runbook(&args.runbook)?;
+            let runbook =
+                load_runbook(&source.name, &source.bytes).context("loading the runbook")?;
             if args.digest {
                 tell!(
                     "firstlight: an answers file needs the digest for a cluster: add --cluster CLUSTER"

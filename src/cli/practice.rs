@@ -23,7 +23,7 @@ use practice::{
     run_mesos_log, run_scheduler, run_supervisor,
 };
 
-/// The exit code for a stopped service, as of `systemctl status`.
+/// The exit code for a stopped service, as in `systemctl status`.
 const EXIT_STOPPED: i32 = 3;
 const EXIT_UNKNOWN: i32 = 4;
 
@@ -287,12 +287,12 @@ impl WhereArgs {
         };
         // With both options, never touch a cluster of another scenario.
         if let Some((wanted, cluster)) = scenario.zip(Cluster::open(&dir).ok())
-            && let Some(is) = cluster.plan().scenario
-            && is != wanted
+            && let Some(actual) = cluster.plan().scenario
+            && actual != wanted
         {
-            let (is, wanted) = (is.name(), wanted.name());
+            let (actual, wanted) = (actual.name(), wanted.name());
             return Err(Exit::Usage.because(format!(
-                "the cluster in {} has the scenario {is}, not {wanted}",
+                "the cluster in {} has the scenario {actual}, not {wanted}",
                 dir.display()
             )));
         }
@@ -303,7 +303,7 @@ impl WhereArgs {
 impl PracticeCommand {
     /// Refuses options before the subcommand that it does not have.
     fn check_options(&self, before: &PracticeArgs) -> Result<()> {
-        let takes: &[&str] = match self {
+        let accepted: &[&str] = match self {
             Self::Up(_) => &CLUSTER,
             Self::Status(_)
             | Self::Down(_)
@@ -313,7 +313,7 @@ impl PracticeCommand {
             Self::Own(_) => &OWN,
             _ => &[],
         };
-        if let Some(other) = before.given().find(|name| !takes.contains(name)) {
+        if let Some(other) = before.given().find(|name| !accepted.contains(name)) {
             let hint = match self {
                 Self::Etcd(_) => "; write the options of `etcd` after it",
                 Self::Own(_) => "; write the options of a directory after it",
@@ -514,7 +514,7 @@ fn firewall(dir: &Path, host: &str, verb: FirewallVerb) -> Result<i32> {
         FirewallVerb::Unblock => Verb::Start,
         FirewallVerb::Status => Verb::Status,
     };
-    let (code, words) = match (verb, send(dir, host, Service::OutsideTraffic, verb)) {
+    let (code, message) = match (verb, send(dir, host, Service::OutsideTraffic, verb)) {
         (_, Err(error)) => (EXIT_UNKNOWN, format!("{error:#}")),
         (_, Ok(Reply::Refused { why })) => (EXIT_UNKNOWN, why),
         (Verb::Start, Ok(Reply::Stopped { detail })) => (1, detail),
@@ -523,7 +523,7 @@ fn firewall(dir: &Path, host: &str, verb: FirewallVerb) -> Result<i32> {
         (Verb::Status, _) => (EXIT_STOPPED, "traffic from outside is allowed".to_owned()),
         _ => (1, "traffic from outside is still allowed".to_owned()),
     };
-    say(&format!("{host}: {words}\n"))?;
+    say(&format!("{host}: {message}\n"))?;
     Ok(code)
 }
 

@@ -27,7 +27,7 @@ use engine::journal::{Listing, Sessions, Standing};
 use practice::{Cluster, Options, Scenario, default_dir};
 use runbook::{Mode, inventory::load_inventory};
 
-/// Without a person, the answers come from the file of the scenario.
+/// Runs `practice` without a subcommand. Without a person, the answers come from the file of the scenario.
 pub fn practice(args: &PracticeArgs) -> Result<Exit> {
     let sessions = locate::sessions()?;
     let options = args.cluster.options()?;
@@ -35,7 +35,7 @@ pub fn practice(args: &PracticeArgs) -> Result<Exit> {
     if !args.headless && !has_person {
         tell!("firstlight: there is no terminal, so the answers file of this scenario is used.");
     }
-    let (cluster, ready) = if !args.fresh
+    let (cluster, session) = if !args.fresh
         && let Some((id, cluster)) = unfinished(&sessions, &options)?
         && (!has_person || asked_to_resume(&sessions, &id)?)
     {
@@ -52,12 +52,12 @@ pub fn practice(args: &PracticeArgs) -> Result<Exit> {
         || Ok(cluster.down()?),
         || {
             if has_person {
-                let id = ready.id.clone();
-                return serve_and_tell(&sessions, ready, Front::Wizard)
+                let id = session.id.clone();
+                return serve_and_tell(&sessions, session, Front::Wizard)
                     .inspect(|exit| tell_if_left(*exit, &id));
             }
             let answers = scenario_answers(options.scenario)?;
-            headless::walk(&sessions, ready, answers, args.headless && args.json)
+            headless::walk(&sessions, session, answers, args.headless && args.json)
         },
     )
 }
@@ -68,45 +68,45 @@ pub fn scenario_answers(scenario: Scenario) -> Result<Answers> {
     Ok(load_answers(name, yaml.as_bytes())?)
 }
 
-/// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill goes
-/// on with its surprises, and ends with its debrief.
-pub fn with_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
+/// Runs a resumed session. Starts its practice cluster again, and stops it at the end if nothing else does. A drill
+/// continues with its surprises, and ends with its debrief.
+pub fn with_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let id = ready.id.clone();
-    let goes_on = !ready.state.is_over() && ready.is_driver();
-    let exit = on_its_cluster(ready, |ready| {
-        let _watch = drills::watched(&sessions, &ready);
-        drive(ready)
+    let id = session.id.clone();
+    let continues = !session.state.is_over() && session.is_driver();
+    let exit = on_its_cluster(session, |session| {
+        let _watch = drills::watched(&sessions, &session);
+        drive(session)
     })?;
-    if goes_on {
+    if continues {
         drills::finish(&sessions, &id);
     }
     Ok(exit)
 }
 
-fn on_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
-    let opened = &ready.state.session.opened;
-    if !opened.inventory.practice || ready.state.is_over() {
-        return drive(ready);
+fn on_its_cluster(session: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Result<Exit> {
+    let opened = &session.state.session.opened;
+    if !opened.inventory.practice || session.state.is_over() {
+        return drive(session);
     }
     if let Some(cluster) = RunningSystem::of(opened) {
-        if !ready.is_driver() {
-            return drive(ready);
+        if !session.is_driver() {
+            return drive(session);
         }
-        cluster.check_age(ready.state.session.at)?;
+        cluster.check_age(session.state.session.at)?;
         tell!("firstlight: restarting the practice system of this session …");
         return stopped_after(
             cluster.dir(),
             || cluster.down(),
             || {
                 cluster.start()?;
-                drive(ready)
+                drive(session)
             },
         );
     }
     // An inventory without a directory is not managed from here.
     let Some(dir) = opened.inventory.practice_directory().map(PathBuf::from) else {
-        return drive(ready);
+        return drive(session);
     };
     let cluster = Cluster::open(&dir).with_context(|| {
         format!(
@@ -115,7 +115,7 @@ fn on_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Re
         )
     })?;
     if cluster.is_looked_after() {
-        return drive(ready);
+        return drive(session);
     }
     // It may still run if the process that started it was killed.
     if !cluster.is_supervised() {
@@ -124,7 +124,7 @@ fn on_its_cluster(ready: Ready, drive: impl FnOnce(Ready) -> Result<Exit>) -> Re
     cluster
         .start()
         .context("starting the practice cluster again")?;
-    stopped_after(cluster.dir(), || Ok(cluster.down()?), || drive(ready))
+    stopped_after(cluster.dir(), || Ok(cluster.down()?), || drive(session))
 }
 
 /// Runs `drive`, and then stops the cluster, also after an error.
@@ -133,9 +133,9 @@ pub fn stopped_after(
     down: impl FnOnce() -> Result<()>,
     drive: impl FnOnce() -> Result<Exit>,
 ) -> Result<Exit> {
-    let ended = drive();
+    let result = drive();
     let down = down();
-    let exit = ended?;
+    let exit = result?;
     down.context("stopping the practice cluster")?;
     tell!("cluster: stopped; its files are in {}", cluster.display());
     Ok(exit)
@@ -149,8 +149,8 @@ fn begin(sessions: &Sessions, options: &Options) -> Result<(Cluster, Ready)> {
     let cluster = Cluster::create(options).context("making the practice cluster")?;
     close_replaced(sessions, &cluster.inventory_path())?;
     // The first error is the one that matters.
-    let ready = start(sessions, options, &cluster).inspect_err(|_| drop(cluster.down()))?;
-    Ok((cluster, ready))
+    let session = start(sessions, options, &cluster).inspect_err(|_| drop(cluster.down()))?;
+    Ok((cluster, session))
 }
 
 /// Starts the cluster and opens a session on it.
@@ -161,14 +161,14 @@ fn start(sessions: &Sessions, options: &Options, cluster: &Cluster) -> Result<Re
     } else {
         Mode::Recovery
     };
-    let found = locate::runbook(DEFAULT_RUNBOOK)?;
-    open_on(sessions, &found, &cluster.inventory_path(), mode)
+    let runbook = locate::runbook(DEFAULT_RUNBOOK)?;
+    open_on(sessions, &runbook, &cluster.inventory_path(), mode)
 }
 
 /// Opens a session on a running practice cluster.
 pub fn open_on(
     sessions: &Sessions,
-    found: &RunbookSource,
+    runbook: &RunbookSource,
     inventory: &Path,
     mode: Mode,
 ) -> Result<Ready> {
@@ -176,7 +176,7 @@ pub fn open_on(
     let bytes = std::fs::read(inventory).with_context(|| format!("reading {inventory_name}"))?;
     let inventory = load_inventory(&inventory_name, &bytes)?;
     let setup = Setup {
-        source: found.clone(),
+        source: runbook.clone(),
         inventory_name,
         inventory,
         mode,
@@ -210,14 +210,14 @@ fn unfinished(sessions: &Sessions, options: &Options) -> Result<Option<(String, 
     Ok(id.map(|id| (id, cluster)))
 }
 
-/// Returns the id of the session that [`unfinished_on`] finds, unless another process has it open.
+/// Returns the id of the session that is unfinished on a practice cluster, unless another process has it open.
 pub fn resumable_on(
     sessions: &Sessions,
     inventory: &Path,
     created_ms: i64,
 ) -> Result<Option<String>> {
-    let found = unfinished_on(sessions, inventory, created_ms)?;
-    Ok(found
+    let newest = unfinished_on(sessions, inventory, created_ms)?;
+    Ok(newest
         .filter(|listing| listing.held_by.is_none())
         .map(|listing| listing.id))
 }
@@ -231,11 +231,13 @@ pub fn unfinished_on(
 ) -> Result<Option<Listing>> {
     let inventory = inventory.display().to_string();
     let all = sessions.unfinished(LOOKED_INTO)?;
-    let mut on_this = all
-        .filter(|one| one.opened.inventory.practice && one.at.utc_ms >= created_ms)
-        .filter(|one| one.opened.inventory_name == inventory)
-        .map(|one| sessions.listing(&one.id));
-    Ok(on_this.find(|listing| listing.standing == Standing::Unfinished))
+    let mut listings = all
+        .filter(|unfinished| {
+            unfinished.opened.inventory.practice && unfinished.at.utc_ms >= created_ms
+        })
+        .filter(|unfinished| unfinished.opened.inventory_name == inventory)
+        .map(|unfinished| sessions.listing(&unfinished.id));
+    Ok(listings.find(|listing| listing.standing == Standing::Unfinished))
 }
 
 /// Closes the unfinished sessions on this inventory, because a new cluster replaces theirs. `resume` cannot continue

@@ -24,32 +24,32 @@ pub struct Foreseen {
 }
 
 /// Combines two findings. An action that would fail counts more than an unknown one.
-pub fn worse(before: Finding, now: Finding) -> Finding {
-    if now == Finding::Fails || before == Finding::Holds {
-        now
+pub fn worse(so_far: Finding, next: Finding) -> Finding {
+    if next == Finding::Fails || so_far == Finding::Holds {
+        next
     } else {
-        before
+        so_far
     }
 }
 
-/// Calls `predict` for every action on every host, and adds the actions to `before`.
+/// Calls `predict` for every action on every host, and adds the actions to `earlier`.
 pub async fn step(
     state: &State,
     step: &Step,
-    before: &mut Before,
+    earlier: &mut Before,
     predict: impl AsyncFn(&HostName, &Kind, &Before) -> Prediction,
 ) -> Foreseen {
-    let mut foreseen = Foreseen {
+    let mut predicted = Foreseen {
         lines: Vec::new(),
         possible: Finding::Holds,
     };
     let local = HostName::from(LOCAL);
     if let Some(why) = left_out(state, &local, step.when.as_ref()) {
-        foreseen.lines.push(why);
-        return foreseen;
+        predicted.lines.push(why);
+        return predicted;
     }
     let hosts = hosts(state, step).unwrap_or_else(|host| {
-        foreseen.lines.extend(
+        predicted.lines.extend(
             step.actions
                 .iter()
                 .map(|action| later(state, &host, &action.kind)),
@@ -60,21 +60,21 @@ pub async fn step(
         let context = Context::new(state, &host);
         for action in &step.actions {
             if let Some(why) = left_out(state, &host, action.when.as_ref()) {
-                foreseen.lines.push(format!("{host}: {why}"));
+                predicted.lines.push(format!("{host}: {why}"));
                 continue;
             }
             let mut kind = match context.kind(&action.kind) {
                 Ok(kind) => kind,
                 Err(error) if error.not_yet() => {
-                    foreseen.lines.push(later(state, &host, &action.kind));
+                    predicted.lines.push(later(state, &host, &action.kind));
                     continue;
                 }
                 Err(error) => {
-                    foreseen.lines.push(format!(
+                    predicted.lines.push(format!(
                         "{host}: could not: {error} ({})",
                         described(state, &host, &action.kind)
                     ));
-                    foreseen.possible = Finding::Fails;
+                    predicted.possible = Finding::Fails;
                     continue;
                 }
             };
@@ -82,65 +82,65 @@ pub async fn step(
             kind.settle_names(&format!(
                 "{}-a{}",
                 state.session.opened.session,
-                before.len()
+                earlier.len()
             ));
-            let prediction = predict(&host, &kind, before).await;
-            add_prediction(&mut foreseen, &host, &kind, &prediction, before);
-            before.push((host.clone(), kind));
+            let prediction = predict(&host, &kind, earlier).await;
+            add_prediction(&mut predicted, &host, &kind, &prediction, earlier);
+            earlier.push((host.clone(), kind));
         }
         let programs = needed_programs(state, &host, &[step]);
         if !programs.is_empty() {
             let needed = Kind::programs_exist(programs);
-            let prediction = predict(&host, &needed, before).await;
+            let prediction = predict(&host, &needed, earlier).await;
             if let Some((_, missing)) = prediction.would.split_once(MISSING_PROGRAMS) {
                 let missing = missing
                     .trim_start_matches(": ")
                     .split(". Run this step")
                     .next()
                     .unwrap_or_default();
-                foreseen.lines.push(format!(
+                predicted.lines.push(format!(
                     "{host}: could not: a program is missing: {missing}"
                 ));
-                foreseen.possible = Finding::Fails;
+                predicted.possible = Finding::Fails;
             }
         }
     }
-    if foreseen.lines.is_empty() {
-        foreseen.lines.push("only checks".to_owned());
+    if predicted.lines.is_empty() {
+        predicted.lines.push("only checks".to_owned());
     }
-    foreseen
+    predicted
 }
 
 /// Adds the prediction for one action. The result of a check does not count if an earlier action would change
 /// something.
 fn add_prediction(
-    foreseen: &mut Foreseen,
+    predicted: &mut Foreseen,
     host: &HostName,
     kind: &Kind,
     prediction: &Prediction,
-    before: &Before,
+    earlier: &Before,
 ) {
-    let is_early = kind.looks() && before.iter().any(|(_, kind)| !kind.looks());
+    let is_early = kind.looks() && earlier.iter().any(|(_, kind)| !kind.looks());
     // A scheduler answers differently after the earlier steps.
     let is_certain = !is_early && kind.system().is_none();
     let would = &prediction.would;
     let why = would.strip_prefix("would ").unwrap_or(would);
-    foreseen.lines.push(match prediction.possible {
+    predicted.lines.push(match prediction.possible {
         Finding::Fails if !is_early => format!("{host}: could not: {why} ({})", describe(kind)),
         Finding::Unknown if !is_early => format!("{host}: cannot tell: {why} ({})", describe(kind)),
         _ => format!("{host}: {would}"),
     });
     if is_certain {
-        foreseen.possible = worse(foreseen.possible, prediction.possible);
+        predicted.possible = worse(predicted.possible, prediction.possible);
     }
     // The sentence may contain the command already.
-    let more = prediction
+    let details = prediction
         .details
         .iter()
         .filter(|line| !would.contains(line.as_str()));
-    foreseen
+    predicted
         .lines
-        .extend(more.map(|line| format!("{INDENT}{line}")));
+        .extend(details.map(|line| format!("{INDENT}{line}")));
 }
 
 /// Returns why a step or an action is not needed, if that is known yet.

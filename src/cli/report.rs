@@ -37,13 +37,13 @@ pub fn run(args: &ReportArgs) -> Result<()> {
     }
 }
 
-pub fn markdown(root: &Path, word: &str) -> Result<String> {
-    let (records, state, _) = load_and_warn(root, word)?;
+pub fn markdown(root: &Path, id: &str) -> Result<String> {
+    let (records, state, _) = load_and_warn(root, id)?;
     Ok(ui::report::markdown(&story(root, &records, &state)))
 }
 
-pub fn json(root: &Path, word: &str) -> Result<String> {
-    let (records, state) = load(root, word)?;
+pub fn json(root: &Path, id: &str) -> Result<String> {
+    let (records, state) = load(root, id)?;
     Ok(format!(
         "{:#}\n",
         ui::report::json(&story(root, &records, &state))

@@ -55,17 +55,17 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
         })?;
     }
     let sessions = locate::sessions()?;
-    let mut ready = match &args.from {
+    let mut session = match &args.from {
         Some(host) => take_over(&sessions, host, args)?,
         None => reopen(&sessions, &session_id(&sessions, args)?)?,
     };
     if let Some(inventory) = &args.inventory {
-        ready = with_inventory(ready, inventory)?;
+        session = with_inventory(session, inventory)?;
     }
     let Some(answers) = answers else {
-        return resume_in_wizard(&sessions, ready);
+        return resume_in_wizard(&sessions, session);
     };
-    let opened = &ready.state.session.opened;
+    let opened = &session.state.session.opened;
     let setup = Setup {
         source: RunbookSource {
             name: opened.runbook_name.clone(),
@@ -76,9 +76,11 @@ pub fn run(args: &ResumeArgs) -> anyhow::Result<Exit> {
         mode: opened.mode,
     };
     check_binding(&answers, &setup)?;
-    check_gaps(&ready.state, &answers)?;
-    tell_all(too_late(&ready.state, &answers));
-    with_its_cluster(ready, |ready| walk(&sessions, ready, answers, args.json))
+    check_gaps(&session.state, &answers)?;
+    tell_all(too_late(&session.state, &answers));
+    with_its_cluster(session, |session| {
+        walk(&sessions, session, answers, args.json)
+    })
 }
 
 /// Finds the session by its id or a part of it. Without one, a person chooses, and an answers file takes the last.

@@ -35,51 +35,51 @@ const SILENT: Duration = Duration::from_mins(1);
 /// Takes a session over and copies its record to this machine. `host` is in an inventory, or an ssh destination.
 pub fn take_over(sessions: &Sessions, host: &str, args: &ResumeArgs) -> Result<Ready> {
     let cluster = args.cluster.as_deref();
-    let found = read_lock(host, cluster)?;
-    let mark = &found.mark;
-    if driven_here(sessions, &found).is_some() {
+    let holder = read_lock(host, cluster)?;
+    let lock = &holder.mark;
+    if driven_here(sessions, &holder).is_some() {
         tell!(
             "firstlight: session {} belongs to this machine; continuing it",
-            mark.session
+            lock.session
         );
-        return reopen(sessions, &mark.session);
+        return reopen(sessions, &lock.session);
     }
-    let state = state_of_copy(&found).map_err(|why| {
+    let state = state_of_copy(&holder).map_err(|why| {
         bad_input(format!(
             "cannot continue the session on {}: {why}",
-            found.host
+            holder.host
         ))
     })?;
     if state.is_over() {
         return Err(bad_input(format!(
             "there is nothing to continue: {}. {}",
-            cluster_locks::words(&found),
-            how_to_continue(sessions, &found, cluster.unwrap_or(&found.mark.cluster))
+            cluster_locks::words(&holder),
+            how_to_continue(sessions, &holder, cluster.unwrap_or(&holder.mark.cluster))
         )));
     }
-    tell!("firstlight: {}", cluster_locks::words(&found));
-    let because = reason(args, &found)?;
+    tell!("firstlight: {}", cluster_locks::words(&holder));
+    let justification = reason(args, &holder)?;
     let hosts = connect::hosts(state.inventory())?;
-    let id = match take_locks(sessions, &found, state.inventory(), &hosts, &because) {
+    let id = match take_locks(sessions, &holder, state.inventory(), &hosts, &justification) {
         Ok(id) => id,
         Err(error) => {
             connect::close(&hosts)?;
             return Err(error);
         }
     };
-    let mut ready = reopen(sessions, &id)?;
-    ready.hosts = Some(hosts);
-    drills::take_along(sessions, &ready);
-    Ok(ready)
+    let mut session = reopen(sessions, &id)?;
+    session.hosts = Some(hosts);
+    drills::take_along(sessions, &session);
+    Ok(session)
 }
 
 /// Reads the lock on the host.
 fn read_lock(host: &str, cluster: Option<&str>) -> Result<FoundMark> {
-    let one = inventory_of(host, cluster)?;
-    let (found, unknown) = connect::with_hosts(&one, async |hosts| {
-        let mut places = MarkPlaces::of(&one, hosts).await;
+    let inventory = inventory_of(host, cluster)?;
+    let (found, unknown) = connect::with_hosts(&inventory, async |hosts| {
+        let mut places = MarkPlaces::of(&inventory, hosts).await;
         if places.count() == 0 {
-            places = search_host(&one, hosts).await;
+            places = search_host(&inventory, hosts).await;
         }
         places.find_locks().await
     })?;
@@ -98,13 +98,13 @@ fn inventory_of(host: &str, cluster: Option<&str>) -> Result<Inventory> {
         Some(cluster) => vec![locate::inventory(cluster)?],
         None => locate::inventories(),
     };
-    let mut having = known
+    let mut with_host = known
         .iter()
         .filter_map(|(file, inventory)| Some((file, only(inventory, host)?)));
-    match (having.next(), having.next(), cluster) {
-        (Some((_, one)), None, _) => Ok(one),
-        (Some((one, _)), Some((other, _)), _) => Err(bad_input(format!(
-            "{one} and {other} both have a host {host}: choose one with `--cluster`"
+    match (with_host.next(), with_host.next(), cluster) {
+        (Some((_, inventory)), None, _) => Ok(inventory),
+        (Some((first, _)), Some((second, _)), _) => Err(bad_input(format!(
+            "{first} and {second} both have a host {host}: choose one with `--cluster`"
         ))),
         (None, _, Some(cluster)) => Err(bad_input(format!("{cluster} has no host {host}"))),
         (None, _, None) => {
@@ -137,19 +137,20 @@ fn inventory_of(host: &str, cluster: Option<&str>) -> Result<Inventory> {
 
 /// Returns the inventory with only this host, found by its name or its ssh destination.
 fn only(inventory: &Inventory, host: &str) -> Option<Inventory> {
-    let mut one = inventory.clone();
-    for group in one.groups.values_mut() {
-        group.hosts.retain(|one| {
-            one.name.as_str() == host || matches!(&one.reach, Reach::Ssh(reach) if reach.to == host)
+    let mut reduced = inventory.clone();
+    for group in reduced.groups.values_mut() {
+        group.hosts.retain(|entry| {
+            entry.name.as_str() == host
+                || matches!(&entry.reach, Reach::Ssh(reach) if reach.to == host)
         });
     }
-    one.groups.retain(|_, group| !group.hosts.is_empty());
-    (!one.groups.is_empty()).then_some(one)
+    reduced.groups.retain(|_, group| !group.hosts.is_empty());
+    (!reduced.groups.is_empty()).then_some(reduced)
 }
 
 /// Searches for a lock on a host that is in no inventory, as the login user and then as root.
-async fn search_host(one: &Inventory, hosts: &Hosts) -> MarkPlaces {
-    for inventory::Host { name, .. } in cluster_identity::hosts(one) {
+async fn search_host(inventory: &Inventory, hosts: &Hosts) -> MarkPlaces {
+    for inventory::Host { name, .. } in cluster_identity::hosts(inventory) {
         for host in [hosts.get(name), hosts.through_sudo(name, "root")]
             .into_iter()
             .flatten()
@@ -159,7 +160,7 @@ async fn search_host(one: &Inventory, hosts: &Hosts) -> MarkPlaces {
             };
             let places = MarkPlaces::at(name.clone(), host, path);
             let (locks, _) = places.find_locks().await;
-            if locks.iter().any(|found| !found.copy.is_empty()) {
+            if locks.iter().any(|lock| !lock.copy.is_empty()) {
                 return places;
             }
         }
@@ -169,85 +170,88 @@ async fn search_host(one: &Inventory, hosts: &Hosts) -> MarkPlaces {
 
 async fn search(host: &dyn Host) -> Option<String> {
     let run = Run::new(["sh", "-c", FIND].map(str::to_owned).to_vec(), FIND_MAX);
-    let ran = host.exec(&run, &Quiet, &Stop::never()).await.ok()?;
-    String::from_utf8_lossy(&ran.stdout)
+    let output = host.exec(&run, &Quiet, &Stop::never()).await.ok()?;
+    String::from_utf8_lossy(&output.stdout)
         .lines()
         .next()
         .map(str::to_owned)
 }
 
-/// Returns the reason for the takeover. Asks for it at a terminal.
-fn reason(args: &ResumeArgs, found: &FoundMark) -> Result<String> {
-    let because = args.because.as_deref().unwrap_or_default().trim();
-    if !because.is_empty() {
-        return Ok(because.to_owned());
+/// Returns the reason for the takeover from `--because`. Without it, asks at a terminal.
+fn reason(args: &ResumeArgs, holder: &FoundMark) -> Result<String> {
+    let justification = args.because.as_deref().unwrap_or_default().trim();
+    if !justification.is_empty() {
+        return Ok(justification.to_owned());
     }
     if !at_a_terminal() {
         return Err(Exit::Usage
             .because("say why you take the session over, for the record: --because TEXT"));
     }
-    if found.silent.is_none_or(|silent| silent < SILENT) {
+    if holder.silent.is_none_or(|silent| silent < SILENT) {
         writeln!(
             std::io::stderr(),
             "Somebody may still be working on it. Firstlight stops them before their next change, and says so."
         )?;
     }
     ask("Why do you take it over? (an empty line cancels): ")?
-        .filter(|because| !because.is_empty())
+        .filter(|justification| !justification.is_empty())
         .ok_or_else(|| Exit::Left.because("canceled; the session was not taken over"))
 }
 
 /// Takes the locks over on every host. Only then is the newest copy of the journal complete.
 fn take_locks(
     sessions: &Sessions,
-    found: &FoundMark,
+    holder: &FoundMark,
     inventory: &Inventory,
     hosts: &Hosts,
-    because: &str,
+    justification: &str,
 ) -> Result<String> {
     let runtime = super::runtime()?;
     let places = runtime.block_on(MarkPlaces::of(inventory, hosts));
-    let (all, unknown) = runtime.block_on(places.find_locks());
-    is_its_machine(inventory, &all, &found.mark.session)?;
-    is_known(&places, &all, unknown.len(), &found.mark.session)?;
-    let claims = all.iter().chain([found]).map(|one| one.mark.claim.as_str());
+    let (locks, unknown) = runtime.block_on(places.find_locks());
+    is_its_machine(inventory, &locks, &holder.mark.session)?;
+    is_known(&places, &locks, unknown.len(), &holder.mark.session)?;
+    let claims = locks
+        .iter()
+        .chain([holder])
+        .map(|other| other.mark.claim.as_str());
     let now = system_clock();
-    let mark = SessionMark {
-        claim: SessionMark::next_claim(&found.mark.session, claims, fastrand::u32(..)),
+    let lock = SessionMark {
+        claim: SessionMark::next_claim(&holder.mark.session, claims, fastrand::u32(..)),
         operator: locate::operator(),
         machine: locate::machine(),
         since: utc_text(now.utc_ms),
-        ..found.mark.clone()
+        ..holder.mark.clone()
     };
-    let left_out = runtime
-        .block_on(places.take_over(&mark))
+    let missed_hosts = runtime
+        .block_on(places.take_over(&lock))
         .map_err(|why| Exit::Journal.because(format!("not taken over: {why}")))?;
-    for host in &left_out {
+    for host in &missed_hosts {
         tell!(
             "firstlight: not taken over on this host, where the previous driver may still be at work: {host}"
         );
     }
-    let (mut all, _) = runtime.block_on(places.find_locks());
-    all.retain(|found| found.mark.claim == mark.claim && state_of_copy(found).is_ok());
-    let newest = newest(&all).context("no host has a copy of the session's record")?;
+    let (mut locks, _) = runtime.block_on(places.find_locks());
+    locks.retain(|holder| holder.mark.claim == lock.claim && state_of_copy(holder).is_ok());
+    let newest = newest(&locks).context("no host has a copy of the session's record")?;
     let from = format!("the copy on {}", newest.host);
     let why = format!(
         "{TAKEN_OVER}{} on {} by {} on {}, from {from}: {}",
-        found.mark.operator,
-        found.mark.machine,
-        mark.operator,
-        mark.machine,
-        clean::line(because)
+        holder.mark.operator,
+        holder.mark.machine,
+        lock.operator,
+        lock.machine,
+        clean::line(justification)
     );
-    let taken = Elsewhere {
+    let remote = Elsewhere {
         copy: &newest.copy,
         from: Path::new(&from),
-        claim: &mark.claim,
+        claim: &lock.claim,
         why: &why,
     };
     let id = sessions.adopt(
-        &taken,
-        &Holder::this_process(&mark.operator, &mark.machine, now),
+        &remote,
+        &Holder::this_process(&lock.operator, &lock.machine, now),
         now,
     )?;
     let dir = sessions.dir(&id)?;
@@ -259,30 +263,30 @@ fn take_locks(
 }
 
 /// Refuses a session that most hosts do not know, because it probably ended while this host was away.
-fn is_known(places: &MarkPlaces, all: &[FoundMark], unknown: usize, session: &str) -> Result<()> {
-    let having: Vec<&str> = all
+fn is_known(places: &MarkPlaces, locks: &[FoundMark], unknown: usize, session: &str) -> Result<()> {
+    let with_lock: Vec<&str> = locks
         .iter()
-        .filter(|found| found.mark.session == session)
-        .map(|found| found.host.as_str())
+        .filter(|lock| lock.mark.session == session)
+        .map(|lock| lock.host.as_str())
         .collect();
-    let without = places.count().saturating_sub(unknown + having.len());
-    if without <= having.len() {
+    let without_lock = places.count().saturating_sub(unknown + with_lock.len());
+    if without_lock <= with_lock.len() {
         return Ok(());
     }
     Err(bad_input(format!(
-        "only {} knows session {session}, and {without} other hosts do not. It probably ended while this host was away. To remove \
+        "only {} knows session {session}, and {without_lock} other hosts do not. It probably ended while this host was away. To remove \
          its lock and keep its record here: `firstlight sessions --cluster CLUSTER --unmark {session} --because TEXT`",
-        having.join(", ")
+        with_lock.join(", ")
     )))
 }
 
 /// Refuses a session that was driven on one of the cluster's own hosts, if this is another machine.
-fn is_its_machine(inventory: &Inventory, all: &[FoundMark], session: &str) -> Result<()> {
+fn is_its_machine(inventory: &Inventory, locks: &[FoundMark], session: &str) -> Result<()> {
     for inventory::Host { name, reach, .. } in cluster_identity::hosts(inventory) {
-        let is_marked = all
+        let is_locked = locks
             .iter()
-            .any(|found| found.host == *name && found.mark.session == session);
-        if *reach == Reach::Local && !is_marked && !inventory.practice {
+            .any(|lock| lock.host == *name && lock.mark.session == session);
+        if *reach == Reach::Local && !is_locked && !inventory.practice {
             return Err(bad_input(format!(
                 "the session was started on {name} itself, and this is another machine: continue it there. If {name} is lost, start a new session \
                  with an inventory that reaches the others over ssh"

@@ -63,10 +63,11 @@ pub fn run(args: &RunArgs) -> anyhow::Result<Exit> {
 /// Refuses if an unfinished session of this user left changes on the same cluster. A second one would take the changed
 /// state for the original, and restore that in the end.
 fn refuse_second_session(sessions: &Sessions, inventory: &Inventory) -> anyhow::Result<()> {
-    for one in sessions.unfinished(usize::MAX)? {
-        let (id, over) = (one.id, &one.opened.inventory);
-        if (&over.cluster, over.practice) != (&inventory.cluster, inventory.practice)
-            || !may_be_same(over, inventory)
+    for session in sessions.unfinished(usize::MAX)? {
+        let (id, its_inventory) = (session.id, &session.opened.inventory);
+        if (&its_inventory.cluster, its_inventory.practice)
+            != (&inventory.cluster, inventory.practice)
+            || !may_be_same(its_inventory, inventory)
         {
             continue;
         }
@@ -80,10 +81,10 @@ fn refuse_second_session(sessions: &Sessions, inventory: &Inventory) -> anyhow::
             }
         };
         // Practice clusters share a name.
-        let another = inventory.practice && state.inventory() != inventory;
-        if let Some(left) = left_changes(&state).filter(|_| !another) {
+        let is_other_cluster = inventory.practice && state.inventory() != inventory;
+        if let Some(changes) = left_changes(&state).filter(|_| !is_other_cluster) {
             return Err(Exit::MissingAnswer.because(format!(
-                "session {id} on {} is not finished: {left}. Continue it with `firstlight resume {id}`. `--beside` starts \
+                "session {id} on {} is not finished: {changes}. Continue it with `firstlight resume {id}`. `--beside` starts \
                  another one anyway, but it regards the changed state as the original",
                 inventory.cluster
             )));

@@ -7,7 +7,7 @@ use runbook::{load_runbook, shipped::RUNBOOKS};
 
 pub fn run() -> anyhow::Result<()> {
     let mut page = Page::default();
-    let mut taken = Vec::new();
+    let mut listed = Vec::new();
 
     let shipped = RUNBOOKS.iter().map(|shipped| {
         let place = "shipped with Firstlight".to_owned();
@@ -27,20 +27,20 @@ pub fn run() -> anyhow::Result<()> {
         };
         page.line(&name);
         page.words("    ", &title);
-        if taken.contains(&name) {
+        if listed.contains(&name) {
             place.push_str(" (use its path: the name is taken)");
         }
         page.words("    ", &place);
-        taken.push(name);
+        listed.push(name);
     }
-    let looked: Vec<String> = own_runbooks::directories()
+    let dirs: Vec<String> = own_runbooks::directories()
         .iter()
         .map(|dir| dir.display().to_string())
         .collect();
     page.blank();
     page.paragraph(&format!(
         "Your own runbooks go into {}. `firstlight new NAME` creates one.",
-        looked.join(" or ")
+        dirs.join(" or ")
     ));
     print(page.text())
 }

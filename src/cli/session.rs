@@ -90,7 +90,7 @@ impl Setup {
         })
     }
 
-    /// Opens a new session, unless another one is at work on the cluster.
+    /// Opens a new session, unless another one has locked the cluster.
     pub fn open(&self, sessions: &Sessions, policy: UnfinishedPolicy) -> Result<Ready> {
         let Self {
             source, inventory, ..
@@ -140,10 +140,10 @@ pub fn reopen(sessions: &Sessions, id: &str) -> Result<Ready> {
             }
             (Ok(journal), records)
         }
-        Err(JournalError::Locked { by, .. }) => {
+        Err(JournalError::Locked { by: holder, .. }) => {
             let why = format!(
                 "{} has this session open on {} (process {}); here you can only read it",
-                by.operator, by.machine, by.pid
+                holder.operator, holder.machine, holder.pid
             );
             (Err(why), sessions.open_read_only(id)?.0)
         }
@@ -169,9 +169,9 @@ pub struct Ready {
     /// The journal, or why this process can only read it.
     journal: Result<Journal, String>,
     pub dir: SessionDir,
-    /// The connected hosts. A resumed session connects later, in `serve`.
+    /// The connected hosts. A resumed session connects later, in `run_session`.
     pub hosts: Option<Hosts>,
-    /// The locks on its cluster's hosts. A resumed session sets them later, in `serve`.
+    /// The locks on its cluster's hosts. A resumed session sets them later, in `run_session`.
     locks: Option<ClusterLocks>,
 }
 
@@ -222,39 +222,39 @@ pub enum Front {
     },
 }
 
-/// Runs a session, and then prints the places of its record and its report.
-pub fn serve_and_tell(sessions: &Sessions, ready: Ready, front: Front) -> Result<Exit> {
-    let (id, dir) = (ready.id.clone(), ready.dir.clone());
-    let exit = serve(sessions, ready, front)?;
+/// Runs a session, and then prints the paths of its record and its report.
+pub fn serve_and_tell(sessions: &Sessions, session: Ready, frontend: Front) -> Result<Exit> {
+    let (id, dir) = (session.id.clone(), session.dir.clone());
+    let exit = serve(sessions, session, frontend)?;
     tell!("session: {id} in {}", dir.path().display());
     tell!("report:  {}", write_report::places(&dir));
     Ok(exit)
 }
 
 /// Runs a session until its end, or until it is left.
-pub fn serve(sessions: &Sessions, mut ready: Ready, front: Front) -> Result<Exit> {
-    let id = ready.id.clone();
+pub fn serve(sessions: &Sessions, mut session: Ready, frontend: Front) -> Result<Exit> {
+    let id = session.id.clone();
     loop {
-        if let Some(exit) = serve_once(sessions, ready, &front)? {
+        if let Some(exit) = serve_once(sessions, session, &frontend)? {
             return Ok(exit);
         }
         let resumed = reopen(sessions, &id)?;
         let name = resumed.state.session.opened.inventory_name.clone();
-        ready = with_inventory(resumed, &name)?;
+        session = with_inventory(resumed, &name)?;
     }
 }
 
 /// Returns `None` if the wizard wants to resume the session with its corrected inventory.
-fn serve_once(sessions: &Sessions, mut ready: Ready, front: &Front) -> Result<Option<Exit>> {
-    if ready.resumed && ready.is_driver() {
-        tell_of_another_inventory(&ready.state);
+fn serve_once(sessions: &Sessions, mut session: Ready, frontend: &Front) -> Result<Option<Exit>> {
+    if session.resumed && session.is_driver() {
+        tell_of_another_inventory(&session.state);
     }
-    if ready.hosts.is_none() && ready.is_driver() {
-        ready.hosts = Some(connect::hosts(ready.state.inventory())?);
+    if session.hosts.is_none() && session.is_driver() {
+        session.hosts = Some(connect::hosts(session.state.inventory())?);
     }
-    let hosts = ready.hosts.clone();
+    let hosts = session.hosts.clone();
     if let Some(hosts) = &hosts
-        && let Err(error) = ready.lock(sessions, hosts)
+        && let Err(error) = session.lock(sessions, hosts)
     {
         connect::close(hosts)?;
         return Err(error);
@@ -262,7 +262,7 @@ fn serve_once(sessions: &Sessions, mut ready: Ready, front: &Front) -> Result<Op
     // Children die with the thread that started them, so everything runs on this one.
     let runtime = super::runtime().context("starting the runtime")?;
     let exit = runtime.block_on(async {
-        let exit = serve_on(sessions, ready, front).await;
+        let exit = serve_on(sessions, session, frontend).await;
         if let Some(hosts) = hosts {
             hosts.close().await;
         }
@@ -273,7 +273,7 @@ fn serve_once(sessions: &Sessions, mut ready: Ready, front: &Front) -> Result<Op
     exit
 }
 
-async fn serve_on(sessions: &Sessions, ready: Ready, front: &Front) -> Result<Option<Exit>> {
+async fn serve_on(sessions: &Sessions, session: Ready, frontend: &Front) -> Result<Option<Exit>> {
     let Ready {
         id,
         state,
@@ -282,29 +282,30 @@ async fn serve_on(sessions: &Sessions, ready: Ready, front: &Front) -> Result<Op
         dir,
         hosts,
         locks,
-    } = ready;
-    // Before the first check that needs one.
-    let secrets = match front {
+    } = session;
+    // Read the secrets before the first check that needs one.
+    let secrets = match frontend {
         Front::Headless { answers, .. } => headless::read_secrets(answers)?,
         Front::Wizard => Secrets::default(),
     };
     let locks = locks.map(|locks| (locks.copies(&dir), locks));
-    let (handle, world, engine) = match journal {
+    let (handle, executor, engine) = match journal {
         Ok(journal) => {
             let inventory = Arc::new(state.inventory().clone());
             let hosts = hosts
                 .clone()
                 .unwrap_or_else(|| Hosts::new(&inventory, None));
-            let reached = World::over(inventory, secrets.clone(), hosts).on_record(journal.place());
-            let world: Arc<dyn Perform> = Arc::new(Live::new(reached, dir.clone()));
-            let (mut engine, handle) = Engine::new(state, journal, world.clone(), system_clock);
+            let live_world =
+                World::over(inventory, secrets.clone(), hosts).on_record(journal.place());
+            let executor: Arc<dyn Perform> = Arc::new(Live::new(live_world, dir.clone()));
+            let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
             if let Some((copies, _)) = &locks {
                 engine = engine.mirrored(copies.clone());
             }
             let engine = tokio::spawn(async move {
                 engine.run().await;
             });
-            (handle, Some(world), engine)
+            (handle, Some(executor), engine)
         }
         Err(why) => {
             let (observer, handle) = Observer::new(state, why, reread(sessions, &id));
@@ -314,14 +315,14 @@ async fn serve_on(sessions: &Sessions, ready: Ready, front: &Front) -> Result<Op
     let warning = others_at_work(hosts.as_ref(), &id).await;
     let running = Running {
         handle,
-        world,
+        world: executor,
         secrets,
         dir,
         resumed,
         warning,
     };
     // The wizard would cover the warning. A resumed session must not continue before it is read.
-    let is_covered = matches!(front, Front::Wizard) && !plain::is_chosen() && at_a_terminal();
+    let is_covered = matches!(frontend, Front::Wizard) && !plain::is_chosen() && at_a_terminal();
     let stops_here = running.warning.is_some() && is_covered && !is_read().await;
     let is_driver = running.world.is_some();
     if resumed && is_driver && !stops_here {
@@ -337,7 +338,7 @@ async fn serve_on(sessions: &Sessions, ready: Ready, front: &Front) -> Result<Op
     let following = report
         .as_ref()
         .map(|report| report.follow(running.handle.snapshots.clone()));
-    let exit = match front {
+    let exit = match frontend {
         _ if stops_here && resumed => Some(Exit::Left),
         _ if stops_here => Some(
             running
@@ -357,12 +358,12 @@ async fn serve_on(sessions: &Sessions, ready: Ready, front: &Front) -> Result<Op
     {
         tell_all(hosts.clear(&id).await);
     }
-    let last = running.state();
+    let final_state = running.state();
     drop(running.handle);
     // The engine ends when the session was left. Actions that it still waits for have an unknown result.
     drop(timeout(Duration::from_secs(1), engine).await);
     if let Some((copies, locks)) = locks {
-        locks.end(&copies, &running.dir, &last).await;
+        locks.end(&copies, &running.dir, &final_state).await;
     }
     Ok(exit)
 }
@@ -376,7 +377,7 @@ pub struct Running {
     pub dir: SessionDir,
     /// True if another process began it.
     pub resumed: bool,
-    /// Other sessions that may be at work on the hosts.
+    /// A warning about other sessions that may be active on the hosts.
     pub warning: Option<String>,
 }
 
@@ -392,10 +393,10 @@ impl Running {
         Exit::Left
     }
 
-    /// Waits for `front`. If a signal comes first, lets the running actions finish, and returns the reason to leave.
-    pub async fn until_signal<T>(&self, front: impl Future<Output = T>) -> Result<T, String> {
+    /// Waits for `frontend`. If a signal comes first, lets the running actions finish, and returns the reason to leave.
+    pub async fn until_signal<T>(&self, frontend: impl Future<Output = T>) -> Result<T, String> {
         let signal = tokio::select! {
-            end = front => return Ok(end),
+            end = frontend => return Ok(end),
             signal = signalled() => signal,
         };
         self.finish_actions().await;
@@ -413,11 +414,11 @@ impl Running {
         }
     }
 
-    async fn becomes_idle(&self, within: Duration) -> bool {
+    async fn becomes_idle(&self, limit: Duration) -> bool {
         let mut snapshots = self.handle.snapshots.clone();
         let idle = snapshots
             .wait_for(|snapshot| !snapshot.state.is_busy() || snapshot.health != Health::Writing);
-        matches!(timeout(within, idle).await, Ok(Ok(_)))
+        matches!(timeout(limit, idle).await, Ok(Ok(_)))
     }
 }
 
@@ -425,10 +426,10 @@ impl Running {
 fn tell_of_another_inventory(state: &State) {
     let opened = &state.session.opened;
     let name = &opened.inventory_name;
-    let now = std::fs::read(name)
+    let current = std::fs::read(name)
         .ok()
         .and_then(|bytes| load_inventory(name, &bytes).ok());
-    if !state.is_over() && now.is_some_and(|now| now != opened.inventory) {
+    if !state.is_over() && current.is_some_and(|current| current != opened.inventory) {
         tell!(
             "firstlight: {name} has changed, but the session keeps the old version. To use the new one: \
              firstlight resume {} --inventory {name}",
@@ -439,9 +440,9 @@ fn tell_of_another_inventory(state: &State) {
 
 /// Warns of other sessions that left running commands on the hosts.
 async fn others_at_work(hosts: Option<&Hosts>, id: &str) -> Option<String> {
-    let said = hosts?.others(id).await;
-    tell_all(said.clone());
-    (!said.is_empty()).then(|| said.join(". "))
+    let warnings = hosts?.others(id).await;
+    tell_all(warnings.clone());
+    (!warnings.is_empty()).then(|| warnings.join(". "))
 }
 
 /// Waits until the user has read a warning. Returns false if the user stops here.
@@ -456,13 +457,13 @@ async fn is_read() -> bool {
 
 fn reread(sessions: &Sessions, id: &str) -> engine::Reread {
     let (sessions, id) = (sessions.clone(), id.to_owned());
-    let mut seen = 0;
+    let mut record_count = 0;
     Box::new(move || {
         let (records, _) = sessions.open_read_only(&id).ok()?;
-        if records.len() == seen {
+        if records.len() == record_count {
             return None;
         }
-        seen = records.len();
+        record_count = records.len();
         state_of(records).ok()
     })
 }
@@ -476,8 +477,8 @@ pub async fn signalled() -> &'static str {
     ) else {
         return std::future::pending().await;
     };
-    let hung_up = async {
-        // Without a handler, what this process starts ignores it, too.
+    let hangup_received = async {
+        // Without a handler, child processes ignore it, too.
         if !ignores_hangup()
             && let Ok(mut hangup) = signal(SignalKind::hangup())
         {
@@ -489,7 +490,7 @@ pub async fn signalled() -> &'static str {
     tokio::select! {
         _ = int.recv() => "SIGINT",
         _ = term.recv() => "SIGTERM",
-        _ = hung_up => "SIGHUP",
+        _ = hangup_received => "SIGHUP",
     }
 }
 

@@ -47,13 +47,13 @@ pub struct SessionsArgs {
 }
 
 pub fn run(args: &SessionsArgs) -> anyhow::Result<()> {
-    let all = locate::sessions()?;
+    let store = locate::sessions()?;
     let text = match (&args.cluster, &args.unmark) {
         (Some(cluster), Some(id)) => {
-            cluster_sessions::unmark(&all, cluster, id, args.because.as_deref())?
+            cluster_sessions::unmark(&store, cluster, id, args.because.as_deref())?
         }
-        (Some(cluster), None) => cluster_sessions::at_work(&all, cluster, args.json)?,
-        (None, _) => sessions(all.root(), args.json)?,
+        (Some(cluster), None) => cluster_sessions::at_work(&store, cluster, args.json)?,
+        (None, _) => sessions(store.root(), args.json)?,
     };
     if args.json {
         print_exact(&text)
@@ -90,7 +90,7 @@ pub fn sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
         return Ok(format!("no sessions in {}\n", root.display()));
     }
     let lines = listings.iter().map(|listing| match left_by(root, listing) {
-        Some(left) => format!("{}; {left}\n", listing_line(listing, true).trim_end()),
+        Some(work) => format!("{}; {work}\n", listing_line(listing, true).trim_end()),
         None => listing_line(listing, false),
     });
     Ok(lines.collect())
@@ -112,11 +112,11 @@ fn left_by(root: &Path, listing: &Listing) -> Option<String> {
     }
     match load(root, &listing.id) {
         Ok((_, state)) => {
-            let left: Vec<String> = left_changes(&state)
+            let work: Vec<String> = left_changes(&state)
                 .into_iter()
                 .chain(repairs_on_return(&state))
                 .collect();
-            (!left.is_empty()).then(|| left.join("; "))
+            (!work.is_empty()).then(|| work.join("; "))
         }
         Err(error) => Some(format!(
             "it is unknown what it left changed: {}",
@@ -143,31 +143,31 @@ pub(super) fn left_changes(state: &State) -> Option<String> {
     });
     // After the end, this data belongs to the person who put it there.
     let count = state.left_as_found().count();
-    let others = (count > 0 && !state.is_over()).then(|| {
+    let blocked = (count > 0 && !state.is_over()).then(|| {
         format!("{count} of its changes cannot be undone, because someone else put data there")
     });
     let down = state.says_down().map(clean::line);
-    let left: Vec<_> = [down, changes, others, stopped]
+    let parts: Vec<_> = [down, changes, blocked, stopped]
         .into_iter()
         .flatten()
         .collect();
-    (!left.is_empty()).then(|| left.join(", and "))
+    (!parts.is_empty()).then(|| parts.join(", and "))
 }
 
 /// Lists what to do on each excluded host when it returns.
 pub(super) fn repairs_on_return(state: &State) -> Vec<String> {
     let id = &state.session.opened.session;
-    let told = state.open_ends().into_iter().map(|end| {
-        let (host, todo) = (&end.host, clean::line(end.words()));
+    let lines = state.open_ends().into_iter().map(|follow_up| {
+        let (host, todo) = (&follow_up.host, clean::line(follow_up.words()));
         format!(
             "when {host} returns: {todo} Then: `firstlight settle {host} --session {id} --because HOW`"
         )
     });
-    told.collect()
+    lines.collect()
 }
 
-/// Describes a session in one line. `waits` is true if an excluded host still has to be repaired.
-pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
+/// Describes a session in one line. `needs_repair` is true if an excluded host still has to be repaired.
+pub(super) fn listing_line(listing: &Listing, needs_repair: bool) -> String {
     let mut line = listing.id.clone();
     if let Some(heading) = &listing.heading {
         // All practice clusters have the same name.
@@ -186,8 +186,8 @@ pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
             "  {cluster}  {mode}{practice}  {runbook}  by {operator} since {since}"
         );
     }
-    let standing = match &listing.standing {
-        Standing::Ended { outcome } if !waits => {
+    let status = match &listing.standing {
+        Standing::Ended { outcome } if !needs_repair => {
             format!(
                 "ended: {}",
                 clean::line(outcome.replace(SEE_TO_IT, "has been repaired"))
@@ -200,7 +200,7 @@ pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
         },
         Standing::Damaged { why } => format!("DAMAGED: {}", clean::line(why)),
     };
-    let _ = write!(line, "  {standing}");
+    let _ = write!(line, "  {status}");
     if let Some(last) = listing.last
         && listing.standing == Standing::Unfinished
     {
@@ -216,7 +216,7 @@ pub(super) fn listing_line(listing: &Listing, waits: bool) -> String {
 }
 
 fn listing_json(listing: &Listing, leaves: Option<String>) -> Value {
-    let (standing, said) = match &listing.standing {
+    let (status, detail) = match &listing.standing {
         Standing::Ended { outcome } => ("ended", Some(outcome)),
         Standing::Unfinished => ("unfinished", None),
         Standing::Damaged { why } => ("damaged", Some(why)),
@@ -232,8 +232,8 @@ fn listing_json(listing: &Listing, leaves: Option<String>) -> Value {
         "started": heading.map(|heading| utc_text(heading.started.utc_ms)),
         "last": listing.last.map(|last| utc_text(last.utc_ms)),
         "records": listing.records,
-        "standing": standing,
-        "said": said,
+        "standing": status,
+        "said": detail,
         "leaves": leaves,
         "torn": listing.torn,
         "went_on": listing.went_on,
@@ -253,9 +253,9 @@ pub fn torn_line(torn: &Torn) -> String {
 /// Reads a session for a person. Warns if it was continued on another machine, so that the record on this one is old.
 pub(super) fn load_and_warn(
     root: &Path,
-    word: &str,
+    id: &str,
 ) -> anyhow::Result<(Vec<Record>, State, Listing)> {
-    let (records, state) = load(root, word)?;
+    let (records, state) = load(root, id)?;
     let listing = Sessions::at(root).listing(&state.session.opened.session);
     if let Some(why) = &listing.went_on {
         tell!(
@@ -267,9 +267,9 @@ pub(super) fn load_and_warn(
 }
 
 /// Reads the records of a session, and its state.
-pub fn load(root: &Path, word: &str) -> Result<(Vec<Record>, State), SessionsError> {
+pub fn load(root: &Path, id: &str) -> Result<(Vec<Record>, State), SessionsError> {
     let sessions = Sessions::at(root);
-    let session = sessions.resolve_to_read(word)?;
+    let session = sessions.resolve_to_read(id)?;
     let (records, _) = sessions.open_read_only(&session)?;
     let state = fold(&session, &records)?;
     Ok((records, state))
@@ -290,7 +290,7 @@ pub(super) fn state_of(records: Vec<Record>) -> Result<State, ApplyError> {
     State::fold(records.into_iter().map(|record| (record.at, record.event)))
 }
 
-/// Does the same for records that are still needed. The error names the session.
+/// Returns the state after records that the caller still needs. The error names the session.
 pub(super) fn fold(session: &str, records: &[Record]) -> Result<State, SessionsError> {
     let events = records
         .iter()

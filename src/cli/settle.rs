@@ -34,7 +34,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
     let host = HostName(args.host);
     let id = match &args.session {
-        Some(word) => sessions.resolve(word)?,
+        Some(id_part) => sessions.resolve(id_part)?,
         None => waiting(&sessions, &host)?,
     };
     let (mut journal, records, _) = match sessions.open_for_writing(&id, &locate::holder()) {
@@ -47,7 +47,7 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
         opened => opened?,
     };
     let state = state_of(records)?;
-    let log = if args.gone {
+    let log_problems = if args.gone {
         Vec::new()
     } else {
         not_done(&state, &host).map_err(bad_input)?
@@ -63,10 +63,10 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
     // The report lists it as a task, too.
     write_report::renew(&sessions, &id);
     tell!("session {id}: {host} is marked as repaired");
-    for words in log {
+    for problem in log_problems {
         let cluster = &state.session.opened.inventory_name;
         tell!(
-            "firstlight: {words}. This is normal while it copies from the others; check it later with `firstlight doctor {cluster}`"
+            "firstlight: {problem}. This is normal while it copies from the others; check it later with `firstlight doctor {cluster}`"
         );
     }
     Ok(())
@@ -74,15 +74,15 @@ pub fn run(args: SettleArgs) -> anyhow::Result<()> {
 
 /// Refuses a host that has not been repaired. Returns other problems of its log, which may disappear without a repair.
 pub(super) fn not_done(state: &State, host: &HostName) -> Result<Vec<String>, String> {
-    let found =
+    let check =
         on_return(state, host).map_err(|error| format!("cannot check {host}: {error:#}"))?;
-    if found.left.is_empty() {
-        return Ok(found.log);
+    if check.left.is_empty() {
+        return Ok(check.log);
     }
-    let left = found.left.join("; ");
+    let todo = check.left.join("; ");
     let cluster = &state.session.opened.inventory_name;
     Err(format!(
-        "{host} is not repaired yet. {left}. `firstlight doctor {cluster}` shows how to fix it; then confirm it again. If the host never \
+        "{host} is not repaired yet. {todo}. `firstlight doctor {cluster}` shows how to fix it; then confirm it again. If the host never \
          returns: `firstlight settle {host} --gone --because HOW`"
     ))
 }
@@ -92,7 +92,10 @@ fn waiting(sessions: &Sessions, host: &HostName) -> anyhow::Result<String> {
     for listing in sessions.list()? {
         if may_leave_work(&listing)
             && let Ok((_, state)) = load(sessions.root(), &listing.id)
-            && state.open_ends().iter().any(|end| &end.host == host)
+            && state
+                .open_ends()
+                .iter()
+                .any(|follow_up| &follow_up.host == host)
         {
             return Ok(listing.id);
         }

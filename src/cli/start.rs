@@ -54,8 +54,8 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
     let (inventory_name, inventory) = locate::inventory(&args.cluster)?;
     let (same, others): (Vec<_>, Vec<_>) = unfinished(&sessions)?
         .into_iter()
-        .filter(|one| one.opened.inventory.cluster == inventory.cluster)
-        .partition(|one| cluster_identity::may_be_same(&one.opened.inventory, &inventory));
+        .filter(|session| session.opened.inventory.cluster == inventory.cluster)
+        .partition(|session| cluster_identity::may_be_same(&session.opened.inventory, &inventory));
     if let Some(other) = others.first() {
         tell!(
             "firstlight: the unfinished session {} belongs to ANOTHER cluster with the name {} ({}). This one has {}",
@@ -84,43 +84,43 @@ pub fn run(args: &StartArgs) -> Result<Exit> {
 /// Offers an unfinished session, or else lists the first commands.
 pub fn offer_unfinished() -> Result<Exit> {
     let sessions = locate::sessions()?;
-    let open_ones = unfinished(&sessions)?;
+    let open_sessions = unfinished(&sessions)?;
     if at_a_terminal()
-        && let Some(id) = choose(&sessions, &open_ones)?
+        && let Some(id) = choose(&sessions, &open_sessions)?
     {
         return resume_in_wizard(&sessions, reopen(&sessions, &id)?);
     }
-    let first = match open_ones.len() {
+    let headline = match open_sessions.len() {
         0 => "There is no unfinished session on this machine.".to_owned(),
         1 => "One session is not finished: `firstlight resume` continues it.".to_owned(),
         many => format!("{many} sessions are not finished: `firstlight sessions` lists them."),
     };
-    stdout().write_all(format!("{first}\n{WAYS_IN}").as_bytes())?;
+    stdout().write_all(format!("{headline}\n{WAYS_IN}").as_bytes())?;
     Ok(Exit::Done)
 }
 
 /// Continues a session with the wizard.
-pub fn resume_in_wizard(sessions: &Sessions, ready: Ready) -> Result<Exit> {
-    with_its_cluster(ready, |ready| drive(sessions, ready))
+pub fn resume_in_wizard(sessions: &Sessions, session: Ready) -> Result<Exit> {
+    with_its_cluster(session, |session| drive(sessions, session))
 }
 
 /// Runs a session with the wizard.
-fn drive(sessions: &Sessions, ready: Ready) -> Result<Exit> {
-    let id = ready.id.clone();
-    let exit = serve_and_tell(sessions, ready, Front::Wizard)?;
+fn drive(sessions: &Sessions, session: Ready) -> Result<Exit> {
+    let id = session.id.clone();
+    let exit = serve_and_tell(sessions, session, Front::Wizard)?;
     if exit == Exit::Left {
         tell!("It is not finished. Continue it with `firstlight resume {id}`.");
     }
     Ok(exit)
 }
 
-/// Refuses to run the wizard without a terminal. `without` is the command that does the same with an answers file.
-pub fn need_terminal(without: &str) -> Result<()> {
+/// Refuses to run the wizard without a terminal. `alternative` is the command that does the same with an answers file.
+pub fn need_terminal(alternative: &str) -> Result<()> {
     if plain::has_person() {
         return Ok(());
     }
     let why = format!(
-        "the wizard needs a terminal. Without one, use an answers file: `firstlight {without}`"
+        "the wizard needs a terminal. Without one, use an answers file: `firstlight {alternative}`"
     );
     Err(Exit::Usage.because(why))
 }
@@ -133,10 +133,12 @@ pub fn unfinished(sessions: &Sessions) -> Result<Vec<Unfinished>> {
 }
 
 /// Asks which of these sessions to continue. Returns none if there are none, or if a new one is wanted.
-pub fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> Result<Option<String>> {
+pub fn choose(sessions: &Sessions, open_sessions: &[Unfinished]) -> Result<Option<String>> {
     // Damaged sessions cannot be continued.
-    let whole = open_ones.iter().map(|one| (one, sessions.listing(&one.id)));
-    let mut offered: Vec<_> = whole
+    let listed = open_sessions
+        .iter()
+        .map(|session| (session, sessions.listing(&session.id)));
+    let mut offered: Vec<_> = listed
         .filter(|(_, listing)| listing.standing == Standing::Unfinished)
         .take(OFFERED)
         .collect();
@@ -147,16 +149,19 @@ pub fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> Result<Option<St
     }
     let mut out = stderr();
     writeln!(out, "Unfinished sessions:")?;
-    for (at, (one, listing)) in offered.iter().enumerate() {
-        let cluster = clean::line(cluster_identity::words(&one.opened.inventory));
+    for (index, (session, listing)) in offered.iter().enumerate() {
+        let cluster = clean::line(cluster_identity::words(&session.opened.inventory));
         let line = listing_line(listing, true);
         let mut page = Page::default();
-        page.words(&format!("{:>3}  ", at + 1), &status_line(sessions, &one.id));
+        page.words(
+            &format!("{:>3}  ", index + 1),
+            &status_line(sessions, &session.id),
+        );
         page.words("     ", &line.trim_end().replace("  ", ", "));
         page.words("     ", &cluster);
         write!(out, "{}", page.text())?;
     }
-    if open_ones.len() > offered.len() {
+    if open_sessions.len() > offered.len() {
         writeln!(
             out,
             "There are more: `firstlight sessions` lists them, and `firstlight resume ID` continues one."
@@ -170,8 +175,8 @@ pub fn choose(sessions: &Sessions, open_ones: &[Unfinished]) -> Result<Option<St
             "" => Some(1),
             line => line.parse::<usize>().ok(),
         };
-        match chosen.and_then(|at| offered.get(at.checked_sub(1)?)) {
-            Some((one, _)) => return Ok(Some(one.id.clone())),
+        match chosen.and_then(|number| offered.get(number.checked_sub(1)?)) {
+            Some((session, _)) => return Ok(Some(session.id.clone())),
             None => writeln!(out, "This number is not in the list.")?,
         }
     }

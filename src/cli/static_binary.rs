@@ -25,11 +25,11 @@ fn others(text: &str) -> Vec<&str> {
         .find_map(|line| line.trim_start().strip_prefix("hosts:"))
         .unwrap_or_default();
     let line = line.split('#').next().unwrap_or_default();
-    let mut inside = false;
+    let mut in_brackets = false;
     let sources = line.split_whitespace().filter(|word| {
         // Brackets contain actions, not sources.
-        let action = inside || word.starts_with('[');
-        inside = action && !word.ends_with(']');
+        let action = in_brackets || word.starts_with('[');
+        in_brackets = action && !word.ends_with(']');
         !action
     });
     sources
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn only_files_and_dns_are_safe() {
-        for (text, found) in [
+        for (text, expected) in [
             ("passwd: files\nhosts: files dns\n", vec![]),
             (
                 "hosts:  files mdns4_minimal [NOTFOUND=return] dns # resolve",
@@ -55,7 +55,7 @@ mod tests {
             ),
             ("", vec![]),
         ] {
-            assert_eq!(others(text), found, "{text}");
+            assert_eq!(others(text), expected, "{text}");
         }
     }
 }

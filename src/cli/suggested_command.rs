@@ -59,78 +59,78 @@ pub fn is_backup(name: &str) -> bool {
     name.contains(BACKUP_NAME_PREFIX)
 }
 
-pub fn holds(dir: &Path, kept: Kept) -> bool {
-    looked(dir, kept).0
+pub fn holds(dir: &Path, contents: Kept) -> bool {
+    looked(dir, contents).0
 }
 
 /// Finds directories with these contents, in this one and below. Does not search below a directory that has them.
-pub fn below(dir: &Path, kept: Kept) -> Vec<PathBuf> {
+pub fn below(dir: &Path, contents: Kept) -> Vec<PathBuf> {
     let mut level = vec![dir.to_owned()];
-    let mut found = Vec::new();
+    let mut matches = Vec::new();
     for _ in 0..=LEVELS {
         let mut deeper = Vec::new();
         for dir in level {
-            let (holds, mut dirs) = looked(&dir, kept);
-            if holds {
-                found.push(dir);
+            let (has_contents, mut dirs) = looked(&dir, contents);
+            if has_contents {
+                matches.push(dir);
             } else {
                 deeper.append(&mut dirs);
             }
         }
         level = deeper;
     }
-    found
+    matches
 }
 
-fn looked(dir: &Path, kept: Kept) -> (bool, Vec<PathBuf>) {
+fn looked(dir: &Path, contents: Kept) -> (bool, Vec<PathBuf>) {
     let entries = fs::read_dir(dir)
         .into_iter()
         .flatten()
         .flatten()
         .take(NAMES_MAX);
-    let (mut holds, mut dirs) = (false, Vec::new());
+    let (mut has_contents, mut dirs) = (false, Vec::new());
     for entry in entries {
         // Links are not followed: they may form a loop.
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             dirs.push(entry.path());
         } else {
-            holds |= kept.has(&entry.file_name().to_string_lossy());
+            has_contents |= contents.has(&entry.file_name().to_string_lossy());
         }
     }
     dirs.sort();
-    (holds, dirs)
+    (has_contents, dirs)
 }
 
 /// Suggests a command for a directory without the wanted contents.
 pub fn way_on(dir: &str, wanted: Kept) -> Option<String> {
     let path = Path::new(dir);
-    let others = Kept::ALL.into_iter().filter(|kept| *kept != wanted);
-    if let Some(kept) = others.clone().find(|kept| holds(path, *kept)) {
+    let others = Kept::ALL.into_iter().filter(|contents| *contents != wanted);
+    if let Some(contents) = others.clone().find(|contents| holds(path, *contents)) {
         return Some(format!(
             "{dir} contains {}: use `firstlight {} {dir}`",
-            kept.words(),
-            kept.command()
+            contents.words(),
+            contents.command()
         ));
     }
-    let (kept, places) = [wanted]
+    let (contents, dirs) = [wanted]
         .into_iter()
         .chain(others)
-        .map(|kept| (kept, below(path, kept)))
-        .find(|(_, found)| !found.is_empty())?;
-    let names: Vec<String> = places
+        .map(|contents| (contents, below(path, contents)))
+        .find(|(_, matches)| !matches.is_empty())?;
+    let names: Vec<String> = dirs
         .iter()
         .take(NAMED_MAX)
         .map(|place| clean::line(place.as_os_str().as_encoded_bytes()))
         .collect();
-    let more = match places.len() - names.len() {
+    let more = match dirs.len() - names.len() {
         0 => String::new(),
         count => format!(" and {count} more"),
     };
     Some(format!(
         "{dir} has {} in {}{more}: use `firstlight {} {}`",
-        kept.words(),
+        contents.words(),
         names.join(", "),
-        kept.command(),
+        contents.command(),
         names.first()?
     ))
 }

@@ -19,9 +19,9 @@ const NO_EFFECT: [(&str, &str, &str, &str); 9] = [
 /// Prints a warning for each option that has no effect.
 pub fn warn(matches: &ArgMatches) {
     let (mut path, mut leaf) = (Vec::new(), matches);
-    while let Some((name, below)) = leaf.subcommand() {
+    while let Some((name, subcommand)) = leaf.subcommand() {
         path.push(name);
-        leaf = below;
+        leaf = subcommand;
     }
     for (command, option, when, other) in NO_EFFECT {
         if command == path.join(" ")

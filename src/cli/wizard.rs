@@ -70,7 +70,7 @@ async fn redraw_after_stops(remote: ui::Remote) {
     }
 }
 
-/// Reads the session's inventory again, and lists the differences.
+/// Returns a function that reads the session's inventory again, and lists the differences.
 fn reread() -> ui::Reread {
     Arc::new(
         |state| match load_corrected(state, &state.session.opened.inventory_name) {
@@ -94,17 +94,19 @@ pub fn watch_leader(running: &Running) -> JoinHandle<()> {
         let changed = Notify::new();
         let counting = async {
             if let Some(watch) = ClusterWatch::of(&world) {
-                watch.run(&changed, |words| board.put_beside(words)).await;
+                watch
+                    .run(&changed, |description| board.put_beside(description))
+                    .await;
             }
         };
         // Any event of the session may start or stop a scheduler.
-        let stirring = async {
+        let notifying = async {
             while snapshots.changed().await.is_ok() {
                 changed.notify_one();
                 tokio::time::sleep(COUNTED_MOST).await;
             }
         };
-        tokio::join!(counting, stirring, watch(&world, &board, &changed));
+        tokio::join!(counting, notifying, watch(&world, &board, &changed));
     })
 }
 
@@ -117,11 +119,14 @@ async fn watch(world: &World, board: &LeaderBoard, changed: &Notify) {
         None => {}
         Some(Ok(watch)) => {
             let put = |history: &_| {
-                if let Some(seen) = leader_seen(history) {
-                    if board.get().is_none_or(|before| before.words != seen.words) {
+                if let Some(status) = leader_seen(history) {
+                    if board
+                        .get()
+                        .is_none_or(|before| before.words != status.words)
+                    {
                         changed.notify_one();
                     }
-                    board.put(seen);
+                    board.put(status);
                 }
             };
             watch.run(system_clock, put).await;
@@ -135,10 +140,10 @@ async fn watch(world: &World, board: &LeaderBoard, changed: &Notify) {
     }
 }
 
-fn nothing_seen(words: String, tone: LeaderTone) -> LeaderSeen {
+fn nothing_seen(description: String, tone: LeaderTone) -> LeaderSeen {
     let now = system_clock();
     LeaderSeen {
-        words,
+        words: description,
         tone,
         since: now,
         longer: false,
@@ -207,7 +212,7 @@ fn options(running: &Running, wakes: ui::Wakes) -> TuiOptions {
     }
 }
 
-/// Predicts what a step would do.
+/// Returns a function that predicts what a step would do.
 fn predict_step(world: &Arc<dyn Perform>) -> ui::Foresee {
     let (world, runtime) = (Arc::clone(world), tokio::runtime::Handle::current());
     Arc::new(move |state, id| {
@@ -222,7 +227,7 @@ fn predict_step(world: &Arc<dyn Perform>) -> ui::Foresee {
     })
 }
 
-/// Reads tables from the evidence of a session.
+/// Returns a function that reads tables from the evidence of a session.
 fn open_table(dir: &SessionDir) -> ui::OpenTable {
     let evidence = Evidence::in_session(dir.path());
     let place = dir.path().to_owned();

@@ -58,12 +58,12 @@ impl Report {
     pub fn follow(&self, mut snapshots: watch::Receiver<Snapshot>) -> JoinHandle<()> {
         let report = self.clone();
         tokio::spawn(async move {
-            let mut told = None;
+            let mut last_written = None;
             loop {
                 tokio::time::sleep(PAUSE).await;
-                let now = stage(&snapshots.borrow_and_update().state);
-                if told != Some(now) {
-                    told = Some(now);
+                let progress = stage(&snapshots.borrow_and_update().state);
+                if last_written != Some(progress) {
+                    last_written = Some(progress);
                     let (began, report) = (Instant::now(), report.clone());
                     let written = tokio::task::spawn_blocking(move || {
                         // Only the last report prints its error.
@@ -135,7 +135,7 @@ pub fn places(dir: &SessionDir) -> String {
     )
 }
 
-/// Counts what makes a new report necessary: finished steps, decisions, notes, the end.
+/// Counts the things that require a new report: finished steps, decisions, notes, the end.
 fn stage(state: &State) -> [usize; 7] {
     let steps = state.steps.iter();
     [
@@ -158,18 +158,18 @@ fn stage(state: &State) -> [usize; 7] {
 
 /// Replaces a file completely or not at all. The mode counts for a new file.
 pub(super) fn replace(path: &Path, text: &str, mode: u32) -> anyhow::Result<()> {
-    let fresh = path.with_extension("new");
+    let temporary = path.with_extension("new");
     let written = OpenOptions::new()
         .write(true)
         .create(true)
         .truncate(true)
         .mode(mode)
-        .open(&fresh)
+        .open(&temporary)
         .and_then(|mut file| file.write_all(text.as_bytes()))
-        .and_then(|()| std::fs::rename(&fresh, path));
+        .and_then(|()| std::fs::rename(&temporary, path));
     if written.is_err() {
         // An incomplete file on a full disk only takes space.
-        drop(std::fs::remove_file(&fresh));
+        drop(std::fs::remove_file(&temporary));
     }
     written.with_context(|| format!("writing {}", path.display()))
 }

@@ -145,9 +145,9 @@ impl Which {
 /// Reads and checks an answers file.
 pub fn load_answers(name: &str, bytes: &[u8]) -> Result<Answers, Problems> {
     // Answers may be pasted from pages with unusual spaces.
-    let whole = decode::whole(bytes);
-    let plain = std::str::from_utf8(&whole).map(phrase::typed);
-    let bytes = plain.as_ref().map_or(&*whole, |text| text.as_bytes());
+    let decoded = decode::whole(bytes);
+    let plain = std::str::from_utf8(&decoded).map(phrase::typed);
+    let bytes = plain.as_ref().map_or(&*decoded, |text| text.as_bytes());
     load_yaml(
         name,
         bytes,
@@ -188,17 +188,18 @@ impl Answers {
     fn check(&mut self, checker: &mut Checker<'_>) {
         let root = DocPath::root();
         if self.format != 1 {
-            let what = format!(
+            let message = format!(
                 "format {} is not known; this version reads format 1",
                 self.format
             );
-            checker.report(&root.key("format"), what, None);
+            checker.report(&root.key("format"), message, None);
         }
         let is_digest =
             self.plan.len() == 64 && self.plan.bytes().all(|byte| byte.is_ascii_hexdigit());
         if !is_digest && self.plan != PRACTICE_PLAN {
-            let what = "the plan is `practice`, or the 64 hex digits that `firstlight plan` prints";
-            checker.report(&root.key("plan"), what, None);
+            let message =
+                "the plan is `practice`, or the 64 hex digits that `firstlight plan` prints";
+            checker.report(&root.key("plan"), message, None);
         }
         self.plan.make_ascii_lowercase();
         if !self.wait_text.is_empty() {

@@ -8,7 +8,7 @@ use std::{
 use super::{
     Answers,
     answers::WAIT_DEFAULT,
-    gaps::{given_text, is_another},
+    validate::{given_text, is_another},
 };
 use crate::exit::Exit;
 use engine::{Handle, Health, Snapshot, system_clock};
@@ -57,14 +57,14 @@ impl Tried {
 
     /// Counts another try on a host; false if there are none left.
     fn may_retry(&mut self, state: &State, key: &RowKey, answers: &Answers) -> bool {
-        let left = self.was_left(key);
-        let most = answers
+        let was_left = self.was_left(key);
+        let max = answers
             .retries
             .saturating_add(run_again_before(state, &key.0))
-            .saturating_add(u32::from(left));
+            .saturating_add(u32::from(was_left));
         let count = self.retries.entry(key.clone()).or_default();
         *count = count.saturating_add(1);
-        *count <= most
+        *count <= max
     }
 }
 
@@ -75,19 +75,19 @@ enum Next {
     End(Exit, String),
 }
 
-/// Runs a session until it is over or an answer is missing, and returns the exit code with its reason. `tell` gets each
+/// Runs a session until it is over or an answer is missing, and returns the exit code with its reason. `on_event` gets each
 /// event with its number and time, and the state after it.
 pub async fn drive(
     mut handle: Handle,
     answers: &Answers,
-    tell: impl Fn(&(u64, Stamp, Event), &State),
+    on_event: impl Fn(&(u64, Stamp, Event), &State),
 ) -> (Exit, String) {
     let mut events = handle.events.subscribe();
     let mut tried = Tried::default();
     loop {
         while let Ok(entry) = events.try_recv() {
             let state = handle.snapshots.borrow().state.clone();
-            tell(&entry, &state);
+            on_event(&entry, &state);
         }
         let snapshot = handle.snapshots.borrow_and_update().clone();
         match next(&snapshot, answers, system_clock(), &mut tried) {
@@ -113,7 +113,7 @@ async fn ask_after(handle: &Handle, pause: Duration, command: Command) {
             .state
             .attempts
             .get(attempt)
-            .is_none_or(|known| known.doubt.is_none()),
+            .is_none_or(|open| open.doubt.is_none()),
         _ => false,
     });
     if tokio::time::timeout(pause, overtaken).await.is_err() {
@@ -135,8 +135,8 @@ fn command_name(command: &Command) -> String {
     }
 }
 
-fn missing(what: String) -> Next {
-    Next::End(Exit::MissingAnswer, what)
+fn missing(message: String) -> Next {
+    Next::End(Exit::MissingAnswer, message)
 }
 
 fn give(input: &Input, given: Given) -> Next {
@@ -214,7 +214,7 @@ fn opening(state: &State, answers: &Answers) -> Next {
         .unwrap_or(Next::Ask(Command::Begin))
 }
 
-/// Answers a question that is still open. `of_step` tells in a message where it is asked.
+/// Answers a question that is still open. `of_step` names its step in messages.
 fn answer(state: &State, input: &Input, of_step: &str, answers: &Answers) -> Option<Next> {
     let Input { id, title, .. } = input;
     if state.answers.contains_key(id) {
@@ -277,7 +277,7 @@ impl Current<'_> {
         Some(Command::Skip { step, reason })
     }
 
-    /// Gives a changed answer of the file, if only checks have used the old one.
+    /// Sends an answer that has changed in the file, if only checks have used the old one.
     fn correct_answer(&self) -> Option<Next> {
         self.state.asked_by(self.model).find_map(|input| {
             let text = self.answers.inputs.get(&input.id)?;
@@ -394,14 +394,14 @@ impl Current<'_> {
     }
 
     fn in_doubt(&self, host: &HostName, attempt: AttemptId, why: &str, tried: &mut Tried) -> Next {
-        let looks = tried.looks.entry(attempt).or_default();
-        *looks += 1;
-        let can_look = self.state.attempts.get(&attempt).is_some_and(|known| {
-            known.kind.did_it_happen().is_some()
+        let checks = tried.looks.entry(attempt).or_default();
+        *checks += 1;
+        let can_check = self.state.attempts.get(&attempt).is_some_and(|open| {
+            open.kind.did_it_happen().is_some()
                 || self.model.in_doubt.is_some()
-                || self.state.is_kept(known)
+                || self.state.is_kept(open)
         });
-        if !can_look || *looks > DOUBT_LOOKS_MAX {
+        if !can_check || *checks > DOUBT_LOOKS_MAX {
             let id = &self.model.id;
             return Next::End(
                 Exit::InDoubt,
@@ -444,8 +444,8 @@ impl Current<'_> {
             return None;
         }
         // The result of the action may be gone, such as a service that has crashed, so the action can run again.
-        let acts = model.idempotent && model.actions.iter().any(|action| !action.kind.looks());
-        if acts && state.rechecking.is_empty() && tried.may_retry(state, &key, answers) {
+        let can_rerun = model.idempotent && model.actions.iter().any(|action| !action.kind.looks());
+        if can_rerun && state.rechecking.is_empty() && tried.may_retry(state, &key, answers) {
             return Some(self.again(key));
         }
         Some(Next::End(Exit::Blocked, blocked(state, model, self.now)))
@@ -474,14 +474,14 @@ impl Current<'_> {
         } else if tried.may_retry(state, &key, answers) {
             return self.again(key);
         } else {
-            let more = answers.retries.saturating_add(1);
-            let without = match model.on {
+            let retries = answers.retries.saturating_add(1);
+            let exclude_hint = match model.on {
                 Target::Group(_) => {
                     &format!("; if {host} is dead, `leave_out: {{ {host}: WHY }}` excludes it")
                 }
                 _ => "",
             };
-            format!(" (`retries: {more}` in the answers file allows another run{without})")
+            format!(" (`retries: {retries}` in the answers file allows another run{exclude_hint})")
         };
         Next::End(
             Exit::Failed,
@@ -505,8 +505,8 @@ impl Current<'_> {
     fn overdue_gate(&self, row: &Row, from: Stamp) -> Option<usize> {
         let views = row_gates(self.model, row, self.now);
         let mut gates = views.iter().zip(&self.model.gates).zip(&row.gates);
-        gates.position(|((view, gate), known)| {
-            !view.open && self.now.since(from) > gate.within_ms && ran_since(known, from)
+        gates.position(|((view, gate), gate_state)| {
+            !view.open && self.now.since(from) > gate.within_ms && ran_since(gate_state, from)
         })
     }
 
@@ -517,15 +517,15 @@ impl Current<'_> {
             wait, overrides, ..
         } = self.answers;
         let waited = Duration::from_millis(self.now.since(from));
-        let most = wait.unwrap_or(WAIT_DEFAULT);
-        if waited <= most {
+        let max = wait.unwrap_or(WAIT_DEFAULT);
+        if waited <= max {
             return false;
         }
         if wait.is_none() || overrides.contains_key(&self.model.id) {
             return self.overdue_gate(row, from).is_some();
         }
         // After a resume each check runs once more, but a very slow one does not delay the decision.
-        let is_late = waited > most + LOOK_TIME;
+        let is_late = waited > max + LOOK_TIME;
         let mut gates = row_gates(self.model, row, self.now)
             .into_iter()
             .zip(&row.gates);

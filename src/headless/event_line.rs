@@ -8,7 +8,7 @@ use ui::report::{Names, sentence, title};
 
 /// The line for an event; `None` if it tells a reader nothing new. `by` is who drives the session.
 pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
-    let mark = match event {
+    let prefix = match event {
         Event::HostBack {
             finding: Finding::Fails,
             ..
@@ -49,7 +49,7 @@ pub fn event_line(state: &State, event: &Event, by: &str) -> Option<String> {
         | Event::Noted { .. } => "   ",
         _ => return None,
     };
-    Some(format!("{mark}{}", sentence(&Below { state, by }, event)))
+    Some(format!("{prefix}{}", sentence(&Below { state, by }, event)))
 }
 
 /// Names for lines below the heading of a step.
@@ -77,8 +77,8 @@ impl Names for Below<'_> {
 
     fn gate(&self, step: &StepId, host: &HostName, gate: usize) -> String {
         let row = self.state.row(step, host);
-        let found = row.and_then(|row| row.gates.get(gate));
-        found.map_or_else(
+        let gate_state = row.and_then(|row| row.gates.get(gate));
+        gate_state.map_or_else(
             || format!("gate {}", gate + 1),
             |gate| gate.order.say.clone(),
         )

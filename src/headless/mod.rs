@@ -5,13 +5,13 @@
 //! before the start. A phrase counts only for the plan for which it was written.
 
 mod answers;
+mod answers_template;
 mod drive;
 mod event_line;
-mod form;
-mod gaps;
+mod validate;
 
 pub use answers::{ANSWERS_HELP, Answers, PRACTICE_PLAN, SecretPlace, load_answers, load_yaml};
+pub use answers_template::form;
 pub use drive::{drive, ended_exit};
 pub use event_line::event_line;
-pub use form::form;
-pub use gaps::{Gaps, gaps, too_late};
+pub use validate::{Gaps, gaps, too_late};

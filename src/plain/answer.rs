@@ -37,7 +37,7 @@ const HELP: &str = "\
 :leave           leave; firstlight resume continues the session
 If a text names a key of the wizard, it is a command here: b is :b, h is :h, A is :A";
 
-/// A width at which no line is broken.
+/// A width at which no line is wrapped.
 const WHOLE: u16 = 8_000;
 
 /// The meaning of a line.
@@ -52,7 +52,7 @@ pub enum Meant {
     Enter(Vec<InputId>, Vec<Command>),
     /// Print this, then repeat the question.
     Say(String),
-    /// The same for a help page that the engineer asked for.
+    /// Print this help page, then repeat the question.
     Help(Activity, String),
     /// Print this. It ends with the text to type.
     Prompt(String),
@@ -78,12 +78,12 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
     let Some(question) = question else {
         return say("there is no question now: Firstlight is working (:help lists all commands)");
     };
-    let free = matches!(question.takes, Takes::Phrase | Takes::Text(..));
-    if !free && matches!(line, "?" | "help") {
+    let is_free_text = matches!(question.takes, Takes::Phrase | Takes::Text(..));
+    if !is_free_text && matches!(line, "?" | "help") {
         return Meant::Help(Activity::Keys, HELP.to_owned());
     }
     // Texts name the keys of the wizard.
-    if !free && matches!(line, "b" | "h" | "A" | "u") {
+    if !is_free_text && matches!(line, "b" | "h" | "A" | "u") {
         return command_line(state, line, now);
     }
     let agrees = line.is_empty() || yes_no::read(line) == Some(true);
@@ -125,9 +125,9 @@ pub fn answer(state: &State, question: Option<&Question>, line: &str, now: Stamp
             {
                 return say(text);
             }
-            let at = if line.is_empty() { *default } else { number };
-            let value = at
-                .and_then(|at| values.get(at))
+            let index = if line.is_empty() { *default } else { number };
+            let value = index
+                .and_then(|index| values.get(index))
                 .cloned()
                 .unwrap_or_else(|| line.to_owned());
             match value.is_empty() {
@@ -245,7 +245,7 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
     let model = state.model(&step.id)?;
     let id = step.id.clone();
     Some(match word {
-        // Long commands are not broken, so that they can be copied.
+        // Long commands are not wrapped, so that they can be copied.
         "h" => Meant::Help(Activity::ByHand, by_hand_text(state, &id, WHOLE)),
         "m" | "more" | "w" => {
             Meant::Help(Activity::Details, page_text(state, &id, question::WIDTH))
@@ -295,30 +295,30 @@ fn on_step(state: &State, word: &str, reason: String, now: Stamp) -> Option<Mean
                 );
                 !is_over && (reason.is_empty() || row.host.as_str() == reason)
             });
-            let again = rows
+            let retries = rows
                 .map(|row| Command::Retry {
                     step: id.clone(),
                     host: row.host.clone(),
                 })
                 .collect::<Vec<_>>();
-            let used: Vec<InputId> = state
+            let secrets: Vec<InputId> = state
                 .used_secrets(model)
                 .map(|input| input.id.clone())
                 .collect();
-            if again.is_empty() || used.is_empty() {
-                Meant::Ask(again)
+            if retries.is_empty() || secrets.is_empty() {
+                Meant::Ask(retries)
             } else {
-                Meant::Enter(used, again)
+                Meant::Enter(secrets, retries)
             }
         }
         "o" | "override" => {
-            let shut = step.rows.iter().find_map(|row| {
+            let failing = step.rows.iter().find_map(|row| {
                 let gate = row_gates(model, row, now)
                     .iter()
                     .position(|gate| !gate.open)?;
                 Some((row.host.clone(), gate))
             });
-            match shut {
+            match failing {
                 Some((host, gate)) => ask(Command::Override {
                     step: id,
                     host,

@@ -42,13 +42,13 @@ pub type Lines = UnboundedReceiver<(String, Instant)>;
 
 /// Reads the standard input on its own thread.
 pub fn typed_lines() -> std::io::Result<Lines> {
-    let (to, lines) = unbounded_channel();
+    let (sender, lines) = unbounded_channel();
     std::thread::Builder::new()
         .name("lines".to_owned())
         .spawn(move || {
             for line in std::io::stdin().lock().lines() {
                 let Ok(line) = line else { return };
-                if to.send((line, Instant::now())).is_err() {
+                if sender.send((line, Instant::now())).is_err() {
                     return;
                 }
             }
@@ -56,7 +56,7 @@ pub fn typed_lines() -> std::io::Result<Lines> {
     Ok(lines)
 }
 
-/// The abilities of a terminal besides reading lines.
+/// The output functions of a terminal.
 pub struct Terminal {
     /// Prints a line.
     pub say: fn(&str),
@@ -114,11 +114,11 @@ pub async fn run(handle: Handle, mut lines: Lines, secrets: Secrets, terminal: T
             line = lines.recv() => line,
             _ = tokio::time::timeout(LOOK_EVERY, dialogue.handle.snapshots.changed()) => continue,
         };
-        let left = match line {
-            Some((line, read)) => dialogue.take(&line, read).await,
+        let leave_reason = match line {
+            Some((line, read_at)) => dialogue.take(&line, read_at).await,
             None => Some("the input ended"),
         };
-        if let Some(why) = left {
+        if let Some(why) = leave_reason {
             let why = why.to_owned();
             drop(dialogue.handle.ask(Command::Leave { why }).await);
             return Exit::Left;
@@ -134,7 +134,7 @@ struct Dialogue {
     agreed: Agreed,
     /// The last question, and when it was printed.
     asked: Option<(Question, Instant)>,
-    /// True after a text asked for something else than the question.
+    /// True after a prompt that is not the question.
     prompted: bool,
     /// When the last line was read.
     heard: Instant,
@@ -207,7 +207,7 @@ impl Dialogue {
 
     /// Prints the question, unless it was printed last.
     fn asks(&mut self, state: &State, next: Option<Question>) {
-        if next.as_ref().map(Question::key) == self.asked.as_ref().map(|(known, _)| known.key()) {
+        if next.as_ref().map(Question::key) == self.asked.as_ref().map(|(last, _)| last.key()) {
             return;
         }
         // The answer can arrive as soon as the question is printed, so the echo and the time are set before.
@@ -233,8 +233,8 @@ impl Dialogue {
         self.asked = next.map(|question| (question, since));
     }
 
-    /// Returns the text of a question, or only the news about a step that is still blocked. Process numbers and times
-    /// change with every check, and are no news.
+    /// Returns the text of a question, or only the new lines if a step is still blocked. Numbers are ignored, because
+    /// process ids and times change with every check.
     fn news(&mut self, next: &Question) -> Option<String> {
         if next.takes != Takes::Remedy {
             self.blocked.clear();
@@ -256,10 +256,10 @@ impl Dialogue {
 
     /// Prints the leader and the number of running schedulers, if they have changed.
     fn tells_cluster(&mut self) {
-        let told = self.handle.leader.get().map(|seen| cluster_text(&seen));
-        if let Some(told) = told.filter(|told| self.cluster.as_ref() != Some(told)) {
-            self.says(&told);
-            self.cluster = Some(told);
+        let text = self.handle.leader.get().map(|seen| cluster_text(&seen));
+        if let Some(text) = text.filter(|text| self.cluster.as_ref() != Some(text)) {
+            self.says(&text);
+            self.cluster = Some(text);
         }
     }
 
@@ -268,23 +268,23 @@ impl Dialogue {
         if let Some(step) = state.current()
             && self.waited.as_ref() != Some(&step.id)
             && let Some(model) = state.model(&step.id)
-            && let Some(say) = waited_for(step, model, now)
+            && let Some(awaited) = waited_for(step, model, now)
         {
             self.waited = Some(step.id.clone());
             let clocks = clocks(state)
                 .into_iter()
                 .filter(|clock| clock.at_ms > now.utc_ms);
             let clocks = clocks.map(|clock| {
-                let left = u64::try_from(clock.at_ms - now.utc_ms).unwrap_or_default();
-                format!("; {} in {}", clock.title, duration(left))
+                let remaining_ms = u64::try_from(clock.at_ms - now.utc_ms).unwrap_or_default();
+                format!("; {} in {}", clock.title, duration(remaining_ms))
             });
-            self.says(&format!("   {say}{}", clocks.collect::<String>()));
+            self.says(&format!("   {awaited}{}", clocks.collect::<String>()));
         }
     }
 
-    /// Handles a typed line. Returns the reason if it was to leave.
-    async fn take(&mut self, line: &str, read: Instant) -> Option<&'static str> {
-        self.heard = read;
+    /// Handles a typed line. Returns the reason if the engineer leaves.
+    async fn take(&mut self, line: &str, read_at: Instant) -> Option<&'static str> {
+        self.heard = read_at;
         let prompted = std::mem::take(&mut self.prompted);
         if prompted && line.trim().is_empty() {
             // Repeat the question, because an empty line always answers the last printed question.
@@ -301,7 +301,10 @@ impl Dialogue {
             .and_then(|question| question.step.clone())
             .filter(|_| !line.starts_with(':'));
         // This line was typed before the question was printed, so it is no answer.
-        let early = self.asked.as_ref().is_some_and(|(_, since)| read < *since);
+        let is_early = self
+            .asked
+            .as_ref()
+            .is_some_and(|(_, since)| read_at < *since);
         match answer(&state, question, line, system_clock()) {
             Meant::Prompt(text) => {
                 (self.terminal.echo)(true);
@@ -319,7 +322,7 @@ impl Dialogue {
                 self.says(&hang("", "", NOT_AGREED, usize::from(question::WIDTH)).join("\n"));
             }
             Meant::Leave => return Some("the engineer left"),
-            _ if early => {
+            _ if is_early => {
                 self.says("! that line came before the question: read it, then answer again");
                 return None;
             }
@@ -346,7 +349,7 @@ impl Dialogue {
         None
     }
 
-    /// Stores a typed secret, and continues with the commands behind it.
+    /// Stores a typed secret, and continues with the commands that waited for it.
     async fn entered(&mut self, input: InputId, secret: Option<String>) {
         if let Some(secret) = secret {
             self.secrets.put(input.clone(), secret);
@@ -361,7 +364,7 @@ impl Dialogue {
         let Some((mut inputs, then)) = self.entering.take() else {
             return;
         };
-        inputs.retain(|one| one != &input);
+        inputs.retain(|other| other != &input);
         if inputs.is_empty() {
             self.ask(then).await;
         } else {

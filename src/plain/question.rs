@@ -75,11 +75,11 @@ pub fn question(state: &State, now: Stamp) -> Option<Question> {
     let model = state.model(&step.id)?;
     let id = &step.id;
     if step.status != StepStatus::Ready {
-        let stuck = matches!(
+        let is_stuck = matches!(
             step_condition(state, step, now),
             StepCondition::Blocked | StepCondition::Failed | StepCondition::InDoubt
         );
-        if !stuck {
+        if !is_stuck {
             return None;
         }
         return match state.lost_secrets(model).next() {
@@ -93,8 +93,8 @@ pub fn question(state: &State, now: Stamp) -> Option<Question> {
         .find(|item| !step.ticked.contains(&item.id))
     {
         // The decision already has the text. If there are several items, each one is named.
-        let is_said = model.decision.is_some() && state.checklist(model).count() == 1;
-        let text = if is_said {
+        let is_in_decision = model.decision.is_some() && state.checklist(model).count() == 1;
+        let text = if is_in_decision {
             "Is this true?\n".to_owned()
         } else {
             wrapped("", context.show(&item.text).trim_end())
@@ -141,13 +141,13 @@ pub fn secret(state: &State, step: Option<&StepId>, input: &Input) -> Question {
     } else {
         "what you type is not shown; an empty line lets you type a command"
     };
-    let begins = if state.life == Life::Opening {
+    let heading = if state.life == Life::Opening {
         title(state)
     } else {
         String::new()
     };
     let text = format!(
-        "{begins}{}{}({how})",
+        "{heading}{}{}({how})",
         help(state, input),
         wrapped("", &input.title)
     );
@@ -175,7 +175,7 @@ fn optional_secrets(state: &State, inputs: &[Input]) -> String {
 /// Whether a secret was entered, and the command to enter it.
 fn secret_line(state: &State, input: &Input) -> String {
     let is_known = state.answers.contains_key(&input.id);
-    let (now, does) = if is_known {
+    let (status, effect) = if is_known {
         ("entered", "enters it again")
     } else {
         ("not entered", "enters it")
@@ -183,7 +183,7 @@ fn secret_line(state: &State, input: &Input) -> String {
     wrapped(
         "? ",
         &format!(
-            "{}: {now} (:answer {} {does}; it is not shown)",
+            "{}: {status} (:answer {} {effect}; it is not shown)",
             input.title, input.id
         ),
     )
@@ -202,37 +202,39 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
     if input.kind == InputKind::Secret {
         return Some(secret(state, Some(step), input));
     }
-    let decided = model.decision.is_some();
+    let has_decision = model.decision.is_some();
     // The decision already has the important part; `:more` prints the rest.
-    let help = if decided {
+    let help = if has_decision {
         String::new()
     } else {
         help(state, input)
     };
     let offered = offers(state, input);
-    let now = proposed(state, input);
+    let preset = proposed(state, input);
     if offered.is_empty() {
-        let default = now
+        let default = preset
             .as_ref()
-            .map(|now| format!(" [{now}]"))
+            .map(|preset| format!(" [{preset}]"))
             .or_else(|| input.optional.then(|| " [nothing]".to_owned()));
         let text = format!("{help}{}{}", input.title, default.unwrap_or_default());
         return ask(
             step,
             Takes::Text(
                 input.id.clone(),
-                now.or_else(|| input.optional.then(String::new)),
+                preset.or_else(|| input.optional.then(String::new)),
             ),
             text,
         );
     }
-    let at = now.and_then(|now| offered.iter().position(|offer| offer.value == now));
-    let default = at.map(|at| format!(" [{}]", at + 1)).unwrap_or_default();
+    let index = preset.and_then(|preset| offered.iter().position(|offer| offer.value == preset));
+    let default = index
+        .map(|index| format!(" [{}]", index + 1))
+        .unwrap_or_default();
     let is_pick = matches!(input.kind, InputKind::Pick { .. });
     // The decision has only shown the answers to the first question.
     let first = first_asked(state, model).map(|first| &first.id);
     let mut text = help;
-    if !decided || first != Some(&input.id) {
+    if !has_decision || first != Some(&input.id) {
         text = format!("{text}{}\n", offers_text(state, input, WIDTH, LISTED_MAX));
     }
     if is_pick && offered.len() > LISTED_MAX {
@@ -244,7 +246,7 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
         Takes::Offer {
             input: input.id.clone(),
             values,
-            default: at,
+            default: index,
             is_pick,
         },
         format!("{text}{} Choose a number{default}", input.title),
@@ -254,19 +256,18 @@ fn input_question(state: &State, model: &Step, input: &Input) -> Option<Question
 /// Every answer to the current question.
 pub fn all_answers(state: &State) -> Option<String> {
     let model = state.model(&state.current()?.id)?;
-    let asked = state
+    let open = state
         .asked_by(model)
         .find(|input| !state.answers.contains_key(&input.id) && input.kind != InputKind::Secret);
-    asked
-        .map(|input| offers_text(state, input, WIDTH, usize::MAX))
+    open.map(|input| offers_text(state, input, WIDTH, usize::MAX))
         .filter(|text| !text.is_empty())
 }
 
 /// How to correct a finding, if that is possible.
 pub fn correct(state: &State, step: &StepId) -> Option<String> {
     let decision = state.model(step)?.decision.as_ref()?;
-    let asked = questions(state, rests_on(state, decision)?).into_iter();
-    let lines = asked.map(|(input, counts)| {
+    let inputs = questions(state, rests_on(state, decision)?).into_iter();
+    let lines = inputs.map(|(input, counts)| {
         format!(
             "{}  {counts}\n  :answer {} yes, no or unsure",
             input.title, input.id
@@ -295,9 +296,9 @@ fn begin(state: &State) -> Question {
             text += &secret_line(state, input);
             continue;
         }
-        let now = proposed(state, input).map_or_else(
+        let preset = proposed(state, input).map_or_else(
             || "Not answered yet.".to_owned(),
-            |now| format!("Preset: {now}."),
+            |preset| format!("Preset: {preset}."),
         );
         let values: Vec<String> = offers(state, input)
             .into_iter()
@@ -311,7 +312,7 @@ fn begin(state: &State) -> Question {
         text += &wrapped(
             "* ",
             &format!(
-                "{} {now} To change it: :answer {} {values}",
+                "{} {preset} To change it: :answer {} {values}",
                 input.title, input.id
             ),
         );
@@ -324,10 +325,10 @@ fn begin(state: &State) -> Question {
     }
 }
 
-/// Breaks a text into lines. All lines after the first are indented like the text after `lead`.
+/// Wraps a text. All lines after the first are indented like the text after `lead`.
 fn wrapped(lead: &str, text: &str) -> String {
-    let below = " ".repeat(lead.len());
-    hang(lead, &below, text, usize::from(WIDTH))
+    let indent = " ".repeat(lead.len());
+    hang(lead, &indent, text, usize::from(WIDTH))
         .into_iter()
         .map(|line| line + "\n")
         .collect()
@@ -386,23 +387,26 @@ fn why_blocked(state: &State, step: &StepState, model: &Step, now: Stamp) -> Str
 
 /// The last text of a session.
 pub fn last_words(state: &State, now: Stamp) -> String {
-    let left = match state.changes() {
+    let summary = match state.changes() {
         0 if state.open_ends().is_empty() => "Nothing is left to undo.".to_owned(),
         0 => "Nothing is left to undo, except on the excluded hosts: see below.".to_owned(),
         count => format!(
             "{count} changes of this session are still on the cluster: firstlight report lists them."
         ),
     };
-    let open: String = not_undone(state)
+    let warnings: String = not_undone(state)
         .iter()
         .map(|line| wrapped("! ", line))
         .collect();
-    let left = if open.is_empty() {
-        left
+    let summary = if warnings.is_empty() {
+        summary
     } else {
-        left.replace("Nothing is", "Nothing else is")
+        summary.replace("Nothing is", "Nothing else is")
     };
-    format!("The session is over.\n{open}{left}\n{}", brief(state, now))
+    format!(
+        "The session is over.\n{warnings}{summary}\n{}",
+        brief(state, now)
+    )
 }
 
 /// Changes that were not undone, one per line.
@@ -414,22 +418,22 @@ pub fn not_undone(state: &State) -> Vec<String> {
         };
         format!("NOT UNDONE on {}: {seen}", entry.host)
     });
-    let stays = state
+    let change = state
         .stays()
         .into_iter()
-        .map(|stays| format!("STILL IN PLACE, not undone by Firstlight: {stays}"));
-    others.chain(stays).collect()
+        .map(|change| format!("STILL IN PLACE, not undone by Firstlight: {change}"));
+    others.chain(change).collect()
 }
 
-/// The status of the session with broken lines.
+/// The short status of the session, wrapped.
 pub fn brief(state: &State, now: Stamp) -> String {
-    let below = " ".repeat(ui::report::BRIEF_LABEL);
+    let indent = " ".repeat(ui::report::BRIEF_LABEL);
     let status = ui::report::brief(state, now, true);
     let lines = status.lines().map(|line| {
         let (label, text) = line
             .split_at_checked(ui::report::BRIEF_LABEL)
             .unwrap_or(("", line));
-        hang(label, &below, text, usize::from(WIDTH)).join("\n") + "\n"
+        hang(label, &indent, text, usize::from(WIDTH)).join("\n") + "\n"
     });
     lines.collect()
 }

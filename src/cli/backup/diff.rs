@@ -3,9 +3,8 @@
 use std::{fmt::Display, io::Read};
 
 use super::{
-    open,
-    rows::{heading, rest, table_of},
-    verdict,
+    layout::{heading, rest, table_of},
+    open, verdict,
 };
 use crate::{
     cli::{
@@ -26,28 +25,28 @@ const ROWS_SHOWN: usize = 12;
 
 /// Prints the differences between two backups.
 pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
-    // Judged first, so that errors are the same as in `verify`. Unsafe backups are compared, with a warning.
+    // Checked first, so that errors are the same as in `verify`. Unsafe backups are compared, with a warning.
     let reports = [open::report(before), open::report(after)];
-    if let Some(bad) = reports
+    if let Some(damaged) = reports
         .iter()
         .find(|report| report.verdict == Verdict::Unreadable)
     {
-        let why: Vec<&str> = bad
+        let messages: Vec<&str> = damaged
             .problems
             .iter()
-            .map(|said| said.message.as_str())
+            .map(|problem| problem.message.as_str())
             .collect();
-        return Err(unreadable(&bad.path, why.join("; ")).into());
+        return Err(unreadable(&damaged.path, messages.join("; ")).into());
     }
-    let first = Before::read(opened(before)?).map_err(|error| unreadable(before, error))?;
-    let found = diff(&first, opened(after)?).map_err(|error| unreadable(after, error))?;
+    let older = Before::read(opened(before)?).map_err(|error| unreadable(before, error))?;
+    let differences = diff(&older, opened(after)?).map_err(|error| unreadable(after, error))?;
     if json {
-        print_json(&found)?;
+        print_json(&differences)?;
     } else {
         let rows = if all { usize::MAX } else { ROWS_SHOWN };
-        print(&text(&found, &reports, rows))?;
+        print(&text(&differences, &reports, rows))?;
     }
-    Ok(if found.equal {
+    Ok(if differences.equal {
         Exit::Done
     } else {
         Exit::Differs
@@ -69,11 +68,11 @@ fn unreadable(path: &str, error: impl Display) -> EndsWith {
     )
 }
 
-fn text(found: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
+fn text(diff: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
     let mut page = Page::default();
-    for (sign, report) in ["A", "B"].iter().zip(reports) {
-        page.words(&format!("{sign}  "), &report.path);
-        let taken = report
+    for (label, report) in ["A", "B"].iter().zip(reports) {
+        page.words(&format!("{label}  "), &report.path);
+        let time = report
             .timestamp_ms
             .map_or_else(|| "at an unknown time".to_owned(), words::moment);
         let tasks = output::after(
@@ -82,47 +81,47 @@ fn text(found: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String 
         );
         page.words(
             "   ",
-            &format!("taken {taken}, {} ago{tasks}", words::age(report.age_ms)),
+            &format!("taken {time}, {} ago{tasks}", words::age(report.age_ms)),
         );
         if report.verdict != Verdict::Fit {
             verdict::reasons(&mut page, report);
         }
     }
     page.blank();
-    page.paragraph(&headline(found));
-    if found.framework_changed {
+    page.paragraph(&headline(diff));
+    if diff.framework_changed {
         page.words(
             "! ",
             "they have different framework ids: another cluster, or one that was reinitialized",
         );
-        for (name, side) in [("in A", &found.before), ("in B", &found.after)] {
+        for (name, side) in [("in A", &diff.before), ("in B", &diff.after)] {
             page.field(name, side.framework_id.as_deref().unwrap_or("none"));
         }
     }
-    tasks(&mut page, found, rows);
-    jobs(&mut page, found, rows);
+    tasks(&mut page, diff, rows);
+    jobs(&mut page, diff, rows);
     for kind in ItemKind::ALL {
-        items(&mut page, found, kind, rows);
+        items(&mut page, diff, kind, rows);
     }
     page.text().to_owned()
 }
 
-fn headline(found: &BackupDiff) -> String {
-    let when = match found.apart_ms {
+fn headline(diff: &BackupDiff) -> String {
+    let time_apart = match diff.apart_ms {
         None => String::new(),
         Some(0) => ", taken at the same moment".to_owned(),
         Some(ms) if ms < 0 => format!("; B is {} OLDER than A", words::duration(ms.unsigned_abs())),
         Some(ms) => format!("; B is {} newer than A", words::duration(ms.unsigned_abs())),
     };
-    if found.equal {
-        format!("They are equal{when}.")
+    if diff.equal {
+        format!("They are equal{time_apart}.")
     } else {
-        format!("From A to B: {}{when}.", found.headline())
+        format!("From A to B: {}{time_apart}.", diff.headline())
     }
 }
 
-fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
-    let tasks = &found.tasks;
+fn tasks(page: &mut Page, diff: &BackupDiff, rows: usize) {
+    let tasks = &diff.tasks;
     if !tasks.any() {
         return;
     }
@@ -145,11 +144,11 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
             .transitions
             .iter()
             .take(rows)
-            .map(|one| {
+            .map(|transition| {
                 vec![
                     String::new(),
-                    words::grouped(one.count),
-                    format!("{} -> {}", one.from, one.to),
+                    words::grouped(transition.count),
+                    format!("{} -> {}", transition.from, transition.to),
                 ]
             })
             .collect();
@@ -184,8 +183,8 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
     }
 }
 
-fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
-    let jobs = &found.jobs;
+fn jobs(page: &mut Page, diff: &BackupDiff, rows: usize) {
+    let jobs = &diff.jobs;
     if jobs.list.is_empty() {
         return;
     }
@@ -224,7 +223,7 @@ fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
     rest(page, sorted.len(), rows, jobs.more);
 }
 
-fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
+fn items(page: &mut Page, diff: &BackupDiff, kind: ItemKind, rows: usize) {
     let title = match kind {
         ItemKind::CronJob => "Cron jobs",
         ItemKind::Quota => "Quotas",
@@ -233,7 +232,7 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
         ItemKind::Lock => "Locks",
         ItemKind::MaintenanceRequest => "Maintenance requests",
     };
-    let items = found.items(kind);
+    let items = diff.items(kind);
     if !items.compared {
         page.blank();
         page.paragraph(&format!(
@@ -253,7 +252,7 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
         ),
     );
     for change in items.list.iter().take(rows) {
-        let (sign, what) = match (&change.before, &change.after) {
+        let (sign, description) = match (&change.before, &change.after) {
             (None, after) => ("+", after.clone().unwrap_or_default()),
             (Some(before), None) => ("-", before.clone()),
             (Some(before), Some(after)) if before == after => {
@@ -261,7 +260,10 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
             }
             (Some(before), Some(after)) => ("~", format!("{before} -> {after}")),
         };
-        page.words(&format!("  {sign} "), &format!("{}: {what}", change.name));
+        page.words(
+            &format!("  {sign} "),
+            &format!("{}: {description}", change.name),
+        );
     }
     rest(page, items.list.len(), rows, items.more);
 }

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use clap::{Args, ValueEnum};
 
-use super::{live, open, verdict};
+use super::{live_scheduler, open, verdict};
 use crate::{
     cli::{
         cluster_identity,
@@ -65,7 +65,7 @@ pub enum Rows {
 
 pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
     let file = open::open_or_end(&args.file)?;
-    let side = BackupSide::read(file).map_err(|error| {
+    let backup = BackupSide::read(file).map_err(|error| {
         // An empty backup is readable, but must not be restored, as in `backup verify`.
         let exit = if matches!(error, SideError::Empty) {
             Exit::Unfit
@@ -75,8 +75,8 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
         exit.because(format!("{}: {error}", args.file))
     })?;
     let addresses = Addresses::of(args)?;
-    let live = ask(&side, &addresses, args.installed.clone())?;
-    let mut impact = impact::assess(&side, &live);
+    let live = ask(&backup, &addresses, args.installed.clone())?;
+    let mut impact = impact::assess(&backup, &live);
     // A scheduler accepts damaged backups. Standard input cannot be read a second time.
     if args.file != "-" {
         let file = open::open_or_end(&args.file)?;
@@ -113,7 +113,7 @@ struct Addresses {
 
 impl Addresses {
     fn of(args: &ImpactArgs) -> anyhow::Result<Self> {
-        let mut found = match args.cluster.as_deref().map(locate::cluster).transpose()? {
+        let mut addresses = match args.cluster.as_deref().map(locate::cluster).transpose()? {
             None => Self::default(),
             Some(ClusterRef::Inventory { inventory, .. }) => Self::in_inventory(&inventory),
             Some(ClusterRef::Clusters { entry, .. }) => {
@@ -124,21 +124,21 @@ impl Addresses {
                 }
             }
         };
-        found.master = args.master.clone().or(found.master);
+        addresses.master = args.master.clone().or(addresses.master);
         if !args.scheduler.is_empty() {
-            found.schedulers.clone_from(&args.scheduler);
+            addresses.schedulers.clone_from(&args.scheduler);
         }
         if args.no_scheduler {
-            found.schedulers.clear();
+            addresses.schedulers.clear();
         }
-        Ok(found)
+        Ok(addresses)
     }
 
     fn in_inventory(inventory: &Inventory) -> Self {
-        let mut known = BTreeSet::new();
+        let mut unique = BTreeSet::new();
         let schedulers = cluster_identity::hosts(inventory)
             .filter_map(|host| inventory.host_var(&host.name, SCHEDULER_VAR).and_then(text))
-            .filter(|url| known.insert(url.clone()))
+            .filter(|url| unique.insert(url.clone()))
             .collect();
         Self {
             master: inventory.cluster_var(MASTER_VAR).and_then(text),
@@ -153,7 +153,7 @@ fn text(value: serde_json::Value) -> Option<String> {
 }
 
 fn ask(
-    side: &BackupSide,
+    backup: &BackupSide,
     addresses: &Addresses,
     installed: Option<String>,
 ) -> anyhow::Result<LiveSide> {
@@ -168,8 +168,8 @@ fn ask(
                 .map_or_else(Master::Silent, Master::Answered),
         };
         let at_ms = Some(open::now_ms());
-        let scheduler = live::scheduler(
-            side,
+        let scheduler = live_scheduler::scheduler(
+            backup,
             &master,
             &addresses.schedulers,
             addresses.cluster.as_deref(),

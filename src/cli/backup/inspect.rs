@@ -3,9 +3,8 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{
-    open,
-    rows::{cell, counted_heading, heading, rest, table_of},
-    verdict,
+    layout::{cell, counted_heading, heading, rest, table_of},
+    open, verdict,
 };
 use crate::{
     cli::{
@@ -24,7 +23,6 @@ use aurora::snapshot::{BackupCounts, JobCount};
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 8;
 
-/// Prints the report on a backup.
 pub(super) fn inspect(file: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
     let report = open::report(file);
     if json {
@@ -42,16 +40,19 @@ fn text(report: &BackupReport, rows: usize) -> String {
     verdict::times(&mut page, report);
     verdict::file(&mut page, report);
     writer(&mut page, report);
-    let none = if report.verdict == Verdict::Unreadable {
+    let missing = if report.verdict == Verdict::Unreadable {
         "not read"
     } else {
         "none"
     };
-    page.field("framework", report.framework_id.as_deref().unwrap_or(none));
-    if let Some(found) = &report.counted_before_the_damage {
+    page.field(
+        "framework",
+        report.framework_id.as_deref().unwrap_or(missing),
+    );
+    if let Some(counts) = &report.counted_before_the_damage {
         page.field(
             "readable",
-            &format!("{}; the rest is unknown", counted_early(found)),
+            &format!("{}; the rest is unknown", counted_early(counts)),
         );
         return page.text().to_owned();
     }
@@ -59,13 +60,13 @@ fn text(report: &BackupReport, rows: usize) -> String {
     by_itself(&mut page, report, rows);
     statuses(&mut page, report);
     let lists = &report.lists;
-    for (by, found) in [
+    for (key, counts) in [
         ("role", &lists.by_role),
         ("environment", &lists.by_environment),
         ("job", &lists.by_job),
         ("host", &lists.by_host),
     ] {
-        groups(&mut page, by, found, rows);
+        groups(&mut page, key, counts, rows);
     }
     cron_jobs(&mut page, report, rows);
     quotas(&mut page, report, rows);
@@ -73,7 +74,7 @@ fn text(report: &BackupReport, rows: usize) -> String {
 }
 
 fn writer(page: &mut Page, report: &BackupReport) {
-    let words = match &report.written_by {
+    let description = match &report.written_by {
         Some(writer) if writer.made_by_restore => {
             "a commit of a staged backup, by an unknown version".to_owned()
         }
@@ -87,15 +88,15 @@ fn writer(page: &mut Page, report: &BackupReport) {
         None if report.verdict == Verdict::Unreadable => "not read".to_owned(),
         None => "unknown, as in versions before 0.10".to_owned(),
     };
-    page.field("written by", &words);
+    page.field("written by", &description);
 }
 
-fn counted_early(found: &BackupCounts) -> String {
-    let tasks = words::count(found.tasks, "task");
+fn counted_early(counts: &BackupCounts) -> String {
+    let tasks = words::count(counts.tasks, "task");
     format!(
         "{tasks}, {} active, and {}",
-        words::grouped(found.active_tasks),
-        words::count(found.cron_jobs, "cron job")
+        words::grouped(counts.active_tasks),
+        words::count(counts.cron_jobs, "cron job")
     )
 }
 
@@ -112,9 +113,9 @@ fn contents(page: &mut Page, report: &BackupReport) {
         (count.locks, "lock"),
         (count.maintenance_requests, "maintenance request"),
     ]
-    .map(|(number, one)| match number {
-        Some(number) => words::count(number, one),
-        None => format!("{one}s in SQL, not counted"),
+    .map(|(number, noun)| match number {
+        Some(number) => words::count(number, noun),
+        None => format!("{noun}s in SQL, not counted"),
     });
     page.field(
         "contains",
@@ -179,18 +180,18 @@ fn statuses(page: &mut Page, report: &BackupReport) {
     heading(page, "Tasks by state");
     let mut states: Vec<_> = report.lists.by_status.iter().collect();
     states.sort_by_key(|(_, count)| Reverse(*count));
-    let words: Vec<String> = states
+    let counts: Vec<String> = states
         .iter()
         .map(|(name, count)| format!("{} {name}", words::grouped(**count)))
         .collect();
-    page.words("  ", &words.join(", "));
+    page.words("  ", &counts.join(", "));
 }
 
-fn groups(page: &mut Page, by: &str, found: &BTreeMap<String, JobCount>, rows: usize) {
-    if found.is_empty() {
+fn groups(page: &mut Page, key: &str, counts: &BTreeMap<String, JobCount>, rows: usize) {
+    if counts.is_empty() {
         return;
     }
-    let mut sorted: Vec<_> = found.iter().collect();
+    let mut sorted: Vec<_> = counts.iter().collect();
     sorted.sort_by_key(|(_, count)| Reverse((count.active, count.total)));
     let mut table = table_of(&["active", "all", ""]);
     for (name, count) in sorted.iter().take(rows) {
@@ -205,7 +206,7 @@ fn groups(page: &mut Page, by: &str, found: &BTreeMap<String, JobCount>, rows: u
             name.to_owned(),
         ]);
     }
-    counted_heading(page, &format!("Tasks by {by}"), found.len() as u64);
+    counted_heading(page, &format!("Tasks by {key}"), counts.len() as u64);
     page.table(&[Right, Right, Left], &table);
     rest(page, sorted.len(), rows, 0);
 }

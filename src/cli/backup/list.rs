@@ -11,9 +11,8 @@ use std::{
 use anyhow::Context as _;
 
 use super::{
-    open,
-    rows::{cell, table_of},
-    verdict,
+    layout::{cell, table_of},
+    open, verdict,
 };
 use crate::{
     cli::{
@@ -38,13 +37,13 @@ use aurora::snapshot::{BACKUP_NAME_PREFIX, ProblemCode};
 use hosts::{Host, Hosts, clean};
 use runbook::inventory::Inventory;
 
-/// Most backups to read in one directory, newest first by name. By default, a scheduler keeps 48.
+/// Maximum number of backups to read in one directory, newest first by name. By default, a scheduler keeps 48.
 const BACKUPS_MAX: usize = 1_000;
 /// The host variable with the directory of its backups, as in the shipped runbooks.
 const DIR_VAR: &str = "backup_dir";
 /// Columns of a file name in the table.
 const NAME_WIDTH: usize = 38;
-/// Files with a wrong name to list.
+/// Maximum number of misnamed files in the output.
 const STRANGE_SHOWN: usize = 5;
 
 #[derive(Default)]
@@ -61,7 +60,7 @@ struct FoundBackups {
 impl FoundBackups {
     /// Returns false for a file or directory that was named twice, or is below another directory.
     fn is_new(&mut self, path: &str) -> bool {
-        std::fs::canonicalize(path).map_or(true, |real| self.seen.insert(real))
+        std::fs::canonicalize(path).map_or(true, |canonical| self.seen.insert(canonical))
     }
 
     fn read(&mut self, path: &str) {
@@ -77,7 +76,6 @@ impl FoundBackups {
     }
 }
 
-/// Prints the list.
 pub(super) fn list(
     places: &[String],
     cluster: Option<&str>,
@@ -105,11 +103,11 @@ pub(super) fn list(
     } else {
         print(&text(&list, found.left_out))?;
         if list.backups.is_empty() && list.unread.is_empty() && cluster.is_none() {
-            for way in places
+            for hint in places
                 .iter()
                 .filter_map(|place| way_on(place, Kept::Backups))
             {
-                tell!("firstlight: {way}");
+                tell!("firstlight: {hint}");
             }
         }
     }
@@ -167,10 +165,10 @@ fn of_place(found: &mut FoundBackups, place: &str) {
                 .for_each(|dir| of_place(found, &dir.to_string_lossy()));
         }
     }
-    let all = names.len();
+    let total = names.len();
     names.retain(|name| is_backup(name));
     names.sort_unstable();
-    found.others += (all - names.len()) as u64;
+    found.others += (total - names.len()) as u64;
     let skipped = names.len().saturating_sub(BACKUPS_MAX);
     found.left_out += skipped as u64;
     for name in names.split_off(skipped) {
@@ -215,20 +213,20 @@ async fn of_leader(found: &mut FoundBackups, cluster: &ClusterRef) -> anyhow::Re
 
 async fn of_hosts(found: &mut FoundBackups, inventory: &Inventory) -> anyhow::Result<()> {
     let hosts = Hosts::new(inventory, None);
-    let mut any = false;
+    let mut has_dir = false;
     for host in cluster_identity::hosts(inventory) {
         let directory = inventory.host_var(&host.name, DIR_VAR);
         let Some(directory) = directory.as_ref().and_then(serde_json::Value::as_str) else {
             continue;
         };
-        any = true;
+        has_dir = true;
         match hosts.get(&host.name) {
-            Some(reached) => of_host(found, &reached, directory.trim_end_matches('/')).await,
+            Some(connected) => of_host(found, &connected, directory.trim_end_matches('/')).await,
             None => found.unread(host.name.0.clone(), "cannot be reached from here"),
         }
     }
     hosts.close().await;
-    if any {
+    if has_dir {
         return Ok(());
     }
     let why = format!(
@@ -267,7 +265,7 @@ fn directory(backup: &ListedBackup) -> String {
     }
 }
 
-fn text(list: &BackupList, left_out: u64) -> String {
+fn text(list: &BackupList, skipped_old: u64) -> String {
     let mut page = Page::default();
     // First, because the list looks complete otherwise.
     if !list.unread.is_empty() {
@@ -282,9 +280,9 @@ fn text(list: &BackupList, left_out: u64) -> String {
     let mut directories = Vec::new();
     for backup in &list.backups {
         let directory = directory(backup);
-        let known = directories.iter().position(|known| *known == directory);
-        table.push(row(backup, known.unwrap_or(directories.len()) + 1));
-        if known.is_none() {
+        let index = directories.iter().position(|other| *other == directory);
+        table.push(row(backup, index.unwrap_or(directories.len()) + 1));
+        if index.is_none() {
             directories.push(directory);
         }
     }
@@ -303,7 +301,7 @@ fn text(list: &BackupList, left_out: u64) -> String {
             page.words(&format!("  [{number}] "), place);
         }
     }
-    notes(&mut page, list, left_out);
+    notes(&mut page, list, skipped_old);
     page.text().to_owned()
 }
 
@@ -319,7 +317,7 @@ fn row(backup: &ListedBackup, directory: usize) -> Vec<String> {
     ]
 }
 
-fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
+fn notes(page: &mut Page, list: &BackupList, skipped_old: u64) {
     named(page, list);
     if list.backups.is_empty() && !list.named.is_empty() {
         page.blank();
@@ -328,10 +326,10 @@ fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
             words::count(list.named.len() as u64, "backup")
         ));
     } else if !list.backups.is_empty() || list.unread.is_empty() {
-        let fit = list.backups.iter().filter(|backup| backup.fit).count();
-        let read = words::count(list.backups.len() as u64, "backup");
+        let usable = list.backups.iter().filter(|backup| backup.fit).count();
+        let total = words::count(list.backups.len() as u64, "backup");
         page.blank();
-        page.paragraph(&format!("{read}, {fit} safe to restore."));
+        page.paragraph(&format!("{total}, {usable} safe to restore."));
     }
     for backup in list
         .backups
@@ -341,7 +339,7 @@ fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
         let why = backup
             .problems
             .first()
-            .map(|said| format!("{}: {}", verdict::code(said.code), said.message));
+            .map(|problem| format!("{}: {}", verdict::code(problem.code), problem.message));
         page.words(
             "  ✗ ",
             &format!("{}: {}", file_name(&backup.path), why.unwrap_or_default()),
@@ -349,17 +347,17 @@ fn notes(page: &mut Page, list: &BackupList, left_out: u64) {
     }
     for backup in &list.backups {
         let name = file_name(&backup.path);
-        if let Some(same) = &backup.same_file_as {
-            page.words("  = ", &format!("{name} is the same file as {same}"));
+        if let Some(original) = &backup.same_file_as {
+            page.words("  = ", &format!("{name} is the same file as {original}"));
         }
-        if let Some(same) = &backup.same_content_as {
+        if let Some(original) = &backup.same_content_as {
             page.words(
                 "  = ",
-                &format!("{name} has the same contents as {same}, in another order"),
+                &format!("{name} has the same contents as {original}, in another order"),
             );
         }
     }
-    for line in anomalies(list, left_out) {
+    for line in anomalies(list, skipped_old) {
         page.words("  ! ", &line);
     }
     if list.other_files > 0 {
@@ -391,19 +389,19 @@ fn named(page: &mut Page, list: &BackupList) {
 fn warnings(list: &BackupList, codes: &[Code]) -> Vec<String> {
     let mut lines = Vec::new();
     for backup in &list.backups {
-        for said in backup
+        for warning in backup
             .warnings
             .iter()
-            .filter(|said| codes.contains(&said.code))
+            .filter(|warning| codes.contains(&warning.code))
         {
-            lines.push(format!("{}: {}", file_name(&backup.path), said.message));
+            lines.push(format!("{}: {}", file_name(&backup.path), warning.message));
         }
     }
     lines
 }
 
 /// Lists compressed and misnamed backups, gaps, mixed clusters, and backups that were not read.
-fn anomalies(list: &BackupList, left_out: u64) -> Vec<String> {
+fn anomalies(list: &BackupList, skipped_old: u64) -> Vec<String> {
     let mut lines = warnings(list, &[Code::Inside(ProblemCode::Compressed)]);
     let misnamed = warnings(
         list,
@@ -425,8 +423,8 @@ fn anomalies(list: &BackupList, left_out: u64) -> Vec<String> {
             "their framework ids differ: several clusters, or one that was reinitialized: {ids}"
         ));
     }
-    if left_out > 0 {
-        let count = words::count(left_out, "backup");
+    if skipped_old > 0 {
+        let count = words::count(skipped_old, "backup");
         lines.push(format!("{count} with older names were not read"));
     }
     lines

@@ -7,10 +7,10 @@ mod args;
 mod diff;
 mod impact;
 mod inspect;
+mod layout;
 mod list;
-mod live;
+mod live_scheduler;
 mod open;
-mod rows;
 mod verdict;
 mod verify;
 

@@ -118,16 +118,16 @@ fn refused(path: &str, error: Errno) -> NotOpened {
     }
 }
 
-/// As [`open`], for a command that ends if it fails.
+/// Like [`open`], but the error has the exit code for an unreadable file.
 pub(super) fn open_or_end(path: &str) -> Result<Box<dyn Read>, EndsWith> {
-    open(path).map_err(|why| EndsWith::new(Exit::Unreadable, why.message))
+    open(path).map_err(|error| EndsWith::new(Exit::Unreadable, error.message))
 }
 
-/// Reads and judges a file.
+/// Reads a backup and checks whether it is safe to restore.
 pub(super) fn report(path: &str) -> BackupReport {
     let file = match open(path) {
         Ok(file) => file,
-        Err(why) => return BackupReport::unreadable(path, why.code, why.message),
+        Err(error) => return BackupReport::unreadable(path, error.code, error.message),
     };
     let (summary, digest) = read_and_digest(file);
     BackupReport::of(

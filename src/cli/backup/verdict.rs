@@ -33,9 +33,9 @@ pub(super) fn page(report: &BackupReport) -> Page {
 /// Returns an error if the file could not be opened.
 pub(super) fn opened(report: &BackupReport) -> Result<(), EndsWith> {
     match report.problems.first() {
-        Some(said) if report.size.is_none() => Err(EndsWith::new(
+        Some(problem) if report.size.is_none() => Err(EndsWith::new(
             Exit::Unreadable,
-            format!("{} ({})", said.message, code(said.code)),
+            format!("{} ({})", problem.message, code(problem.code)),
         )),
         _ => Ok(()),
     }
@@ -57,9 +57,12 @@ pub(super) fn code(code: Code) -> String {
 
 /// Adds the problems and warnings.
 pub(super) fn reasons(page: &mut Page, report: &BackupReport) {
-    for (lead, all) in [("  ✗ ", &report.problems), ("  ! ", &report.warnings)] {
-        for said in all {
-            page.words(lead, &format!("{}: {}", code(said.code), said.message));
+    for (lead, problems) in [("  ✗ ", &report.problems), ("  ! ", &report.warnings)] {
+        for problem in problems {
+            page.words(
+                lead,
+                &format!("{}: {}", code(problem.code), problem.message),
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `backup verify`: says in a few lines whether a backup is safe to restore.
+//! `backup verify`: reports in a few lines whether a backup is safe to restore.
 
 use super::{open, verdict};
 use crate::{cli::output::print, exit::Exit};

@@ -33,11 +33,14 @@ pub fn recorder(dir: &Path) -> Option<OnActivity> {
         .mode(0o600)
         .open(dir.join(FILE))
         .ok()?;
-    Some(Arc::new(move |state, what| {
+    Some(Arc::new(move |state, activity| {
         let step = state
             .current()
             .map(|step| ui::report::title(state, &step.id));
-        if let Ok(line) = serde_json::to_string(&Noted { what, step }) {
+        if let Ok(line) = serde_json::to_string(&Noted {
+            what: activity,
+            step,
+        }) {
             // A recovery must not stop for a line of its debrief.
             drop((&file).write_all(format!("{line}\n").as_bytes()));
         }
@@ -51,23 +54,24 @@ pub fn read(dir: &Path) -> Option<Vec<Noted>> {
 }
 
 /// Returns the mistyped phrases. All other lines are help pages.
-pub fn mistyped(noted: &[Noted]) -> impl Iterator<Item = &Noted> {
-    noted
+pub fn mistyped(entries: &[Noted]) -> impl Iterator<Item = &Noted> {
+    entries
         .iter()
-        .filter(|one| one.what == Activity::MistypedPhrase)
+        .filter(|entry| entry.what == Activity::MistypedPhrase)
 }
 
 /// Lists the steps whose phrase was mistyped.
-pub fn mistyped_phrases(noted: &[Noted]) -> String {
+pub fn mistyped_phrases(entries: &[Noted]) -> String {
     counted(
-        mistyped(noted).filter_map(|one| Some(format!("\u{201c}{}\u{201d}", one.step.as_ref()?))),
+        mistyped(entries)
+            .filter_map(|entry| Some(format!("\u{201c}{}\u{201d}", entry.step.as_ref()?))),
     )
 }
 
 /// Lists the help pages that were opened, with their keys.
-pub fn help_pages(noted: &[Noted]) -> String {
-    counted(noted.iter().filter_map(|one| {
-        let name = match one.what {
+pub fn help_pages(entries: &[Noted]) -> String {
+    counted(entries.iter().filter_map(|entry| {
+        let name = match entry.what {
             Activity::MistypedPhrase => return None,
             Activity::Keys => "list of keys",
             Activity::Details => "details",
@@ -80,7 +84,7 @@ pub fn help_pages(noted: &[Noted]) -> String {
     }))
 }
 
-/// Lists each name once, in the order of its first use, and says how often it came.
+/// Lists each name once, in the order of its first use, with its count.
 fn counted(names: impl Iterator<Item = String>) -> String {
     let mut counts: Vec<(String, usize)> = Vec::new();
     for name in names {
@@ -92,9 +96,9 @@ fn counted(names: impl Iterator<Item = String>) -> String {
     if counts.is_empty() {
         return "none".to_owned();
     }
-    let words = counts.into_iter().map(|(name, times)| match times {
+    let parts = counts.into_iter().map(|(name, times)| match times {
         1 => format!("{name} once"),
         _ => format!("{name} {times} times"),
     });
-    words.collect::<Vec<_>>().join(", ")
+    parts.collect::<Vec<_>>().join(", ")
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{
     activity::{self, Noted},
     fault::{Fault, System},
-    presence::{People, Waits},
+    participants::{People, Waits},
     reactions::{Happening, happenings},
     record::{DrillRecord, DrillResult},
     surprise::Happened,
@@ -18,7 +18,7 @@ use session::{Answer, Context, Event, Serves, State};
 use text::units::Stamp;
 use ui::report::title;
 
-/// Nobody decides faster. Firstlight itself does.
+/// No person decides faster than this. Shorter times belong to Firstlight itself.
 const PERSON_MS_MIN: u64 = 200;
 /// A step that was confirmed with an earlier one starts within this time, unless it waits for a person after all.
 const COVERED_MS_MAX: u64 = 3_000;
@@ -109,8 +109,8 @@ impl Loss {
 
 impl Debrief {
     /// The numbers for the list of drills.
-    pub fn result(&self, fault: &Fault, noted: Option<&[Noted]>) -> DrillResult {
-        let mistyped = noted.map(|noted| activity::mistyped(noted).count());
+    pub fn result(&self, fault: &Fault, activity: Option<&[Noted]>) -> DrillResult {
+        let mistyped = activity.map(|activity| activity::mistyped(activity).count());
         let outage_ms = match self.outage {
             Outage::None => Some(0),
             Outage::Over(ms, _) => Some(ms),
@@ -127,7 +127,7 @@ impl Debrief {
             people: self.people.clone(),
             not_recommended: Some(self.against.len() + self.overridden.len()),
             mistyped,
-            help_pages: noted.zip(mistyped).map(|(all, typed)| all.len() - typed),
+            help_pages: activity.zip(mistyped).map(|(all, typed)| all.len() - typed),
         }
     }
 }
@@ -158,8 +158,8 @@ pub fn debrief(records: &[Record], drill: &DrillRecord, fault: &Fault) -> Option
         if text(verdict, "contradicted") == Some("yes")
             && let Some(challenge) = text(verdict, "challenge")
         {
-            let did = format!("contradicted the evidence: {challenge}");
-            reader.overridden.push((String::new(), did));
+            let description = format!("contradicted the evidence: {challenge}");
+            reader.overridden.push((String::new(), description));
         }
     }
     Some(Debrief {
@@ -200,18 +200,18 @@ impl Reader<'_> {
         let current = current.as_ref();
         match &record.event {
             Event::Resumed { operator, .. } => {
-                let before = self.people.now.clone();
+                let previous = self.people.now.clone();
                 self.people.resumed(operator, at);
                 // If somebody else continues, the time at the open question so far belongs to the earlier person.
                 if let Some(step) = current
-                    && self.people.now != before
+                    && self.people.now != previous
                     && let Some(decision) = self.reacted(
                         current,
                         at,
                         format!("Handed over: {}", title(&self.state, step)),
                     )
                 {
-                    decision.by = before;
+                    decision.by = previous;
                 }
             }
             Event::Began => {
@@ -236,14 +236,15 @@ impl Reader<'_> {
             Event::Overridden { step, reason, .. } => {
                 let title = title(&self.state, step);
                 self.reacted(Some(step), at, format!("Override a check: {title}"));
-                let did = format!("overrode a failed check of \u{201c}{title}\u{201d}: {reason}");
-                self.overridden.push((self.people.now.clone(), did));
+                let description =
+                    format!("overrode a failed check of \u{201c}{title}\u{201d}: {reason}");
+                self.overridden.push((self.people.now.clone(), description));
             }
             Event::StepSkipped { step, reason } => {
                 let title = title(&self.state, step);
                 self.reacted(Some(step), at, format!("Skip: {title}"));
-                let did = format!("skipped \u{201c}{title}\u{201d}: {reason}");
-                self.overridden.push((self.people.now.clone(), did));
+                let description = format!("skipped \u{201c}{title}\u{201d}: {reason}");
+                self.overridden.push((self.people.now.clone(), description));
             }
             _ => {}
         }
@@ -252,13 +253,13 @@ impl Reader<'_> {
     fn confirmed(&mut self, model: &Step, at: Stamp) {
         let took_ms = self.waits.end(&model.id);
         let context = Context::here(&self.state);
-        let asked: Vec<_> = self.state.asked_by(model).collect();
-        let asks = model.decision.is_some()
-            || !asked.is_empty()
+        let inputs: Vec<_> = self.state.asked_by(model).collect();
+        let needs_decision = model.decision.is_some()
+            || !inputs.is_empty()
             || !model.checklist.is_empty()
             || matches!(model.confirm, Confirm::Phrase(_));
         // An earlier confirmation covers it, unless the session was resumed in between.
-        if !model.with.is_empty() || !asks {
+        if !model.with.is_empty() || !needs_decision {
             if took_ms > COVERED_MS_MAX {
                 self.decided(took_ms, at, model.title.clone(), Vec::new());
             }
@@ -266,7 +267,7 @@ impl Reader<'_> {
         }
         let is_own = matches!(self.drill.system, System::Own(_));
         let (mut answers, mut is_diagnosis) = (Vec::new(), false);
-        for input in asked {
+        for input in inputs {
             let Some(answer) = context.answer(input) else {
                 continue;
             };
@@ -286,7 +287,7 @@ impl Reader<'_> {
             }));
             answers.extend(Some(shown).filter(|shown| !shown.is_empty()));
         }
-        // An answer such as "look again" asks the same question again.
+        // An answer such as "check again" asks the same question again.
         let is_open = self
             .diagnosis
             .as_ref()
@@ -382,13 +383,13 @@ fn is_usable(entry: &Value, happened: &[Happened]) -> bool {
 fn is_damaged(entry: &Value, happened: &[Happened]) -> bool {
     let names = ["name", "path"].map(|member| text(entry, member));
     let mut names = names.into_iter().flatten();
-    names.any(|name| happened.iter().any(|one| one.has_damaged(name)))
+    names.any(|name| happened.iter().any(|surprise| surprise.has_damaged(name)))
 }
 
 /// The outputs of a register on every host.
 fn outputs<'a>(state: &'a State, register: &str) -> impl Iterator<Item = &'a Value> {
-    let found = state.outputs.get(&register.into());
-    found.into_iter().flat_map(|hosts| hosts.values())
+    let by_host = state.outputs.get(&register.into());
+    by_host.into_iter().flat_map(|hosts| hosts.values())
 }
 
 fn text<'a>(value: &'a Value, member: &str) -> Option<&'a str> {
@@ -414,11 +415,12 @@ fn was_up(state: &State, system: &System) -> Option<bool> {
     match system {
         System::Aurora => Some(text(outputs(state, "before").next()?, "registered")? == "yes"),
         System::Etcd => {
-            let seen = outputs(state, "seen").next()?;
-            let majority = count(seen, "majority")?;
+            let members = outputs(state, "seen").next()?;
+            let majority = count(members, "majority")?;
             // Members without data can elect a leader, and then serve an empty cluster.
-            let has_data = count(seen, "with_their_data").is_none_or(|with| with >= majority);
-            Some(has_data && count(seen, "with_a_leader")? >= majority)
+            let has_data = count(members, "with_their_data")
+                .is_none_or(|count_with_data| count_with_data >= majority);
+            Some(has_data && count(members, "with_a_leader")? >= majority)
         }
         System::Own(_) => None,
     }
@@ -435,19 +437,19 @@ fn outage(state: &State, system: &System, fault: &Fault) -> Outage {
             _ => Outage::Unknown,
         };
     }
-    let stopped = state.outage().is_some();
+    let was_stopped = state.outage().is_some();
     let is_up = matches!(serves, Some(Serves::Yes | Serves::InPart));
     match (was_up(state, system), serves) {
         (_, Some(Serves::No)) => Outage::Lasts,
         _ if !state.is_over() && state.down().is_some_and(|(_, still)| still) => Outage::Lasts,
-        (Some(true), _) if !stopped => Outage::None,
+        (Some(true), _) if !was_stopped => Outage::None,
         (Some(was_up), _) if is_up => match (state.outage(), started(state)) {
             (Some((_, from, _)), Some(to)) if was_up => Outage::Over(to.since(from), false),
             // Nothing was left to stop if every process was already gone.
             (_, Some(to)) => Outage::Over(to.since(state.session.at), true),
             _ => Outage::Unknown,
         },
-        (Some(false), _) if !stopped => Outage::Lasts,
+        (Some(false), _) if !was_stopped => Outage::Lasts,
         _ => Outage::Unknown,
     }
 }
@@ -486,22 +488,22 @@ fn lost(state: &State, system: &System) -> Loss {
 }
 
 fn lost_tasks(state: &State) -> Loss {
-    if let Some(happened) = outputs(state, "happened").next() {
+    if let Some(impact) = outputs(state, "happened").next() {
         // The numbers of the confirmation, the later kills, and surprises.
         let parts = ["killed", "killed_besides", "gone_unpredicted"]
-            .map(|part| count(happened, part).unwrap_or(0));
+            .map(|part| count(impact, part).unwrap_or(0));
         return Loss::Counted(parts.iter().sum());
     }
-    let unknown = outputs(state, "unknown").next().and_then(kills);
-    unknown.map_or(Loss::Unknown, Loss::Predicted)
+    let predicted = outputs(state, "unknown").next().and_then(kills);
+    predicted.map_or(Loss::Unknown, Loss::Predicted)
 }
 
 /// The tasks that a prediction kills, now or later.
 fn kills(predicted: &Value) -> Option<u64> {
-    let all = list(predicted, "killed_jobs")
+    let per_job = list(predicted, "killed_jobs")
         .iter()
         .filter_map(|job| count(job, "kills"));
-    Some(count(predicted, "kills")?.max(all.sum()))
+    Some(count(predicted, "kills")?.max(per_job.sum()))
 }
 
 /// The smallest loss among everything that the session found.
@@ -512,17 +514,17 @@ fn best(state: &State, system: &System, fault: &Fault, happened: &[Happened]) ->
     match system {
         System::Aurora => {
             let rebuilt = outputs(state, "rebuilt")
-                .filter(|found| text(found, "fit") == Some("yes"))
+                .filter(|output| text(output, "fit") == Some("yes"))
                 .filter_map(kills);
             let backups = outputs(state, "early")
                 .chain(outputs(state, "found"))
-                .flat_map(|found| list(found, "backups"))
+                .flat_map(|output| list(output, "backups"))
                 .filter(|backup| is_usable(backup, happened))
                 .filter_map(|backup| count(backup, "kills"));
             rebuilt.chain(backups).min()
         }
         System::Etcd => outputs(state, "found")
-            .flat_map(|found| list(found, "files"))
+            .flat_map(|output| list(output, "files"))
             .filter(|file| is_usable(file, happened))
             .filter_map(|file| count(file, "lacks"))
             .min(),
@@ -591,7 +593,7 @@ mod tests {
             page.lines().all(|line| line.chars().count() <= 80),
             "{page}"
         );
-        for says in [
+        for expected in [
             "DEBRIEF of the drill with Ada",
             "(lost-quorum)",
             "7 tasks; the best recovery loses 0",
@@ -599,7 +601,7 @@ mod tests {
             "Best recovery: Recover the log from the last good copy",
             "firstlight drill --seed 5354",
         ] {
-            assert!(page.contains(says), "{says}: {page}");
+            assert!(page.contains(expected), "{expected}: {page}");
         }
     }
 

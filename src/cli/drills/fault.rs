@@ -65,14 +65,14 @@ impl From<System> for String {
 }
 
 impl System {
-    /// Reads a word of the command line.
+    /// Parses an argument of the command line.
     pub fn parse(word: &str) -> anyhow::Result<Self> {
         match Self::from(word.to_owned()) {
             Self::Own(dir) if !dir.is_dir() => Err(anyhow!(
                 "use aurora, etcd, or the directory of your own practice system"
             )),
             Self::Own(dir) => practice_system::system_dir(&dir).map(Self::Own),
-            known => Ok(known),
+            builtin => Ok(builtin),
         }
     }
 
@@ -94,12 +94,11 @@ impl System {
         }
     }
 
-    /// The same for a system that is known to have scripts.
+    /// Like [`Self::scripts`], for a system that is known to have them.
     pub fn needed_scripts(&self) -> anyhow::Result<practice_system::System> {
         self.scripts().context("it has no scripts")
     }
 
-    /// The procedure for it.
     pub fn runbook(&self) -> anyhow::Result<RunbookSource> {
         match self.scripts() {
             Some(system) => system.runbook(),
@@ -141,7 +140,7 @@ impl Fault {
                 .and_then(|name| name.to_str())
                 .unwrap_or_default()
                 .to_owned(),
-            known => known.name(),
+            builtin => builtin.name(),
         };
         let hash = text::digest::sha256_hex(format!("{name} {seed}").as_bytes());
         let number = usize::from_str_radix(&format!("{hash:.8}"), 16)?;
@@ -154,8 +153,8 @@ impl Fault {
     pub fn named(system: &System, name: &str) -> anyhow::Result<Self> {
         let faults = system.faults()?;
         let names: Vec<String> = faults.iter().map(Self::name).collect();
-        let found = faults.into_iter().find(|fault| fault.name() == name);
-        found.with_context(|| {
+        let matching = faults.into_iter().find(|fault| fault.name() == name);
+        matching.with_context(|| {
             format!(
                 "a drill with {} has no scenario {name:?}. There are {}",
                 system.name(),
@@ -176,7 +175,7 @@ impl Fault {
         self.name() == HEALTHY
     }
 
-    /// The work that is left after the best recovery.
+    /// A sentence about the work that remains after the best recovery, if any.
     pub fn left_to_do(&self) -> &'static str {
         match self {
             Self::Etcd(damage) if damage.name == "lost-member" => {
@@ -195,7 +194,7 @@ impl Fault {
         }
     }
 
-    /// Returns the damage in words, and the best known recovery. The latter is empty if nobody described one.
+    /// Returns a description of the damage, and the best known recovery. The latter is empty if nobody described one.
     pub fn lesson(&self) -> (&str, &str) {
         match self {
             Self::Aurora(scenario) => (scenario.lesson().fault, scenario.lesson().best),

@@ -26,22 +26,22 @@ pub fn point_to(cluster: &Path, session: &Path) -> anyhow::Result<()> {
 
 /// Continues the drill of a session that was just taken over, if it is one. Without its files, the session continues as
 /// an ordinary practice.
-pub fn take_along(sessions: &Sessions, ready: &Ready) {
-    if let Err(error) = copy_files(sessions, ready) {
+pub fn take_along(sessions: &Sessions, session: &Ready) {
+    if let Err(error) = copy_files(sessions, session) {
         tell!("firstlight: this drill will have no surprises and no debrief: {error:#}");
     }
 }
 
-fn copy_files(sessions: &Sessions, ready: &Ready) -> anyhow::Result<()> {
-    let Some(cluster) = DrillCluster::of(&ready.state.session.opened) else {
+fn copy_files(sessions: &Sessions, session: &Ready) -> anyhow::Result<()> {
+    let Some(cluster) = DrillCluster::of(&session.state.session.opened) else {
         return Ok(());
     };
     let pointer = fs::read_to_string(cluster.dir().join(POINTER));
     let from = PathBuf::from(pointer.unwrap_or_default());
-    if !from.ends_with(&ready.id) {
+    if !from.ends_with(&session.id) {
         return Ok(());
     }
-    let dir = sessions.dir(&ready.id)?;
+    let dir = sessions.dir(&session.id)?;
     let to = dir.path();
     if from != to {
         let record = DrillRecord::read(&from)?;
@@ -54,13 +54,13 @@ fn copy_files(sessions: &Sessions, ready: &Ready) -> anyhow::Result<()> {
         }
         point_to(cluster.dir(), to)?;
         // The first person is no longer offered this drill.
-        let earlier = Sessions::at(from.parent().unwrap_or(&from)).dir(&ready.id)?;
+        let earlier = Sessions::at(from.parent().unwrap_or(&from)).dir(&session.id)?;
         earlier.keep_went_on("a colleague took the drill over")?;
     }
     if plain::has_person() {
         join(
             sessions,
-            &ready.id,
+            &session.id,
             "This is a drill. Who takes over? A name, or only [Enter]: ",
         )?;
     }

@@ -197,7 +197,7 @@ fn over_until(sessions: &Sessions, id: &str) -> anyhow::Result<impl Iterator<Ite
 
 /// Returns this drill and the newest earlier ones on the same kind of cluster, oldest first.
 pub fn done(sessions: &Sessions, id: &str, system: System) -> anyhow::Result<Vec<DrillDone>> {
-    let mut done: Vec<DrillDone> = over_until(sessions, id)?
+    let mut drills: Vec<DrillDone> = over_until(sessions, id)?
         .filter(|row| row.system == system)
         .take(COMPARED_MAX)
         .map(|row| DrillDone {
@@ -208,15 +208,15 @@ pub fn done(sessions: &Sessions, id: &str, system: System) -> anyhow::Result<Vec
             lost: row.lost,
         })
         .collect();
-    done.reverse();
-    Ok(done)
+    drills.reverse();
+    Ok(drills)
 }
 
 /// Describes the newest drills with the same fault that began before this one.
 pub fn earlier(sessions: &Sessions, id: &str, scenario: &str) -> anyhow::Result<Vec<String>> {
     let rows = over_until(sessions, id)?
         .filter(|row| row.session != id && row.scenario.as_deref() == Some(scenario));
-    let told = rows.take(EARLIER_MAX).map(|row| {
+    let lines = rows.take(EARLIER_MAX).map(|row| {
         let [_, _, _, took, outage, lost, ..] = row.cells();
         let lost = after(", lost ", row.system.unit().and(Some(lost)));
         let surprises = row.surprises.as_ref().map_or("", |_| ", with surprises");
@@ -225,7 +225,7 @@ pub fn earlier(sessions: &Sessions, id: &str, scenario: &str) -> anyhow::Result<
             row.label()
         )
     });
-    Ok(told.collect())
+    Ok(lines.collect())
 }
 
 /// Finds a drill by its session's id, a part of it, or `last` for the newest drill.

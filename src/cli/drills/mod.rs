@@ -7,12 +7,12 @@ mod activity;
 mod debrief;
 mod fault;
 mod hand_over;
-mod in_report;
 mod list;
 mod page;
-mod presence;
+mod participants;
 mod reactions;
 mod record;
+mod report;
 mod surprise;
 #[cfg(test)]
 mod tests;
@@ -49,14 +49,14 @@ use engine::{
 };
 use fault::{Fault, System, seed_for};
 pub use hand_over::take_along;
-pub use in_report::story;
 pub use list::Format;
 use practice::{Cluster, Options, Scenario, default_dir};
 use record::{DEBRIEF, DrillRecord, DrillResult, FORMAT, Joined};
+pub use report::story;
 use runbook::{Mode, model::HostName};
 
 use surprise::What;
-pub use surprise::{is_surprises, load as load_surprises, new as new_surprises};
+pub use surprise::{is_surprises, load_surprises, new_surprises};
 use watch::{DrillCluster, Watch, watch};
 
 /// Longest wait of a check if there are surprises and no person: a dead host never answers.
@@ -122,8 +122,8 @@ pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
         if asked_to_resume(&sessions, &id)? {
             let question = "Who continues? A name, or only [Enter] if it is the same person: ";
             join(&sessions, &id, question)?;
-            return with_its_cluster(reopen(&sessions, &id)?, |ready| {
-                walk(&sessions, ready, None)
+            return with_its_cluster(reopen(&sessions, &id)?, |session| {
+                walk(&sessions, session, None)
             });
         }
     }
@@ -162,7 +162,7 @@ fn planned(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
     })
 }
 
-/// The directory of the cluster. It is the same for every fault.
+/// The directory of the cluster. It is the same for every fault, so that it reveals nothing.
 fn place_of(system: &System) -> anyhow::Result<PathBuf> {
     match system.scripts() {
         Some(system) => system.place("drill-"),
@@ -210,7 +210,6 @@ fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec
     }
 }
 
-/// Asks for names.
 fn asked(question: &str) -> anyhow::Result<Vec<String>> {
     Ok(split(&ask(question)?.unwrap_or_default()))
 }
@@ -274,10 +273,10 @@ fn begin(
     answers: Option<Answers>,
 ) -> anyhow::Result<Exit> {
     tell!("firstlight: starting the cluster …");
-    let found = record.system.runbook()?;
-    let (cluster, inventory) = create_cluster(record, dir, &found)?;
+    let runbook = record.system.runbook()?;
+    let (cluster, inventory) = create_cluster(record, dir, &runbook)?;
     close_replaced(sessions, &inventory)?;
-    let mut session = None;
+    let mut session_id = None;
     let exit = stopped_after(
         cluster.dir(),
         || cluster.down(),
@@ -285,16 +284,16 @@ fn begin(
             if let DrillCluster::Aurora(cluster) = &cluster {
                 cluster.start()?;
             }
-            let ready = open_on(sessions, &found, &inventory, Mode::Recovery)?;
-            let dir = sessions.dir(&ready.id)?;
+            let session = open_on(sessions, &runbook, &inventory, Mode::Recovery)?;
+            let dir = sessions.dir(&session.id)?;
             record.write(dir.path())?;
             hand_over::point_to(cluster.dir(), dir.path())?;
-            session = Some(ready.id.clone());
-            let _watch = watched(sessions, &ready);
-            walk(sessions, ready, answers)
+            session_id = Some(session.id.clone());
+            let _watch = watched(sessions, &session);
+            walk(sessions, session, answers)
         },
     )?;
-    if let Some(id) = session {
+    if let Some(id) = session_id {
         finish(sessions, &id);
     }
     Ok(exit)
@@ -316,16 +315,16 @@ fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<
     } else {
         Some(answers(&record)?)
     };
-    let ready = reopen(sessions, id)?;
-    let cluster = DrillCluster::of(&ready.state.session.opened)
+    let session = reopen(sessions, id)?;
+    let cluster = DrillCluster::of(&session.state.session.opened)
         .context("the cluster of this drill no longer exists")?;
     let exit = stopped_after(
         cluster.dir(),
         || cluster.down(),
         || {
             cluster.start()?;
-            let _watch = watched(sessions, &ready);
-            walk(sessions, ready, answers)
+            let _watch = watched(sessions, &session);
+            walk(sessions, session, answers)
         },
     )?;
     finish(sessions, id);
@@ -341,13 +340,13 @@ fn named_drill(sessions: &Sessions, id: &str) -> anyhow::Result<DrillRecord> {
 fn create_cluster(
     record: &DrillRecord,
     dir: PathBuf,
-    found: &RunbookSource,
+    runbook: &RunbookSource,
 ) -> anyhow::Result<(DrillCluster, PathBuf)> {
     let scenario = match record.fault()? {
         Fault::Aurora(scenario) => scenario,
         Fault::Etcd(damage) | Fault::Own(damage) => {
             let system = record.system.needed_scripts()?;
-            system.check(found)?;
+            system.check(runbook)?;
             let cluster = RunningSystem::create(&system, &dir, &damage.name)?;
             let inventory = cluster.inventory_path();
             return Ok((DrillCluster::Scripts(cluster), inventory));
@@ -372,28 +371,28 @@ fn create_cluster(
     Ok((DrillCluster::Aurora(Box::new(cluster)), inventory))
 }
 
-fn walk(sessions: &Sessions, ready: Ready, answers: Option<Answers>) -> anyhow::Result<Exit> {
+fn walk(sessions: &Sessions, session: Ready, answers: Option<Answers>) -> anyhow::Result<Exit> {
     if let Some(answers) = answers {
-        return walk_alone(sessions, ready, answers);
+        return walk_alone(sessions, session, answers);
     }
-    let id = ready.id.clone();
-    let exit = serve(sessions, ready, Front::Wizard)?;
+    let id = session.id.clone();
+    let exit = serve(sessions, session, Front::Wizard)?;
     tell_if_left(exit, &id);
     Ok(exit)
 }
 
 /// Recovers without a person. If a host has died meanwhile, excludes it and continues. If a disk has filled up, frees
 /// space and continues.
-fn walk_alone(sessions: &Sessions, ready: Ready, mut answers: Answers) -> anyhow::Result<Exit> {
-    let id = ready.id.clone();
-    let cluster = DrillCluster::of(&ready.state.session.opened);
-    let mut exit = headless::walk(sessions, ready, answers.clone(), false)?;
+fn walk_alone(sessions: &Sessions, session: Ready, mut answers: Answers) -> anyhow::Result<Exit> {
+    let id = session.id.clone();
+    let cluster = DrillCluster::of(&session.state.session.opened);
+    let mut exit = headless::walk(sessions, session, answers.clone(), false)?;
     while sessions.listing(&id).standing == Standing::Unfinished {
         let record = DrillRecord::of(sessions, &id)?.unwrap_or_default();
         let mut has_reacted = false;
-        for one in record.happened {
-            let host = HostName(one.host.unwrap_or_default());
-            has_reacted |= match (one.what, &cluster) {
+        for surprise in record.happened {
+            let host = HostName(surprise.host.unwrap_or_default());
+            has_reacted |= match (surprise.what, &cluster) {
                 (What::HostDies, _) => answers
                     .leave_out
                     .insert(host, "it died during the drill".to_owned())
@@ -414,10 +413,10 @@ fn walk_alone(sessions: &Sessions, ready: Ready, mut answers: Answers) -> anyhow
 }
 
 /// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
-pub fn watched(sessions: &Sessions, ready: &Ready) -> Option<Watch> {
-    let session = &ready.state.session;
-    let cluster = DrillCluster::of(&session.opened).filter(|_| ready.is_driver())?;
-    watch(cluster, sessions, &ready.id, session.at.utc_ms).unwrap_or_else(|error| {
+pub fn watched(sessions: &Sessions, session: &Ready) -> Option<Watch> {
+    let header = &session.state.session;
+    let cluster = DrillCluster::of(&header.opened).filter(|_| session.is_driver())?;
+    watch(cluster, sessions, &session.id, header.at.utc_ms).unwrap_or_else(|error| {
         tell!("firstlight: no more surprises: {error:#}");
         None
     })
@@ -467,10 +466,10 @@ fn debriefed(
     let fault = record.fault()?;
     let debrief =
         debrief::debrief(&records, record, &fault).context("the records contradict each other")?;
-    let noted = activity::read(sessions.dir(id)?.path());
-    let result = debrief.result(&fault, noted.as_deref());
+    let activity = activity::read(sessions.dir(id)?.path());
+    let result = debrief.result(&fault, activity.as_deref());
     let earlier = list::earlier(sessions, id, &result.scenario)?;
-    let page = page::page(record, &fault, &debrief, noted.as_deref(), &earlier);
+    let page = page::page(record, &fault, &debrief, activity.as_deref(), &earlier);
     Ok(Some((page, result)))
 }
 

@@ -14,12 +14,11 @@ use text::words::{clock, count, duration, moment};
 /// Decisions on the page. The report has all of them.
 const DECISIONS_MAX: usize = 6;
 
-/// Writes the page.
 pub fn page(
     record: &DrillRecord,
     fault: &Fault,
     debrief: &Debrief,
-    noted: Option<&[Noted]>,
+    activity: Option<&[Noted]>,
     earlier: &[String],
 ) -> String {
     let mut page = Page::default();
@@ -43,9 +42,9 @@ pub fn page(
         page.field("lost", &lost(unit, debrief));
     }
     decisions(&mut page, debrief);
-    if let Some(noted) = noted {
-        page.words("Mistyped phrases: ", &activity::mistyped_phrases(noted));
-        page.words("Help opened: ", &activity::help_pages(noted));
+    if let Some(activity) = activity {
+        page.words("Mistyped phrases: ", &activity::mistyped_phrases(activity));
+        page.words("Help opened: ", &activity::help_pages(activity));
     }
     section(
         &mut page,
@@ -85,14 +84,14 @@ fn lost(unit: &str, debrief: &Debrief) -> String {
     let has_other_surprises = debrief
         .happenings
         .iter()
-        .any(|one| !matches!(one.kind, None | Some(What::NewestBackupDamaged)));
-    let without = if has_other_surprises {
+        .any(|happening| !matches!(happening.kind, None | Some(What::NewestBackupDamaged)));
+    let caveat = if has_other_surprises {
         " (surprises not counted)"
     } else {
         ""
     };
     match debrief.best {
-        Some(best) => format!("{lost}; the best recovery loses {best}{without}"),
+        Some(best) => format!("{lost}; the best recovery loses {best}{caveat}"),
         None => format!("{lost}; the loss of the best recovery is unknown"),
     }
 }
@@ -104,10 +103,10 @@ fn decisions(page: &mut Page, debrief: &Debrief) {
         return;
     }
     let mut longest: Vec<&Decision> = all.iter().collect();
-    longest.sort_by_key(|one| std::cmp::Reverse(one.took_ms));
+    longest.sort_by_key(|decision| std::cmp::Reverse(decision.took_ms));
     longest.truncate(DECISIONS_MAX);
-    longest.sort_by_key(|one| one.at_ms);
-    let took = duration(all.iter().map(|one| one.took_ms).sum());
+    longest.sort_by_key(|decision| decision.at_ms);
+    let took = duration(all.iter().map(|decision| decision.took_ms).sum());
     page.line(&if all.len() > DECISIONS_MAX {
         format!(
             "All {} decisions took {took}. The longest (time since the start, duration):",
@@ -118,15 +117,19 @@ fn decisions(page: &mut Page, debrief: &Debrief) {
     });
     let rows: Vec<_> = longest
         .iter()
-        .map(|one| {
-            let colon = match (one.answers.is_empty(), one.what.ends_with('?')) {
+        .map(|decision| {
+            let colon = match (decision.answers.is_empty(), decision.what.ends_with('?')) {
                 (true, _) => "",
                 (_, true) => " ",
                 _ => ": ",
             };
-            let mut cells = vec![clock(one.at_ms), duration(one.took_ms)];
-            cells.extend(debrief.was_handed_over.then(|| one.by.clone()));
-            cells.push(format!("{}{colon}{}", one.what, one.answers.join(", ")));
+            let mut cells = vec![clock(decision.at_ms), duration(decision.took_ms)];
+            cells.extend(debrief.was_handed_over.then(|| decision.by.clone()));
+            cells.push(format!(
+                "{}{colon}{}",
+                decision.what,
+                decision.answers.join(", ")
+            ));
             cells
         })
         .collect();
@@ -134,38 +137,38 @@ fn decisions(page: &mut Page, debrief: &Debrief) {
 }
 
 fn ignored_recommendations(debrief: &Debrief) -> Vec<String> {
-    let answers = debrief.against.iter().map(|one| {
-        let Against { by, question, chosen, recommended } = one;
-        let did = format!("chose \u{201c}{chosen}\u{201d} at \u{201c}{question}\u{201d}; recommended was \u{201c}{recommended}\u{201d}.");
-        (by.clone(), did)
+    let answers = debrief.against.iter().map(|answer| {
+        let Against { by, question, chosen, recommended } = answer;
+        let description = format!("chose \u{201c}{chosen}\u{201d} at \u{201c}{question}\u{201d}; recommended was \u{201c}{recommended}\u{201d}.");
+        (by.clone(), description)
     });
     let all = answers.chain(debrief.overridden.clone());
-    all.map(|(by, did)| match by.as_str() {
-        _ if !debrief.was_handed_over => format!("You {did}"),
-        "" => format!("Somebody {did}"),
-        _ => format!("{by} {did}"),
+    all.map(|(by, description)| match by.as_str() {
+        _ if !debrief.was_handed_over => format!("You {description}"),
+        "" => format!("Somebody {description}"),
+        _ => format!("{by} {description}"),
     })
     .collect()
 }
 
-fn happening(one: &Happening) -> String {
-    let text = format!("{} {}.", clock(one.at_ms), one.what);
-    let (found, missed) = match one.kind {
+fn happening(event: &Happening) -> String {
+    let text = format!("{} {}.", clock(event.at_ms), event.what);
+    let (noticed, missed) = match event.kind {
         Some(What::SessionKilled) => ("The next person continued it", "Nobody continued it"),
         _ => ("A step noticed it", "No step noticed it"),
     };
-    let notice = match (one.kind, one.found_ms) {
-        // Nothing tells which records belong to it.
+    let notice = match (event.kind, event.found_ms) {
+        // It is unknown which records belong to it.
         (Some(What::Damage) | None, _) => String::new(),
-        (_, Some(ms)) => format!(" {found} after {}.", duration(ms)),
+        (_, Some(ms)) => format!(" {noticed} after {}.", duration(ms)),
         (_, None) => format!(" {missed}."),
     };
-    let reaction = match &one.reaction {
+    let reaction = match &event.reaction {
         Some(Reaction { after_ms, what }) => format!(
             " The reaction came after {}: \u{201c}{what}\u{201d}.",
             duration(*after_ms)
         ),
-        None if one.needs_reaction => " Nobody reacted to it.".to_owned(),
+        None if event.needs_reaction => " Nobody reacted to it.".to_owned(),
         None => String::new(),
     };
     text + &notice + &reaction
@@ -196,7 +199,7 @@ fn better(record: &DrillRecord, fault: &Fault, debrief: &Debrief) -> String {
     }
     let (_, best) = fault.lesson();
     let mut happened = debrief.happenings.iter();
-    if happened.any(|one| one.kind == Some(What::NewestBackupDamaged)) {
+    if happened.any(|happening| happening.kind == Some(What::NewestBackupDamaged)) {
         return best.replace("the newest ", "the newest undamaged ");
     }
     best.to_owned()

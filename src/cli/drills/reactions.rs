@@ -35,23 +35,23 @@ pub struct Reaction {
 /// Lists them in the order of the surprises, and then the hosts that came back.
 pub fn happenings(records: &[Record], state: &State, happened: &[Happened]) -> Vec<Happening> {
     let began_ms = state.session.at.utc_ms;
-    let surprises = happened.iter().map(|one| {
-        let found = since(records, one.at_ms).find(|record| finds(&record.event, one));
+    let surprises = happened.iter().map(|surprise| {
+        let noticed = since(records, surprise.at_ms).find(|record| finds(&record.event, surprise));
         Happening {
-            kind: Some(one.what),
-            what: one.words(),
-            at_ms: passed(began_ms, one.at_ms),
-            found_ms: found.map(|record| passed(one.at_ms, record.at.utc_ms)),
-            reaction: reaction(records, state, one),
-            needs_reaction: one.what == What::HostDies && one.failed.is_none(),
+            kind: Some(surprise.what),
+            what: surprise.words(),
+            at_ms: passed(began_ms, surprise.at_ms),
+            found_ms: noticed.map(|record| passed(surprise.at_ms, record.at.utc_ms)),
+            reaction: reaction(records, state, surprise),
+            needs_reaction: surprise.what == What::HostDies && surprise.failed.is_none(),
         }
     });
-    let mut seen = Vec::new();
+    let mut returned_hosts = Vec::new();
     let returned = records.iter().filter_map(|record| match &record.event {
         Event::HostBack { host, finding, .. }
-            if *finding != Finding::Unknown && !seen.contains(&host) =>
+            if *finding != Finding::Unknown && !returned_hosts.contains(&host) =>
         {
-            seen.push(host);
+            returned_hosts.push(host);
             let at_ms = record.at.utc_ms;
             let reaction = since(records, at_ms).find_map(|record| {
                 Some(Reaction {
@@ -86,18 +86,18 @@ fn since(records: &[Record], at_ms: i64) -> impl Iterator<Item = &Record> {
 /// Finds the first thing that the trainee did about a surprise.
 fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Reaction> {
     let host = happened.host.as_deref();
-    let mut is_found = false;
+    let mut is_noticed = false;
     // The steps that have to run again because of it.
-    let mut again = Vec::new();
+    let mut reopened = Vec::new();
     for record in since(records, happened.at_ms) {
         let event = &record.event;
-        is_found |= finds(event, happened);
+        is_noticed |= finds(event, happened);
         let what = match event {
             Event::StepReopened { step, .. } if finds(event, happened) => {
-                again.push(step);
+                reopened.push(step);
                 continue;
             }
-            Event::Confirmed { step, .. } if again.contains(&step) => {
+            Event::Confirmed { step, .. } if reopened.contains(&step) => {
                 Some(ui::report::title(state, step))
             }
             // Space was freed.
@@ -109,7 +109,7 @@ fn reaction(records: &[Record], state: &State, happened: &Happened) -> Option<Re
             Event::Answered {
                 input,
                 answer: Some(Answer::Picked { value, .. }),
-            } if is_found && happened.file.is_some() && !happened.has_damaged(value) => {
+            } if is_noticed && happened.file.is_some() && !happened.has_damaged(value) => {
                 let input = state.runbook().input(input);
                 Some(
                     input
@@ -155,25 +155,25 @@ fn finds(event: &Event, happened: &Happened) -> bool {
         _ => return false,
     };
     match &happened.host {
-        Some(wanted) => {
+        Some(affected) => {
             let words = text.split(|char: char| !char.is_alphanumeric() && char != '-');
             hosts
                 .iter()
                 .map(HostName::as_str)
                 .chain(words)
-                .any(|word| word == wanted)
+                .any(|word| word == affected)
         }
         None => happened.file.iter().any(|file| text.contains(file)),
     }
 }
 
-/// Says whether the trainee excluded, included or repaired the host.
+/// Describes the event if it excludes, includes or repairs this host.
 fn handled(event: &Event, host: &str) -> Option<String> {
-    let (verb, found) = match event {
+    let (verb, subject) = match event {
         Event::HostLeftOut { host, .. } => ("Exclude", host),
         Event::HostTakenIn { host, .. } => ("Include", host),
         Event::HostSeenTo { host, .. } => ("Repair", host),
         _ => return None,
     };
-    (found.as_str() == host).then(|| format!("{verb} {host}"))
+    (subject.as_str() == host).then(|| format!("{verb} {host}"))
 }

@@ -88,15 +88,15 @@ impl DrillRecord {
         Self::read(sessions.dir(id)?.path())
     }
 
-    /// The same for the session in this directory.
+    /// Reads the file in a session's directory. Returns `None` if there is none.
     pub fn read(dir: &Path) -> anyhow::Result<Option<Self>> {
         let path = dir.join(FILE);
-        let reading = format!("reading {}", path.display());
+        let context = format!("reading {}", path.display());
         let bytes = match fs::read(path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            other => other.context(reading.clone())?,
+            other => other.context(context.clone())?,
         };
-        serde_json::from_slice(&bytes).map(Some).context(reading)
+        serde_json::from_slice(&bytes).map(Some).context(context)
     }
 
     /// Replaces the file completely or not at all.
@@ -120,7 +120,7 @@ impl DrillRecord {
         {
             return result.people.clone();
         }
-        let joined = self.joined.iter().map(|one| one.name.clone());
+        let joined = self.joined.iter().map(|person| person.name.clone());
         self.names.iter().cloned().chain(joined).collect()
     }
 

@@ -48,7 +48,7 @@ const INCLUDED: [(&str, &str); 6] = [
         include_str!("../../../assets/practice/drills/bad-day.yaml"),
     ),
 ];
-/// The word for any of them.
+/// The value of `--surprises` that lets the seed choose.
 const RANDOM: &str = "random";
 /// The only included one that every system has.
 const NEXT_PERSON: &str = "next-person";
@@ -164,7 +164,7 @@ impl Happened {
     /// The event as a sentence without a full stop.
     pub fn words(&self) -> String {
         let host = self.host.as_deref().unwrap_or("a host");
-        let words = match self.what {
+        let sentence = match self.what {
             What::HostDies => format!("{host} died"),
             What::HostReturns => format!("{host} returned with its old log"),
             What::ColleagueStartsScheduler => format!("A colleague started {host}"),
@@ -177,8 +177,8 @@ impl Happened {
             }
         };
         match &self.failed {
-            Some(why) => format!("Planned, but it did not happen: {words} ({why})"),
-            None => words,
+            Some(why) => format!("Planned, but it did not happen: {sentence} ({why})"),
+            None => sentence,
         }
     }
 }
@@ -223,11 +223,11 @@ pub fn find(word: &str, system: &System, seed: u64) -> anyhow::Result<Vec<Surpri
             format!("reading the surprises {word} (included are {names}, and {RANDOM} chooses one)")
         })?,
     };
-    let (of, surprises) = load(word, &bytes)?;
+    let (file_system, surprises) = load_surprises(word, &bytes)?;
     anyhow::ensure!(
-        of == *system,
+        file_system == *system,
         "{word} has surprises for {}, and this drill is for {}",
-        of.name(),
+        file_system.name(),
         system.name()
     );
     Ok(surprises)
@@ -235,16 +235,16 @@ pub fn find(word: &str, system: &System, seed: u64) -> anyhow::Result<Vec<Surpri
 
 /// Why a drill with these surprises needs a person. `None` if Firstlight can play the trainee.
 pub fn needs_person(surprises: &[Surprise]) -> Option<String> {
-    surprises.iter().find_map(|one| {
-        let why = match one.what {
+    surprises.iter().find_map(|surprise| {
+        let task = match surprise.what {
             What::NewestBackupDamaged => "choose another backup",
             What::HostReturns => "decide what to do with the host",
             _ => return None,
         };
         Some(format!(
-            "this drill needs a person, who has to {why} after {}; without a person, use host-dies, helpful-colleague, \
+            "this drill needs a person, who has to {task} after {}; without a person, use host-dies, helpful-colleague, \
              full-disk or next-person",
-            one.what.name()
+            surprise.what.name()
         ))
     })
 }
@@ -308,9 +308,10 @@ fn damages(system: &System) -> anyhow::Result<Vec<String>> {
 }
 
 /// Creates a file with surprises to fill in.
-pub fn new(path: &str) -> anyhow::Result<()> {
-    let made = File::create_new(path);
-    made.and_then(|mut file| file.write_all(TEMPLATE.as_bytes()))
+pub fn new_surprises(path: &str) -> anyhow::Result<()> {
+    let created = File::create_new(path);
+    created
+        .and_then(|mut file| file.write_all(TEMPLATE.as_bytes()))
         .with_context(|| format!("writing {path}"))?;
     tell!(
         "{path}\nCheck it with `firstlight lint {path}`, and use it with `firstlight drill --surprises {path}`."
@@ -326,7 +327,7 @@ pub fn is_surprises(bytes: &[u8]) -> bool {
 }
 
 /// Reads and checks a file with surprises.
-pub fn load(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problems> {
+pub fn load_surprises(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problems> {
     load_yaml(
         name,
         bytes,
@@ -337,9 +338,9 @@ pub fn load(name: &str, bytes: &[u8]) -> Result<(System, Vec<Surprise>), Problem
                     checker.report(&DocPath::root().key("system"), format!("{error:#}"), None);
                 })
                 .ok()?;
-            let all = raw.surprises.into_iter().enumerate();
-            let surprises = all
-                .filter_map(|(at, one)| names.check(checker, at, one))
+            let numbered = raw.surprises.into_iter().enumerate();
+            let surprises = numbered
+                .filter_map(|(index, surprise)| names.check(checker, index, surprise))
                 .collect();
             Some((names.system, surprises))
         },
@@ -392,19 +393,19 @@ impl Names {
     }
 
     /// Checks the surprise at this position of its file.
-    fn check(&self, checker: &mut Checker<'_>, at: usize, one: RawSurprise) -> Option<Surprise> {
-        let path = DocPath::root().key("surprises").index(at);
-        let Some(&(_, what)) = self.events.iter().find(|(name, _)| *name == one.event) else {
+    fn check(&self, checker: &mut Checker<'_>, index: usize, raw: RawSurprise) -> Option<Surprise> {
+        let path = DocPath::root().key("surprises").index(index);
+        let Some(&(_, what)) = self.events.iter().find(|(name, _)| *name == raw.event) else {
             let known = one_of(self.events.iter().map(|(name, _)| name.as_str()));
             checker.report(
                 &path.key("event"),
-                format!("there is no event {}", one.event),
+                format!("there is no event {}", raw.event),
                 Some(known),
             );
             return None;
         };
         let hosts = Some(one_of(self.hosts.iter().copied()));
-        match one.host.as_deref() {
+        match raw.host.as_deref() {
             Some(_) if self.hosts.is_empty() => {
                 let message = "`host` has no effect here: the script `damage` chooses the host";
                 checker.report(&path.key("host"), message, None);
@@ -425,7 +426,7 @@ impl Names {
             }
             _ => {}
         }
-        let when = match (one.after, one.r#while, one.at) {
+        let when = match (raw.after, raw.r#while, raw.at) {
             (Some(step), None, None) => {
                 When::After(self.step(checker, &path.key("after"), step)?)
             }
@@ -448,8 +449,8 @@ impl Names {
         Some(Surprise {
             when,
             what,
-            host: one.host,
-            damage: (what == What::Damage).then_some(one.event),
+            host: raw.host,
+            damage: (what == What::Damage).then_some(raw.event),
         })
     }
 
@@ -474,7 +475,7 @@ mod tests {
     #[test]
     fn the_included_files_and_the_template_are_good() {
         for (name, text) in INCLUDED.iter().copied().chain([("new", TEMPLATE)]) {
-            let (_, surprises) = load(name, text.as_bytes()).unwrap();
+            let (_, surprises) = load_surprises(name, text.as_bytes()).unwrap();
             assert!(!surprises.is_empty(), "{name}");
             assert!(is_surprises(text.as_bytes()));
         }
@@ -485,8 +486,10 @@ mod tests {
         let text = "format: 1\nsurprises:\n  - { event: host-dies, after: stop-scheduler, host: s3 }\n  \
                     - { event: host-dies, at: 5min }\n  - { event: host-dies, host: s9, after: commit, at: 1min }\n  \
                     - { event: session-killed, at: 10 }\n  - { event: session-killed, after: zzz }\n";
-        let problems = load("mine.yaml", text.as_bytes()).unwrap_err().to_string();
-        for says in [
+        let problems = load_surprises("mine.yaml", text.as_bytes())
+            .unwrap_err()
+            .to_string();
+        for expected in [
             "mine.yaml:3",
             "did you mean stop-schedulers?",
             "`host` is missing",
@@ -495,7 +498,7 @@ mod tests {
             "mine.yaml:6",
             "the steps are running-tasks, early-backups",
         ] {
-            assert!(problems.contains(says), "{says}: {problems}");
+            assert!(problems.contains(expected), "{expected}: {problems}");
         }
     }
 

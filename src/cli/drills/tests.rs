@@ -49,7 +49,7 @@ impl Drill {
         Self::led(0)
     }
 
-    fn led(led: u32) -> Self {
+    fn led(with_leader: u32) -> Self {
         let now = Stamp {
             utc_ms: BEGAN_MS,
             mono_ms: 0,
@@ -74,7 +74,7 @@ impl Drill {
             orders: Vec::new(),
             looks: Vec::new(),
             record: serde_json::from_value(record).unwrap(),
-            led,
+            led: with_leader,
         };
         drill.written(Event::Opened(Box::new(opened)));
         drill.ask(&Command::Begin);
@@ -104,7 +104,7 @@ impl Drill {
         }
         for effect in decision.effects {
             match effect {
-                Effect::Attempt(order) | Effect::Reattach(order) => self.orders.push(order),
+                Effect::Attempt(request) | Effect::Reattach(request) => self.orders.push(request),
                 Effect::Check(check) => self.looks.push(check),
             }
         }
@@ -113,8 +113,8 @@ impl Drill {
     /// Every action and check succeeds. Each service was stopped before.
     fn settle(&mut self) {
         while !self.orders.is_empty() || !self.looks.is_empty() {
-            for order in std::mem::take(&mut self.orders) {
-                let outputs = match order.step.as_str() {
+            for request in std::mem::take(&mut self.orders) {
+                let outputs = match request.step.as_str() {
                     "seen" => json!({
                         "with_a_leader": self.led, "with_their_data": 0, "majority": 2,
                         "backups": [
@@ -128,7 +128,7 @@ impl Drill {
                     outputs,
                     ..Report::holds("done")
                 };
-                self.finish(&order, Outcome::Done(report));
+                self.finish(&request, Outcome::Done(report));
             }
             for check in std::mem::take(&mut self.looks) {
                 self.ask(&Command::Looked {
@@ -139,9 +139,9 @@ impl Drill {
         }
     }
 
-    fn finish(&mut self, order: &ActionRequest, outcome: Outcome) {
+    fn finish(&mut self, request: &ActionRequest, outcome: Outcome) {
         self.ask(&Command::Finished {
-            attempt: order.attempt,
+            attempt: request.attempt,
             outcome,
         });
     }
@@ -235,7 +235,7 @@ impl Drill {
 fn times(debrief: &Debrief) -> Vec<(&str, u64)> {
     let decisions = debrief.decisions.iter();
     decisions
-        .map(|one| (one.what.as_str(), one.took_ms / 1000))
+        .map(|decision| (decision.what.as_str(), decision.took_ms / 1000))
         .collect()
 }
 
@@ -300,9 +300,9 @@ fn only_the_time_of_an_open_question_counts() {
     drill.answer("backup", Given::Pick("b3".to_owned()));
     drill.confirm("shown");
     drill.wait(30);
-    let order = drill.orders.remove(0);
+    let request = drill.orders.remove(0);
     let why = "b3 cannot be read".to_owned();
-    drill.finish(&order, Outcome::Failed { why });
+    drill.finish(&request, Outcome::Failed { why });
     drill.wait(8);
     drill.restore("b2");
     let debrief = drill.debrief();
@@ -385,16 +385,19 @@ fn the_person_who_continues_is_named() {
     drill.restore("b2");
     let debrief = drill.debrief();
     assert_eq!(debrief.people, ["Ann", "bob"]);
-    let by = debrief.decisions.iter().map(|one| one.by.as_str());
+    let by = debrief
+        .decisions
+        .iter()
+        .map(|decision| decision.by.as_str());
     let by: Vec<&str> = by.collect();
     assert_eq!(by, ["Ann", "Ann", "Ann", "bob", "bob"]);
     let page = drill.page();
-    for says in [
+    for expected in [
         "the drill with Ann, bob",
         "3s  bob  Choose the backup: b2",
         "bob chose \u{201c}b2\u{201d}",
     ] {
-        assert!(page.contains(says), "{says}: {page}");
+        assert!(page.contains(expected), "{expected}: {page}");
     }
     drill.record.result = Some(debrief.result(&drill.fault(), None));
     assert_eq!(drill.record.people(), ["Ann", "bob"]);
@@ -416,8 +419,13 @@ fn each_person_has_only_their_own_time_at_a_question() {
     drill.wait(3);
     drill.restore("b3");
     let debrief = drill.debrief();
-    let waited = debrief.decisions.iter().filter(|one| one.took_ms > 0);
-    let waited: Vec<_> = waited.map(|one| (one.by.as_str(), one.took_ms)).collect();
+    let waited = debrief
+        .decisions
+        .iter()
+        .filter(|decision| decision.took_ms > 0);
+    let waited: Vec<_> = waited
+        .map(|decision| (decision.by.as_str(), decision.took_ms))
+        .collect();
     assert_eq!(waited, [("Ann", 30_000), ("bob", 3_000)]);
 }
 
@@ -440,9 +448,9 @@ fn the_reaction_to_a_surprise_is_named() {
     drill.answer("backup", Given::Pick("b3".to_owned()));
     drill.happens(What::NewestBackupDamaged, None, Some("b3"));
     drill.confirm("shown");
-    let order = drill.orders.remove(0);
+    let request = drill.orders.remove(0);
     let why = "b3 cannot be read".to_owned();
-    drill.finish(&order, Outcome::Failed { why });
+    drill.finish(&request, Outcome::Failed { why });
     drill.wait(12);
     drill.restore("b2");
     let debrief = drill.debrief();
@@ -468,8 +476,8 @@ fn the_reaction_to_a_surprise_is_named() {
     let page = drill.page();
     assert!(page.contains("Events:"), "{page}");
     let line = page.replace("\n    ", " ");
-    let says = "The reaction came after 24s: \u{201c}Stop every member\u{201d}.";
-    assert!(line.contains(says), "{page}");
+    let expected = "The reaction came after 24s: \u{201c}Stop every member\u{201d}.";
+    assert!(line.contains(expected), "{page}");
     assert_eq!(
         times(&drill.debrief()).last().unwrap(),
         &("Stop every member", 24)

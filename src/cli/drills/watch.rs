@@ -31,7 +31,7 @@ use engine::{
 use practice::{Reply, Service, Verb};
 use session::Opened;
 
-/// Time between two looks at the journal.
+/// Time between two reads of the journal.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// The practice cluster of a drill.
@@ -52,7 +52,6 @@ impl DrillCluster {
         Some(Self::Aurora(Box::new(cluster)))
     }
 
-    /// Its directory.
     pub fn dir(&self) -> &Path {
         match self {
             Self::Aurora(cluster) => cluster.dir(),
@@ -68,7 +67,6 @@ impl DrillCluster {
         }
     }
 
-    /// Stops it.
     pub fn down(&self) -> anyhow::Result<()> {
         match self {
             Self::Aurora(cluster) => Ok(cluster.down()?),
@@ -80,7 +78,7 @@ impl DrillCluster {
     fn trigger(&self, surprise: &Surprise) -> anyhow::Result<Option<String>> {
         let host = surprise.host.as_deref().unwrap_or_default();
         match (self, surprise.what) {
-            // The watcher does it.
+            // `Watcher` kills the session itself.
             (_, What::SessionKilled) => Ok(None),
             (Self::Scripts(system), What::Damage) => {
                 let damage = surprise.damage.as_deref().unwrap_or_default();
@@ -129,7 +127,10 @@ fn damage(dirs: &[PathBuf]) -> anyhow::Result<String> {
         .max_by_key(|entry| {
             (
                 entry.file_name(),
-                entry.metadata().and_then(|facts| facts.modified()).ok(),
+                entry
+                    .metadata()
+                    .and_then(|metadata| metadata.modified())
+                    .ok(),
             )
         })
         .context("there is no backup")?;
@@ -141,7 +142,7 @@ fn damage(dirs: &[PathBuf]) -> anyhow::Result<String> {
     Ok(newest.file_name().to_string_lossy().into_owned())
 }
 
-/// The running watch. It ends when it is dropped.
+/// The thread that triggers the surprises. Dropping this stops it.
 pub struct Watch {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
@@ -193,21 +194,21 @@ pub fn watch(
     }))
 }
 
-/// Ends the session as SIGKILL does, without a word in its journal, and replaces it with the next person's.
+/// Ends the session as SIGKILL does, without a record in its journal, and replaces it with the next person's.
 fn kill_session(dir: &SessionDir) {
     let Some(id) = dir.path().file_name() else {
         return;
     };
     drop(ui::put_back());
-    let same = std::env::args_os().filter(|word| word == "--plain" || word == "--headless");
+    let options = std::env::args_os().filter(|word| word == "--plain" || word == "--headless");
     if let Ok(program) = std::env::current_exe() {
         // It returns only if it fails. Then the drill goes on without this event.
-        let failed = Command::new(program)
+        let error = Command::new(program)
             .args(["drill", "--take-over"])
             .arg(id)
-            .args(same)
+            .args(options)
             .exec();
-        tell!("firstlight: the session could not be killed: {failed}");
+        tell!("firstlight: the session could not be killed: {error}");
     }
 }
 
@@ -257,30 +258,30 @@ impl Watcher {
         // The next call reads what this one could not.
         drop(self.read_on());
         let now = system_clock().utc_ms;
-        for (number, one) in self.record.surprises.clone().into_iter().enumerate() {
+        for (number, surprise) in self.record.surprises.clone().into_iter().enumerate() {
             let mut happened = self.record.happened.iter();
             if happened.any(|past| past.number == number)
-                || !self.steps.has_come(&one.when, now - self.began_ms)
+                || !self.steps.has_come(&surprise.when, now - self.began_ms)
             {
                 continue;
             }
-            let (file, failed) = match self.cluster.trigger(&one) {
+            let (file, failed) = match self.cluster.trigger(&surprise) {
                 Ok(file) => (file, None),
                 Err(error) => (None, Some(format!("{error:#}"))),
             };
             self.record.happened.push(Happened {
                 number,
                 at_ms: now,
-                what: one.what,
-                host: one.host,
-                damage: one.damage,
+                what: surprise.what,
+                host: surprise.host,
+                damage: surprise.damage,
                 file,
                 failed,
             });
             // If this fails, the debrief lacks the event, and the drill goes on.
             let written = self.record.write(self.dir.path());
             // Without the record, the next process would kill the session again.
-            if one.what == What::SessionKilled && written.is_ok() {
+            if surprise.what == What::SessionKilled && written.is_ok() {
                 kill_session(&self.dir);
             }
         }

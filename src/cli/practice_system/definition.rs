@@ -92,13 +92,13 @@ pub struct Damage {
 
 /// Returns the absolute path of a directory, if it has the files of a practice system.
 pub fn system_dir(dir: &Path) -> Result<PathBuf> {
-    let whole = dir
+    let absolute = dir
         .canonicalize()
         .map_err(|error| bad_input(format!("{}: {error}", dir.display())))?;
     let mut missing = vec![INVENTORY, UP, DAMAGE, DOWN];
-    missing.retain(|name| !whole.join(name).is_file());
+    missing.retain(|name| !absolute.join(name).is_file());
     if missing.is_empty() {
-        return Ok(whole);
+        return Ok(absolute);
     }
     Err(bad_input(format!(
         "{} is no practice system, because it has no {}. `firstlight new --practice DIR` creates one, and `firstlight manual \
@@ -145,8 +145,8 @@ impl System {
     fn text(&self, name: &str) -> Result<Option<String>> {
         match self {
             Self::Etcd => {
-                let found = ETCD.iter().find(|(known, _)| *known == name);
-                Ok(found.map(|(_, text)| (*text).to_owned()))
+                let file = ETCD.iter().find(|(known, _)| *known == name);
+                Ok(file.map(|(_, text)| (*text).to_owned()))
             }
             Self::Own(dir) => match fs::read_to_string(dir.join(name)) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -167,29 +167,29 @@ impl System {
 
     /// Every kind of damage, and `healthy` at the end.
     pub fn damages(&self) -> Result<Vec<Damage>> {
-        let mut found = described(&self.text(DAMAGE)?.unwrap_or_default());
-        if found.is_empty() {
+        let mut damages = described(&self.text(DAMAGE)?.unwrap_or_default());
+        if damages.is_empty() {
             return Err(bad_input(format!(
                 "{} does not describe its damages. Write a line for each one, such as: # damage crashed: The service has crashed.",
                 self.shown(DAMAGE)
             )));
         }
-        found.retain(|damage| damage.name != HEALTHY);
-        found.push(Damage {
+        damages.retain(|damage| damage.name != HEALTHY);
+        damages.push(Damage {
             name: HEALTHY.to_owned(),
             fault: "Nothing was broken: this was a false alarm.".to_owned(),
             best: "Stop after the diagnosis, and change nothing.".to_owned(),
         });
-        Ok(found)
+        Ok(damages)
     }
 
     /// The damage with this name, or else the first one.
     pub fn damage(&self, name: Option<&str>) -> Result<Damage> {
         let all = self.damages()?;
-        let found = all
+        let matching = all
             .iter()
             .find(|damage| name.is_none_or(|name| damage.name == name));
-        found.cloned().ok_or_else(|| {
+        matching.cloned().ok_or_else(|| {
             let names: Vec<_> = all.iter().map(|damage| damage.name.as_str()).collect();
             bad_input(format!(
                 "{} has no scenario {}. There are {}",
@@ -205,9 +205,9 @@ impl System {
         let Self::Own(dir) = self else {
             return locate::runbook("etcd-restore");
         };
-        let own = dir.join(RUNBOOK);
-        if own.is_file() {
-            return locate::runbook(&own.display().to_string());
+        let path = dir.join(RUNBOOK);
+        if path.is_file() {
+            return locate::runbook(&path.display().to_string());
         }
         let (inventory, _) = self.inventory(dir, &mut BTreeMap::new())?;
         let named = inventory
@@ -218,7 +218,7 @@ impl System {
             bad_input(format!(
                 "{} does not exist. If the runbook is somewhere else, write its name into {INVENTORY}: `cluster: {{ vars: {{ \
                  {RUNBOOK_VAR}: NAME }} }}`",
-                own.display()
+                path.display()
             ))
         })?;
         if named.contains('/') {
@@ -287,9 +287,9 @@ impl System {
     }
 
     /// Checks the files before anything starts.
-    pub fn check(&self, found: &RunbookSource) -> Result<()> {
+    pub fn check(&self, source: &RunbookSource) -> Result<()> {
         let (inventory, _) = self.inventory(Path::new("/practice"), &mut BTreeMap::new())?;
-        let runbook = locate::checked(found, &self.shown(INVENTORY), &inventory)?;
+        let runbook = locate::checked(source, &self.shown(INVENTORY), &inventory)?;
         for name in SCRIPTS {
             if !self.text(name)?.unwrap_or_default().starts_with("#!") {
                 return Err(bad_input(format!(
@@ -357,19 +357,19 @@ fn make_executable(path: &Path) -> Result<()> {
 
 /// Copies a directory with everything below it. Links lead to the same files as before.
 fn copy(from: &Path, to: &Path) -> Result<()> {
-    let doing = || format!("copying {}", from.display());
-    for entry in fs::read_dir(from).with_context(doing)? {
-        let entry = entry.with_context(doing)?;
+    let context = || format!("copying {}", from.display());
+    for entry in fs::read_dir(from).with_context(context)? {
+        let entry = entry.with_context(context)?;
         let (source, copied) = (entry.path(), to.join(entry.file_name()));
-        let kind = entry.file_type().with_context(doing)?;
+        let kind = entry.file_type().with_context(context)?;
         if kind.is_dir() && entry.file_name() != ".git" {
-            fs::create_dir_all(&copied).with_context(doing)?;
+            fs::create_dir_all(&copied).with_context(context)?;
             copy(&source, &copied)?;
         } else if kind.is_symlink() {
-            let target = source.canonicalize().with_context(doing)?;
-            symlink(target, &copied).with_context(doing)?;
+            let target = source.canonicalize().with_context(context)?;
+            symlink(target, &copied).with_context(context)?;
         } else if kind.is_file() {
-            fs::copy(&source, &copied).with_context(doing)?;
+            fs::copy(&source, &copied).with_context(context)?;
         }
     }
     Ok(())
@@ -387,12 +387,12 @@ fn only_practice(inventory: &Inventory, dir: &Path) -> Result<()> {
             host.name
         );
     }
-    let own = dir.display().to_string();
+    let prefix = dir.display().to_string();
     for (name, service) in &inventory.services {
         ensure!(
             [&service.start, &service.stop]
                 .iter()
-                .all(|words| words.iter().any(|word| word.as_str().contains(&own))),
+                .all(|words| words.iter().any(|word| word.as_str().contains(&prefix))),
             "the commands of the service {name} could start or stop another one on this machine. Use a script of the practice \
              system: [\"{{{{ practice.dir }}}}/{name}\", start]"
         );
@@ -407,7 +407,7 @@ fn only_practice(inventory: &Inventory, dir: &Path) -> Result<()> {
 /// Finds the damages that a script describes in its comments: `# damage NAME: FAULT. Better: RECOVERY.` The text can
 /// continue in indented comments.
 fn described(script: &str) -> Vec<Damage> {
-    let mut found: Vec<(String, String)> = Vec::new();
+    let mut damages: Vec<(String, String)> = Vec::new();
     let mut continues = false;
     for line in script.lines() {
         let comment = line.trim_start_matches(['#', '/', '-', ';']);
@@ -418,9 +418,9 @@ fn described(script: &str) -> Vec<Damage> {
             .filter(|_| is_comment)
             .and_then(|rest| rest.split_once(':'))
             .filter(|(name, _)| !name.is_empty() && !name.contains(char::is_whitespace));
-        match (described, found.last_mut()) {
+        match (described, damages.last_mut()) {
             (Some((name, text)), _) => {
-                found.push((name.to_owned(), text.trim().to_owned()));
+                damages.push((name.to_owned(), text.trim().to_owned()));
                 continues = true;
             }
             (None, Some((_, text))) if continues && is_comment && comment.starts_with("  ") => {
@@ -430,7 +430,7 @@ fn described(script: &str) -> Vec<Damage> {
             _ => continues = false,
         }
     }
-    found
+    damages
         .into_iter()
         .map(|(name, text)| {
             let (fault, best) = text.split_once("Better:").unwrap_or((&text, ""));
@@ -451,11 +451,11 @@ mod tests {
     fn damages_are_described_in_comments() {
         let script = "#!/bin/sh\n# Breaks it.\n# damage old: The list is old. Better: copy\n#   the new one.\n# A remark.\n#   more\n\
                       # damage gone: It is gone.\ncase $1 in\ndamage x: y\nesac\n";
-        let found = described(script);
-        let names: Vec<&str> = found.iter().map(|damage| damage.name.as_str()).collect();
+        let damages = described(script);
+        let names: Vec<&str> = damages.iter().map(|damage| damage.name.as_str()).collect();
         assert_eq!(names, ["old", "gone"]);
-        assert_eq!(found[0].fault, "The list is old.");
-        assert_eq!(found[0].best, "copy the new one.");
+        assert_eq!(damages[0].fault, "The list is old.");
+        assert_eq!(damages[0].best, "copy the new one.");
     }
 
     #[test]
@@ -471,7 +471,7 @@ mod tests {
         };
         let practice = ", practice: true";
         assert_eq!(refused(practice, "local", "/copy/s"), Ok(()));
-        for (cluster, reach, start, says) in [
+        for (cluster, reach, start, expected) in [
             ("", "local", "/copy/s", "practice: true"),
             (
                 practice,
@@ -482,7 +482,7 @@ mod tests {
             (practice, "local", "/etc/init.d/s", "another one"),
         ] {
             let why = refused(cluster, reach, start).unwrap_err();
-            assert!(why.contains(says), "{why}");
+            assert!(why.contains(expected), "{why}");
         }
     }
 }

@@ -111,13 +111,13 @@ pub fn run_own(words: &[OsString]) -> Result<Exit> {
 
 /// Runs `practice` with a system.
 pub fn run(system: &System, args: &SystemArgs) -> Result<Exit> {
-    let means_nothing = match args.only {
+    let refused_option = match args.only {
         Some(Only::Down) if args.scenario.is_some() => Some("--scenario"),
         Some(Only::Down) if args.fresh => Some("--fresh"),
         Some(_) if args.headless => Some("--headless"),
         _ => None,
     };
-    if let Some(name) = means_nothing {
+    if let Some(name) = refused_option {
         return Err(Exit::Usage.because(format!(
             "`up` and `down` of `practice {}` do not take {name}",
             system.name()
@@ -153,8 +153,8 @@ pub fn run(system: &System, args: &SystemArgs) -> Result<Exit> {
             )));
         }
         if asked_to_resume(&sessions, &id)? {
-            return with_its_cluster(reopen(&sessions, &id)?, |ready| {
-                walk(&sessions, ready, None, false)
+            return with_its_cluster(reopen(&sessions, &id)?, |session| {
+                walk(&sessions, session, None, false)
             });
         }
     }
@@ -170,8 +170,8 @@ fn begin(
     answers: Option<Answers>,
     args: &SystemArgs,
 ) -> Result<Exit> {
-    let found = system.runbook_for(&damage.name)?;
-    system.check(&found)?;
+    let runbook = system.runbook_for(&damage.name)?;
+    system.check(&runbook)?;
     tell!(
         "firstlight: starting the practice system {} ({}) on this machine …",
         system.name(),
@@ -181,11 +181,11 @@ fn begin(
     let inventory = cluster.inventory_path();
     close_replaced(sessions, &inventory)?;
     if args.only == Some(Only::Up) {
-        let own = match system {
+        let system_arg = match system {
             System::Etcd => "etcd".to_owned(),
             System::Own(dir) => dir.display().to_string(),
         };
-        let mut words = vec!["firstlight", "practice", &own, "down"];
+        let mut words = vec!["firstlight", "practice", &system_arg, "down"];
         let dir = dir.display().to_string();
         if args.dir.is_some() {
             words.extend(["--dir", &dir]);
@@ -206,8 +206,8 @@ fn begin(
             } else {
                 Mode::Recovery
             };
-            let ready = open_on(sessions, &found, &inventory, mode)?;
-            walk(sessions, ready, answers, args.json)
+            let session = open_on(sessions, &runbook, &inventory, mode)?;
+            walk(sessions, session, answers, args.json)
         },
     )
 }
@@ -228,12 +228,12 @@ fn list(damages: &[Damage]) -> String {
     page.text().to_owned()
 }
 
-fn walk(sessions: &Sessions, ready: Ready, answers: Option<Answers>, json: bool) -> Result<Exit> {
+fn walk(sessions: &Sessions, session: Ready, answers: Option<Answers>, json: bool) -> Result<Exit> {
     if let Some(answers) = answers {
-        return headless::walk(sessions, ready, answers, json);
+        return headless::walk(sessions, session, answers, json);
     }
-    let (id, dir) = (ready.id.clone(), ready.dir.clone());
-    let exit = serve(sessions, ready, Front::Wizard)?;
+    let (id, dir) = (session.id.clone(), session.dir.clone());
+    let exit = serve(sessions, session, Front::Wizard)?;
     tell!("report:  {}", write_report::places(&dir));
     tell_if_left(exit, &id);
     Ok(exit)
@@ -244,17 +244,17 @@ fn unfinished(sessions: &Sessions, dir: &Path, fresh: bool) -> Result<Option<Str
     let Some(cluster) = RunningSystem::open(dir) else {
         return Ok(None);
     };
-    let found = unfinished_on(sessions, &cluster.inventory_path(), cluster.created_ms())?;
+    let newest = unfinished_on(sessions, &cluster.inventory_path(), cluster.created_ms())?;
     if let Some(Listing {
         id,
-        held_by: Some(by),
+        held_by: Some(holder),
         ..
-    }) = &found
+    }) = &newest
     {
         return Err(bad_input(format!(
             "the session {id} on this practice cluster is open in another terminal (process {})",
-            by.pid
+            holder.pid
         )));
     }
-    Ok(found.filter(|_| !fresh).map(|listing| listing.id))
+    Ok(newest.filter(|_| !fresh).map(|listing| listing.id))
 }

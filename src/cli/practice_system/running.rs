@@ -1,7 +1,7 @@
 //! The running copy of a practice system.
 //!
 //! The scripts run in the copy, so that the user's files never change. It survives the end of this process, so that a
-//! session can be resumed. [`RunningSystem::down`] stops it.
+//! session can be resumed. The script `down` stops it.
 
 use std::{
     collections::BTreeMap,
@@ -23,7 +23,7 @@ use text::units::Stamp;
 
 /// The file that identifies a running copy.
 const FILE: &str = "practice-system.json";
-/// The same of version 0.1.0, which had only etcd.
+/// The file that identified it in version 0.1.0, which had only etcd.
 const FILE_OF_ETCD: &str = "etcd-practice";
 
 /// A copy of a practice system, which may be stopped.
@@ -44,10 +44,10 @@ impl RunningSystem {
     /// Opens the copy in a directory, if there is one.
     pub fn open(dir: &Path) -> Option<Self> {
         let dir = dir.canonicalize().ok()?;
-        let about = match fs::read(dir.join(FILE)) {
+        let manifest = match fs::read(dir.join(FILE)) {
             Ok(bytes) => serde_json::from_slice(&bytes).ok()?,
             Err(_) if dir.join(FILE_OF_ETCD).is_file() => {
-                // Its members run on with the new scripts.
+                // Its members keep running with the new scripts.
                 let inventory = fs::read(dir.join(INVENTORY)).ok()?;
                 System::Etcd.copy_to(&dir).ok()?;
                 fs::write(dir.join(INVENTORY), inventory).ok()?;
@@ -59,7 +59,10 @@ impl RunningSystem {
             }
             Err(_) => return None,
         };
-        Some(Self { dir, about })
+        Some(Self {
+            dir,
+            about: manifest,
+        })
     }
 
     /// Opens the copy on which a session works.
@@ -100,24 +103,28 @@ impl RunningSystem {
         let dir = dir
             .canonicalize()
             .with_context(|| format!("finding {}", dir.display()))?;
-        let mut about = About {
+        let mut manifest = About {
             system: system.clone(),
             created_ms: system_clock().utc_ms,
             ports: BTreeMap::new(),
         };
-        let (_, inventory) = system.inventory(&dir, &mut about.ports)?;
+        let (_, inventory) = system.inventory(&dir, &mut manifest.ports)?;
         fs::write(dir.join(INVENTORY), inventory).context("writing the inventory")?;
-        fs::write(dir.join(FILE), serde_json::to_string(&about)?).context("writing its ports")?;
-        let copy = Self { dir, about };
-        let made = copy.start().and_then(|()| match damage {
+        fs::write(dir.join(FILE), serde_json::to_string(&manifest)?)
+            .context("writing its ports")?;
+        let copy = Self {
+            dir,
+            about: manifest,
+        };
+        let started = copy.start().and_then(|()| match damage {
             HEALTHY => Ok(()),
             damage => copy.damage(&[damage]).map(drop),
         });
-        if made.is_err() {
+        if started.is_err() {
             // The first error is the one that matters.
             drop(copy.down());
         }
-        made.map(|()| copy)
+        started.map(|()| copy)
     }
 
     /// When it was created, in milliseconds UTC.
@@ -147,15 +154,15 @@ impl RunningSystem {
 
     /// Stops it, and everything that its script leaves running.
     pub fn down(&self) -> Result<()> {
-        let ran = self.run(DOWN, &[]);
-        let rest = stop_rest(&self.dir);
-        if !rest.is_empty() {
+        let result = self.run(DOWN, &[]);
+        let leftovers = stop_rest(&self.dir);
+        if !leftovers.is_empty() {
             tell!(
                 "firstlight: `down` left processes running, and Firstlight stopped them: {}",
-                rest.join(", ")
+                leftovers.join(", ")
             );
         }
-        ran.map(drop)
+        result.map(drop)
     }
 
     fn run(&self, name: &str, args: &[&str]) -> Result<String> {

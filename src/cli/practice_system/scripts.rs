@@ -77,13 +77,13 @@ impl Script<'_> {
         let last: String = last
             .map(|line| format!("\n  {}", text::clean::line(line)))
             .collect();
-        let said = if last.is_empty() {
+        let output_note = if last.is_empty() {
             "; it printed nothing".to_owned()
         } else {
             format!(". Its output, also in {}:{last}", log.display())
         };
-        let words = [&[self.name], self.args].concat().join(" ");
-        let why = format!("the script `{words}` of the practice system {how}{said}");
+        let command = [&[self.name], self.args].concat().join(" ");
+        let why = format!("the script `{command}` of the practice system {how}{output_note}");
         Err(exit.because(why))
     }
 
@@ -150,11 +150,11 @@ pub fn stop_rest(dir: &Path) -> Vec<String> {
     names
 }
 
-/// Waits until no marked process is left.
-fn ended(dir: &Path, within: Duration) -> bool {
-    let until = Instant::now() + within;
+/// Waits until no process of the practice system is left. Returns false after the timeout.
+fn ended(dir: &Path, timeout: Duration) -> bool {
+    let deadline = Instant::now() + timeout;
     while !marked(dir).is_empty() {
-        if Instant::now() >= until {
+        if Instant::now() >= deadline {
             return false;
         }
         thread::sleep(LOOK_EVERY);
@@ -182,11 +182,14 @@ fn of(pid: Pid, file: &str) -> PathBuf {
 }
 
 fn is_marked(pid: Pid, dir: &Path) -> bool {
-    let mut wanted = format!("{MARK}=").into_bytes();
-    wanted.extend(dir.as_os_str().as_encoded_bytes());
+    let mut marker = format!("{MARK}=").into_bytes();
+    marker.extend(dir.as_os_str().as_encoded_bytes());
     // Other users' processes cannot be read.
-    fs::read(of(pid, "environ"))
-        .is_ok_and(|environ| environ.split(|byte| *byte == 0).any(|one| one == wanted))
+    fs::read(of(pid, "environ")).is_ok_and(|environ| {
+        environ
+            .split(|byte| *byte == 0)
+            .any(|variable| variable == marker)
+    })
 }
 
 /// Sends a signal to a process of this practice system, and never to a new one with the same number.

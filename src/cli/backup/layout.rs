@@ -3,7 +3,7 @@
 use crate::cli::page::Page;
 use ::text::words;
 
-/// Says how many of `count` rows were not shown. `unlisted` more are not even in the report.
+/// Adds a line that says how many of `count` rows were not shown. `unlisted` more are not even in the report.
 pub(super) fn rest(page: &mut Page, count: usize, shown: usize, unlisted: u64) {
     let hidden = count.saturating_sub(shown) as u64;
     let hint = match (hidden, unlisted) {

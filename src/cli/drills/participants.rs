@@ -41,8 +41,10 @@ impl<'a> People<'a> {
     pub fn resumed(&mut self, operator: &str, at: Stamp) {
         let since_ms = std::mem::replace(&mut self.since_ms, at.utc_ms);
         let mut joined = self.drill.joined.iter();
-        if let Some(one) = joined.rfind(|one| since_ms < one.at_ms && one.at_ms <= at.utc_ms) {
-            self.names.insert(operator.to_owned(), one.name.clone());
+        if let Some(person) =
+            joined.rfind(|person| since_ms < person.at_ms && person.at_ms <= at.utc_ms)
+        {
+            self.names.insert(operator.to_owned(), person.name.clone());
         }
         let name = self.names.entry(operator.to_owned());
         self.now = name.or_insert_with(|| operator.to_owned()).clone();
@@ -90,17 +92,17 @@ impl Waits {
 
     /// Counts the time since the last record. `state` does not contain this record yet.
     pub fn take(&mut self, state: &State, record: &Record) {
-        let passed = record.at.since(self.last);
+        let elapsed_ms = record.at.since(self.last);
         self.last = record.at;
         match &record.event {
-            // Nobody was there before, even if the last process ended without a word.
+            // Nobody was there before, even if the last process ended without a record.
             Event::Resumed { .. } => self.has_person = true,
             Event::Noted { text } if text.starts_with(TAKEN_OVER) => {}
             _ if !self.has_person => {}
-            _ if !self.has_begun => self.before_start += passed,
+            _ if !self.has_begun => self.before_start += elapsed_ms,
             _ => {
                 if let Some(step) = waiting(state) {
-                    *self.steps.entry(step.clone()).or_default() += passed;
+                    *self.steps.entry(step.clone()).or_default() += elapsed_ms;
                 }
             }
         }
@@ -114,7 +116,7 @@ impl Waits {
         }
     }
 
-    /// How long this step has waited since its last decision.
+    /// Returns how long this step has waited since its last decision, and starts counting again.
     pub fn end(&mut self, step: &StepId) -> u64 {
         self.steps.remove(step).unwrap_or(0)
     }
@@ -123,12 +125,12 @@ impl Waits {
 /// The step that waits for a person, if nothing runs.
 fn waiting(state: &State) -> Option<&StepId> {
     let step = state.current().filter(|_| !state.is_busy())?;
-    let waits = matches!(
+    let is_waiting = matches!(
         step_condition(state, step, state.at),
         StepCondition::Ready
             | StepCondition::Blocked
             | StepCondition::InDoubt
             | StepCondition::Failed
     );
-    waits.then_some(&step.id)
+    is_waiting.then_some(&step.id)
 }

@@ -14,7 +14,7 @@ use runbook::{
 use session::{Answer, Command, Context, Life, State, StepStatus, decide, kept_answer};
 use text::phrase;
 
-/// Problems in the answers, in words.
+/// Descriptions of missing and wrong answers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Gaps {
     /// These will certainly stop the session.
@@ -24,11 +24,11 @@ pub struct Gaps {
 }
 
 impl Gaps {
-    fn lacks(&mut self, comes: Option<bool>, what: String) {
-        match comes {
-            Some(true) => self.certain.push(what),
+    fn lacks(&mut self, is_needed: Option<bool>, problem: String) {
+        match is_needed {
+            Some(true) => self.certain.push(problem),
             Some(false) => {}
-            None => self.possible.push(what),
+            None => self.possible.push(problem),
         }
     }
 }
@@ -42,69 +42,72 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
     let runbook = state.runbook();
     gaps.certain = misnamed(runbook, answers);
     gaps.certain.extend(cannot_exclude(state, answers));
-    let mut start = Start::of(state);
-    let opening = state.life == Life::Opening;
+    let mut known = Start::of(state);
+    let is_opening = state.life == Life::Opening;
     for item in &runbook.consequences {
-        if opening && !state.acknowledged.contains(&item.id) && !answers.acknowledge.has(&item.id.0)
+        if is_opening
+            && !state.acknowledged.contains(&item.id)
+            && !answers.acknowledge.has(&item.id.0)
         {
-            let text = template::render_known(&item.text, &start);
+            let text = template::render_known(&item.text, &known);
             gaps.certain
                 .push(format!("consequence `{}` is not accepted: {text}", item.id));
         }
     }
     for input in &runbook.inputs {
-        start.ask(input, Some(true), opening, answers, &mut gaps);
+        known.ask(input, Some(true), is_opening, answers, &mut gaps);
     }
     // True if an answer in the file ends the session early. Only the phases that always run come after it.
     let mut ends_early = false;
     for (phase, step) in runbook.steps() {
-        let known = state.step(&step.id);
-        let waits = known
-            .is_some_and(|known| matches!(known.status, StepStatus::Locked | StepStatus::Ready));
-        let left = waits && (phase.always || state.ending().is_none());
-        let mut comes = if ends_early && !phase.always {
+        let step_state = state.step(&step.id);
+        let is_waiting = step_state.is_some_and(|step_state| {
+            matches!(step_state.status, StepStatus::Locked | StepStatus::Ready)
+        });
+        let is_ahead = is_waiting && (phase.always || state.ending().is_none());
+        let mut is_needed = if ends_early && !phase.always {
             Some(false)
         } else {
-            start.comes(step)
+            known.comes(step)
         };
-        if left && answers.skip.contains_key(&step.id) {
+        if is_ahead && answers.skip.contains_key(&step.id) {
             if !step.may_skip {
                 gaps.lacks(
-                    comes,
+                    is_needed,
                     format!("step `{}` may not be skipped: {}", step.id, step.title),
                 );
             }
-            comes = Some(false);
+            is_needed = Some(false);
         }
         for input in &step.inputs {
-            start.ask(input, comes, left, answers, &mut gaps);
+            known.ask(input, is_needed, is_ahead, answers, &mut gaps);
         }
         let ends = step
             .ends
             .as_ref()
-            .and_then(|ends| start.applies(Some(&ends.when)));
-        ends_early |= comes == Some(true) && ends == Some(true);
-        if left {
+            .and_then(|ends| known.applies(Some(&ends.when)));
+        ends_early |= is_needed == Some(true) && ends == Some(true);
+        if is_ahead {
             for item in &step.checklist {
-                if known.is_some_and(|known| known.ticked.contains(&item.id))
+                if step_state.is_some_and(|step_state| step_state.ticked.contains(&item.id))
                     || answers.tick.has(&item.id.0)
                 {
                     continue;
                 }
-                let comes = match start.applies(item.when.as_ref()) {
-                    Some(true) => comes,
+                let is_needed = match known.applies(item.when.as_ref()) {
+                    Some(true) => is_needed,
                     other => other,
                 };
                 gaps.lacks(
-                    comes,
+                    is_needed,
                     format!(
                         "checklist item `{}` of step `{}` is not ticked",
                         item.id, step.id
                     ),
                 );
             }
-            if let Some(what) = unconfirmed(step, answers, &start) {
-                gaps.lacks(comes, what);
+            if let Some(problem) = unconfirmed(step, answers, &known) {
+                gaps.lacks(is_needed, problem);
             }
         }
     }
@@ -113,19 +116,19 @@ pub fn gaps(state: &State, answers: &Answers) -> Gaps {
 
 /// Why the dead hosts in the answers cannot be excluded together.
 fn cannot_exclude(state: &State, answers: &Answers) -> Option<String> {
-    let mut then = state.clone();
+    let mut next = state.clone();
     // A running action there must end first.
-    let named = answers.leave_out.iter().filter(|(host, _)| {
+    let to_exclude = answers.leave_out.iter().filter(|(host, _)| {
         let mut attempts = state.attempts.values();
         state.is_left_out(host).is_none() && !attempts.any(|attempt| &attempt.host == *host)
     });
-    for (host, reason) in named {
+    for (host, reason) in to_exclude {
         let command = Command::ExcludeHost {
             host: host.clone(),
             reason: reason.clone(),
         };
-        match decide(&then, then.at, &command) {
-            Ok(decision) => then = decision.next,
+        match decide(&next, next.at, &command) {
+            Ok(decision) => next = decision.next,
             Err(refusal) => return Some(format!("{host} cannot be excluded: {refusal}")),
         }
     }
@@ -159,7 +162,7 @@ pub(super) fn is_another(input: &Input, text: &str, given: &str) -> bool {
 }
 
 /// Why a step would not be allowed to run.
-fn unconfirmed(step: &Step, answers: &Answers, start: &Start<'_>) -> Option<String> {
+fn unconfirmed(step: &Step, answers: &Answers, known: &Start<'_>) -> Option<String> {
     let (id, title) = (&step.id, &step.title);
     match &step.confirm {
         Confirm::None => None,
@@ -168,14 +171,14 @@ fn unconfirmed(step: &Step, answers: &Answers, start: &Start<'_>) -> Option<Stri
             "step `{id}` is not allowed to run (`run:`): {title}"
         )),
         Confirm::Phrase(phrase) => {
-            let shown = template::render_known(phrase, start);
-            let asks = format!("step `{id}` asks for the phrase \u{201c}{shown}\u{201d}");
+            let shown = template::render_known(phrase, known);
+            let message = format!("step `{id}` asks for the phrase \u{201c}{shown}\u{201d}");
             match answers.phrases.get(id) {
-                None => Some(format!("{asks}: {title}")),
+                None => Some(format!("{message}: {title}")),
                 // A phrase with unknown values is compared when its step runs.
-                Some(typed) => template::render(phrase, start)
+                Some(typed) => template::render(phrase, known)
                     .is_ok_and(|phrase| !phrase::is_same(typed, &phrase))
-                    .then(|| format!("{asks}, not \u{201c}{typed}\u{201d}")),
+                    .then(|| format!("{message}, not \u{201c}{typed}\u{201d}")),
             }
         }
     }
@@ -191,7 +194,7 @@ fn misnamed(runbook: &Runbook, answers: &Answers) -> Vec<String> {
     let inputs = runbook.inputs().map(|(_, input)| input.id.as_str());
     let answered = answers.inputs.keys().chain(answers.secrets.keys());
     let steps: Vec<_> = runbook.all_steps().map(|step| step.id.as_str()).collect();
-    let mut wrong = [
+    let mut problems = [
         unknown(
             "acknowledge",
             "consequence",
@@ -214,10 +217,10 @@ fn misnamed(runbook: &Runbook, answers: &Answers) -> Vec<String> {
     for (_, input) in runbook.inputs() {
         let given = answers.inputs.get(&input.id);
         if let Some(why) = given.and_then(|text| kept_answer(&input.kind, text).err()) {
-            wrong.push(format!("input `{}`: {why}", input.id));
+            problems.push(format!("input `{}`: {why}", input.id));
         }
     }
-    wrong
+    problems
 }
 
 /// Describes each id below a key of the file that the runbook does not have.
@@ -230,12 +233,14 @@ fn unknown(
     let names = named
         .map(|name| name.to_string())
         .filter(|name| !known.contains(&name.as_str()));
-    let wrong = names.map(|name| {
-        let meant = did_you_mean(&name, known.iter().copied());
-        let meant = meant.map(|meant| format!(" ({meant})")).unwrap_or_default();
-        format!("{key}: the runbook has no {what} `{name}`{meant}")
+    let problems = names.map(|name| {
+        let suggestion = did_you_mean(&name, known.iter().copied());
+        let suggestion = suggestion
+            .map(|suggestion| format!(" ({suggestion})"))
+            .unwrap_or_default();
+        format!("{key}: the runbook has no {what} `{name}`{suggestion}")
     });
-    wrong.collect()
+    problems.collect()
 }
 
 /// The facts that are known before the first step: the cluster, the mode, and answers to questions that certainly
@@ -265,16 +270,16 @@ impl<'a> Start<'a> {
         when.map_or(Some(true), |when| template::holds(when, mode, self).ok())
     }
 
-    /// Adds the answer to a question. `comes` says whether its step is needed, `open` whether it can still be answered.
+    /// Adds the answer to a question. `is_needed` is about its step. `is_open` is true if it can still be answered.
     fn ask(
         &mut self,
         input: &'a Input,
-        comes: Option<bool>,
-        open: bool,
+        is_needed: Option<bool>,
+        is_open: bool,
         answers: &Answers,
         gaps: &mut Gaps,
     ) {
-        let asked = match (comes, self.applies(input.when.as_ref())) {
+        let is_asked = match (is_needed, self.applies(input.when.as_ref())) {
             (Some(false), _) | (_, Some(false)) => Some(false),
             (Some(true), Some(true)) => Some(true),
             _ => None,
@@ -289,16 +294,16 @@ impl<'a> Start<'a> {
                 let text = answers
                     .inputs
                     .get(&input.id)
-                    .filter(|_| open || is_corrected);
+                    .filter(|_| is_open || is_corrected);
                 text.and_then(|text| kept_answer(&input.kind, text).ok())
             }
         };
         if input.kind == InputKind::Secret && answers.secrets.contains_key(&input.id) {
             return;
         }
-        if open && given.is_none() && !input.optional && input.default.is_none() {
+        if is_open && given.is_none() && !input.optional && input.default.is_none() {
             gaps.lacks(
-                asked,
+                is_asked,
                 format!("input `{}` is not answered: {}", input.id, input.title),
             );
         }
@@ -309,11 +314,11 @@ impl<'a> Start<'a> {
             .default
             .as_ref()
             .and_then(|text| template::render(text, self).ok());
-        let unasked = default.or_else(|| input.optional.then(String::new));
-        let value = match asked {
-            Some(true) => given.or(unasked),
-            Some(false) => unasked,
-            None => unasked.filter(|unasked| given.is_none_or(|given| given == *unasked)),
+        let fallback = default.or_else(|| input.optional.then(String::new));
+        let value = match is_asked {
+            Some(true) => given.or(fallback),
+            Some(false) => fallback,
+            None => fallback.filter(|fallback| given.is_none_or(|given| given == *fallback)),
         };
         self.inputs
             .extend(value.map(|value| (input.id.as_str(), value)));

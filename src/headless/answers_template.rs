@@ -1,6 +1,6 @@
 //! Writes an answers file to fill in, with an explanation for each question.
 
-use super::gaps::Start;
+use super::validate::Start;
 use runbook::{
     model::{Confirm, Input, InputKind, Step},
     problem::one_of,
@@ -18,18 +18,18 @@ its default counts. Values in <> are known only during the session.";
 
 /// The answers file for a session that has not started. It is valid only for the plan with this digest.
 pub fn form(state: &State, digest: &str) -> String {
-    let (start, runbook) = (Start::of(state), state.runbook());
+    let (known, runbook) = (Start::of(state), state.runbook());
     let mut questions: Vec<_> = runbook.inputs.iter().map(|input| (None, input)).collect();
     let (mut by_key, mut ticks, mut phrases, mut may_skip) = (vec![], vec![], vec![], vec![]);
     for step in runbook
         .all_steps()
-        .filter(|step| start.comes(step) != Some(false))
+        .filter(|step| known.comes(step) != Some(false))
     {
         let (id, title) = (step.id.as_str(), &step.title);
         questions.extend(step.inputs.iter().map(|input| (Some(step), input)));
         for item in &step.checklist {
             ticks.push((
-                format!("{title}: {}", render_known(&item.text, &start)),
+                format!("{title}: {}", render_known(&item.text, &known)),
                 item.id.as_str(),
             ));
         }
@@ -37,7 +37,7 @@ pub fn form(state: &State, digest: &str) -> String {
             Confirm::None => {}
             Confirm::Key => by_key.push((title.clone(), id)),
             Confirm::Phrase(phrase) => {
-                let phrase = render_known(phrase, &start);
+                let phrase = render_known(phrase, &known);
                 phrases.push((
                     format!("{title}: type \u{201c}{phrase}\u{201d}"),
                     id,
@@ -66,17 +66,17 @@ pub fn form(state: &State, digest: &str) -> String {
     let consequences = runbook
         .consequences
         .iter()
-        .map(|item| (render_known(&item.text, &start), item.id.as_str()));
+        .map(|item| (render_known(&item.text, &known), item.id.as_str()));
     out.list(
         "acknowledge",
         "Consequences that you accept.",
         consequences.collect(),
     );
 
-    questions.retain(|(_, input)| start.applies(input.when.as_ref()) != Some(false));
+    questions.retain(|(_, input)| known.applies(input.when.as_ref()) != Some(false));
     let inputs = questions
         .into_iter()
-        .map(|(step, input)| question(state, step, input, &start));
+        .map(|(step, input)| question(state, step, input, &known));
     out.map("inputs", "Answers.", inputs.collect());
     out.list("run", "Steps that may run without a phrase.", by_key);
     out.list("tick", "Checklist items that are true.", ticks);
@@ -121,12 +121,12 @@ fn question<'a>(
     state: &State,
     step: Option<&Step>,
     input: &'a Input,
-    start: &Start<'_>,
+    known: &Start<'_>,
 ) -> (String, &'a str, String) {
     let advised = Context::here(state)
         .advised(input)
         .map(|choice| choice.value.as_str());
-    let takes = match &input.kind {
+    let accepts = match &input.kind {
         InputKind::Choice(_) | InputKind::YesNoUnsure => one_of(input.kind.offers()),
         InputKind::Text(None) => "any text".to_owned(),
         InputKind::Text(Some(pattern)) => format!("a text that matches {}", pattern.0),
@@ -142,13 +142,13 @@ fn question<'a>(
                 .to_owned()
         }
     };
-    let without = match (advised, &input.default) {
+    let fallback = match (advised, &input.default) {
         (Some(advised), _) => format!("recommended: {advised}"),
-        (None, Some(default)) => format!("default: {}", render_known(default, start)),
+        (None, Some(default)) => format!("default: {}", render_known(default, known)),
         (None, None) if input.optional => "optional".to_owned(),
         (None, None) => "no default".to_owned(),
     };
-    let asked = step
+    let step_title = step
         .map(|step| format!("{}: ", step.title))
         .unwrap_or_default();
     // The default of such a question is a position in a list, not an entry.
@@ -158,10 +158,10 @@ fn question<'a>(
         (None, _) => input
             .default
             .as_ref()
-            .and_then(|default| render(default, start).ok()),
+            .and_then(|default| render(default, known).ok()),
     };
     (
-        format!("{asked}{} [{takes}; {without}]", input.title),
+        format!("{step_title}{} [{accepts}; {fallback}]", input.title),
         input.id.as_str(),
         value.unwrap_or_default(),
     )
@@ -175,7 +175,7 @@ impl Form {
         self.0.push('\n');
     }
 
-    /// Adds a comment with broken lines.
+    /// Adds a wrapped comment.
     fn comment(&mut self, indent: &str, text: &str) {
         let lead = format!("{indent}# ");
         for line in hang(
@@ -201,8 +201,8 @@ impl Form {
             "{key}:\n  only:{}",
             if entries.is_empty() { " []" } else { "" }
         ));
-        for (what, id) in entries {
-            self.comment("    ", &what);
+        for (explanation, id) in entries {
+            self.comment("    ", &explanation);
             self.line(&format!("    - {id}"));
         }
     }
@@ -214,8 +214,8 @@ impl Form {
             "{key}:{}",
             if entries.is_empty() { " {}" } else { "" }
         ));
-        for (what, id, text) in entries {
-            self.comment("  ", &what);
+        for (explanation, id, text) in entries {
+            self.comment("  ", &explanation);
             // JSON strings are also valid in YAML.
             self.line(&format!("  {id}: {}", serde_json::Value::from(text)));
         }

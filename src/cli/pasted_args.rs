@@ -8,32 +8,38 @@ use text::phrase;
 /// Returns the arguments of this process with special characters replaced. Prints each change.
 pub fn arguments() -> Vec<OsString> {
     let args = std::env::args_os().enumerate();
-    args.flat_map(|(at, arg)| if at == 0 { vec![arg] } else { meant(at, arg) })
-        .collect()
+    args.flat_map(|(index, arg)| {
+        if index == 0 {
+            vec![arg]
+        } else {
+            meant(index, arg)
+        }
+    })
+    .collect()
 }
 
-fn meant(at: usize, arg: OsString) -> Vec<OsString> {
-    let Some((text, (odd, place))) = arg
+fn meant(index: usize, arg: OsString) -> Vec<OsString> {
+    let Some((text, (character, position))) = arg
         .to_str()
         .and_then(|text| Some((text, phrase::odd(text)?)))
     else {
         return vec![arg];
     };
-    let option = text.starts_with("--");
+    let is_option = text.starts_with("--");
     let value = text
         .split_once('=')
-        .filter(|_| option)
+        .filter(|_| is_option)
         .map_or(text, |(_, value)| value);
     // A file may really have this name.
     if Path::new(value).symlink_metadata().is_ok() {
         return vec![arg];
     }
     tell!(
-        "firstlight: argument {at} contains the special character {odd} at position {place}; using the normal one instead"
+        "firstlight: argument {index} contains the special character {character} at position {position}; using the normal one instead"
     );
     let typed = phrase::typed(text);
     match typed.split_once(' ') {
-        Some((name, value)) if option && !name.contains('=') => {
+        Some((name, value)) if is_option && !name.contains('=') => {
             vec![name.into(), value.trim_start().into()]
         }
         _ => vec![typed.as_ref().into()],
@@ -46,7 +52,7 @@ mod tests {
 
     #[test]
     fn a_pasted_option_is_divided_as_a_shell_would() {
-        for (pasted, wanted) in [
+        for (pasted, expected) in [
             ("--cluster\u{a0}west", &["--cluster", "west"][..]),
             ("--because=it\u{a0}is", &["--because=it is"]),
             ("west\u{200b}", &["west"]),
@@ -54,7 +60,7 @@ mod tests {
         ] {
             assert_eq!(
                 meant(1, pasted.into()),
-                wanted.iter().map(OsString::from).collect::<Vec<_>>()
+                expected.iter().map(OsString::from).collect::<Vec<_>>()
             );
         }
     }

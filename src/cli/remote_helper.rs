@@ -35,13 +35,13 @@ fn answered() -> anyhow::Result<()> {
         .take(QUESTION_BYTES_MAX)
         .read_to_end(&mut question)?;
     let notes = std::io::stderr().as_fd().try_clone_to_owned()?;
-    let (gone_to, gone) = oneshot::channel();
+    let (closed_tx, closed_rx) = oneshot::channel();
     std::thread::spawn(move || {
         // Without requested events, poll returns only when the other end is closed.
         let out = std::io::stdout();
         let closed = retry_on_intr(|| poll(&mut [PollFd::new(&out, PollFlags::empty())], None));
         if closed.is_ok() {
-            let _ = gone_to.send(());
+            let _ = closed_tx.send(());
         }
     });
     // Programs that a check starts die with the thread that started them, so everything runs on this one.
@@ -49,7 +49,7 @@ fn answered() -> anyhow::Result<()> {
     let answer = runtime.block_on(async {
         tokio::select! {
             answer = answer(&question, Some(notes.into())) => Some(answer),
-            Ok(()) = gone => None,
+            Ok(()) = closed_rx => None,
         }
     });
     // A read that still runs must not keep the process.

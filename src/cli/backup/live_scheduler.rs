@@ -15,11 +15,11 @@ use aurora::{
 
 /// Longest time for one call: a large cluster's tasks are some hundred megabytes.
 const CALL_TIME: Duration = Duration::from_mins(3);
-/// Longest silence within one.
+/// Longest silence within one call.
 const SILENCE: Duration = Duration::from_secs(30);
-/// Most roles whose quotas are read, with one call each.
+/// Maximum number of roles whose quotas are read, with one call each.
 const ROLES_MAX: usize = 500;
-/// Most hosts whose maintenance is read.
+/// Maximum number of hosts whose maintenance is read.
 const HOSTS_MAX: usize = 20_000;
 
 /// Reads the first of these schedulers that leads. Ignores schedulers of another cluster.
@@ -51,8 +51,8 @@ pub(super) async fn scheduler(
         {
             continue;
         }
-        let current = roles.value.iter().map(|summary| &summary.role);
-        let names = current
+        let live_roles = roles.value.iter().map(|summary| &summary.role);
+        let names = live_roles
             .chain(backup.quotas.iter().map(|quota| &quota.role))
             .collect();
         return Some(SchedulerSide {
@@ -117,12 +117,12 @@ async fn hosts(
     names.dedup();
     names.truncate(HOSTS_MAX);
     let answer = client.maintenance_status(&names).await.ok()?;
-    let under = answer
+    let modes = answer
         .value
         .into_iter()
         .filter_map(|status| Some((status.host, status.mode?)));
     Some(
-        under
+        modes
             .filter(|(_, mode)| *mode != MaintenanceMode::None)
             .collect(),
     )

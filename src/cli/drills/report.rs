@@ -12,12 +12,12 @@ use ui::report::{DrillTold, Story};
 
 /// Collects the report of a session. The report of a finished drill begins with its debrief.
 pub fn story(root: &Path, records: &[Record], state: &State) -> Story {
-    let mut story = ui::report::tell(records, state);
-    story.drill = told(&Sessions::at(root), &story.session).unwrap_or_else(|error| {
+    let mut report = ui::report::tell(records, state);
+    report.drill = told(&Sessions::at(root), &report.session).unwrap_or_else(|error| {
         tell!("firstlight: the report lacks the debrief of the drill: {error:#}");
         None
     });
-    story
+    report
 }
 
 fn told(sessions: &Sessions, id: &str) -> anyhow::Result<Option<DrillTold>> {
