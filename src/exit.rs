@@ -133,7 +133,6 @@ impl Exit {
         ),
     ];
 
-    /// The number.
     pub fn code(self) -> u8 {
         self as u8
     }
@@ -144,11 +143,12 @@ impl Exit {
             .map_or("", |(_, meaning)| meaning)
     }
 
-    /// The table, one line for each code.
-    pub fn table() -> String {
-        Self::ALL
-            .map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()))
-            .concat()
+    /// Lists codes and their meanings for `--help`, one per line.
+    pub fn help_table(codes: &[(Self, &str)]) -> String {
+        let lines = codes
+            .iter()
+            .map(|(exit, meaning)| format!("  {:>2}  {meaning}\n", exit.code()));
+        format!("Exit codes:\n{}", lines.collect::<String>())
     }
 }
 
@@ -158,8 +158,8 @@ mod tests {
 
     #[test]
     fn the_table_is_in_the_order_of_the_codes() {
-        for (at, (exit, _)) in Exit::ALL.into_iter().enumerate() {
-            assert_eq!(usize::from(exit.code()), at);
+        for (index, (exit, _)) in Exit::ALL.into_iter().enumerate() {
+            assert_eq!(usize::from(exit.code()), index);
         }
     }
 }

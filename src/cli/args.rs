@@ -7,8 +7,8 @@ use clap::{FromArgMatches as _, Parser, Subcommand};
 
 use super::{
     appearance, backup, brief, cluster, completions, discover, doctor, drills, help, journal, lint,
-    log, man, manual, new, pasted, plain, plan, practice, report, resume, run, runbooks, schema,
-    sessions, settle, start, static_binary, unused_options,
+    log, man, manual, new, pasted_args, plain, plan, practice, report, resume, run, runbooks,
+    schema, sessions, settle, start, static_binary, unused_options,
 };
 use crate::{exit::Exit, headless::ANSWERS_HELP};
 use actions::client::{ClientError, EnsembleError, tell_waits};
@@ -149,7 +149,11 @@ enum Command {
 }
 
 fn after_help() -> String {
-    format!("Exit codes:\n{}\n{}", Exit::table(), appearance::VARIABLES)
+    format!(
+        "{}\n{}",
+        Exit::help_table(&Exit::ALL),
+        appearance::VARIABLES
+    )
 }
 
 pub fn parse_mode(text: &str) -> Result<Mode, &'static str> {
@@ -173,7 +177,7 @@ pub fn main() -> ExitCode {
 }
 
 fn parse() -> Result<Cli, clap::Error> {
-    let matches = help::command().try_get_matches_from(pasted::arguments())?;
+    let matches = help::command().try_get_matches_from(pasted_args::arguments())?;
     let cli = Cli::from_arg_matches(&matches)?;
     unused_options::warn(&matches);
     Ok(cli)
@@ -193,7 +197,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
     {
         static_binary::warn();
     }
-    // Other commands have a screen, or say themselves what they wait for.
+    // Other commands have a screen, or report their waits themselves.
     if let Command::Backup { .. } | Command::Cluster { .. } | Command::Discover(_) = command {
         tell_waits(|text| tell!("firstlight: {text}"));
     }
@@ -205,9 +209,7 @@ fn dispatch(cli: Cli) -> Result<u8> {
             return Ok(practice::run(args, command)?.try_into().unwrap_or(u8::MAX));
         }
         Command::Drill(args) => exit = drills::drill(&args)?,
-        Command::Drills { id, format, reveal } => {
-            exit = drills::drills(id.as_deref(), format, reveal)?;
-        }
+        Command::Drills { id, format, reveal } => drills::drills(id.as_deref(), format, reveal)?,
         Command::Plan(args) => plan::run(&args)?,
         Command::Run(args) => exit = run::run(&args)?,
         Command::Settle(args) => settle::run(args)?,
@@ -277,8 +279,8 @@ pub fn bad_input(why: impl Into<String>) -> anyhow::Error {
 }
 
 fn exit_of(error: &anyhow::Error) -> Exit {
-    if let Some(ends) = cause::<EndsWith>(error) {
-        ends.exit
+    if let Some(own) = cause::<EndsWith>(error) {
+        own.exit
     } else if has::<Problems>(error) {
         Exit::BadInput
     } else if has::<ClientError>(error) || has::<EnsembleError>(error) {

@@ -19,11 +19,11 @@ use super::{
 };
 use crate::exit::Exit;
 use practice::{
-    Cluster, Options, Reply, SPEED_DEFAULT, Scenario, Service, Verb, default_dir, exec_bound,
-    run_master, run_mesos_log, run_scheduler, run_supervisor,
+    Cluster, Options, Reply, Scenario, Service, Verb, default_dir, exec_bound, run_master,
+    run_mesos_log, run_scheduler, run_supervisor,
 };
 
-/// The exit code for a stopped service, as of `systemctl status`.
+/// The exit code for a stopped service, as in `systemctl status`.
 const EXIT_STOPPED: i32 = 3;
 const EXIT_UNKNOWN: i32 = 4;
 
@@ -77,17 +77,15 @@ pub struct ClusterArgs {
 impl ClusterArgs {
     /// Fills in the defaults.
     pub fn options(&self) -> Result<Options> {
-        let program = std::env::current_exe().context("finding this program")?;
+        let defaults = Options::new(std::env::current_exe().context("finding this program")?);
         Ok(Options {
             dir: self.dir.clone(),
-            scenario: self.scenario.unwrap_or(Scenario::CorruptLog),
-            schedulers: self.schedulers.unwrap_or(3),
-            seed: self.seed.unwrap_or(1),
-            speed: self.speed.unwrap_or(SPEED_DEFAULT),
+            scenario: self.scenario.unwrap_or(defaults.scenario),
+            schedulers: self.schedulers.unwrap_or(defaults.schedulers),
+            seed: self.seed.unwrap_or(defaults.seed),
+            speed: self.speed.unwrap_or(defaults.speed),
             zookeeper: !self.no_zookeeper,
-            machines: None,
-            secret: false,
-            program,
+            ..defaults
         })
     }
 
@@ -289,12 +287,12 @@ impl WhereArgs {
         };
         // With both options, never touch a cluster of another scenario.
         if let Some((wanted, cluster)) = scenario.zip(Cluster::open(&dir).ok())
-            && let Some(is) = cluster.plan().scenario
-            && is != wanted
+            && let Some(actual) = cluster.plan().scenario
+            && actual != wanted
         {
-            let (is, wanted) = (is.name(), wanted.name());
+            let (actual, wanted) = (actual.name(), wanted.name());
             return Err(Exit::Usage.because(format!(
-                "the cluster in {} has the scenario {is}, not {wanted}",
+                "the cluster in {} has the scenario {actual}, not {wanted}",
                 dir.display()
             )));
         }
@@ -305,7 +303,7 @@ impl WhereArgs {
 impl PracticeCommand {
     /// Refuses options before the subcommand that it does not have.
     fn check_options(&self, before: &PracticeArgs) -> Result<()> {
-        let takes: &[&str] = match self {
+        let accepted: &[&str] = match self {
             Self::Up(_) => &CLUSTER,
             Self::Status(_)
             | Self::Down(_)
@@ -315,7 +313,7 @@ impl PracticeCommand {
             Self::Own(_) => &OWN,
             _ => &[],
         };
-        if let Some(other) = before.given().find(|name| !takes.contains(name)) {
+        if let Some(other) = before.given().find(|name| !accepted.contains(name)) {
             let hint = match self {
                 Self::Etcd(_) => "; write the options of `etcd` after it",
                 Self::Own(_) => "; write the options of a directory after it",
@@ -516,7 +514,7 @@ fn firewall(dir: &Path, host: &str, verb: FirewallVerb) -> Result<i32> {
         FirewallVerb::Unblock => Verb::Start,
         FirewallVerb::Status => Verb::Status,
     };
-    let (code, words) = match (verb, send(dir, host, Service::OutsideTraffic, verb)) {
+    let (code, message) = match (verb, send(dir, host, Service::OutsideTraffic, verb)) {
         (_, Err(error)) => (EXIT_UNKNOWN, format!("{error:#}")),
         (_, Ok(Reply::Refused { why })) => (EXIT_UNKNOWN, why),
         (Verb::Start, Ok(Reply::Stopped { detail })) => (1, detail),
@@ -525,7 +523,7 @@ fn firewall(dir: &Path, host: &str, verb: FirewallVerb) -> Result<i32> {
         (Verb::Status, _) => (EXIT_STOPPED, "traffic from outside is allowed".to_owned()),
         _ => (1, "traffic from outside is still allowed".to_owned()),
     };
-    say(&format!("{host}: {words}\n"))?;
+    say(&format!("{host}: {message}\n"))?;
     Ok(code)
 }
 

@@ -1,54 +1,52 @@
 //! `backup diff`: compares two backups.
 
-use std::io::Read;
+use std::{fmt::Display, io::Read};
 
 use super::{
-    open,
-    rows::{heading, rest, table_of},
-    verdict,
+    layout::{heading, rest, table_of},
+    open, verdict,
 };
 use crate::{
     cli::{
         args::EndsWith,
-        output::{print, print_json},
-        page::{Page, Side},
+        output::{self, print, print_json},
+        page::{
+            Page,
+            Side::{Left, Right},
+        },
     },
     exit::Exit,
 };
 use ::text::words;
-use aurora::backups::{BackupDiff, BackupReport, Before, DiffError, ItemKind, Verdict, diff};
+use aurora::backups::{BackupDiff, BackupReport, Before, ItemKind, Verdict, diff};
 
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 12;
 
 /// Prints the differences between two backups.
 pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
-    // Judged first, so that errors are the same as in `verify`. Unsafe backups are compared, with a warning.
+    // Checked first, so that errors are the same as in `verify`. Unsafe backups are compared, with a warning.
     let reports = [open::report(before), open::report(after)];
-    if let Some(bad) = reports
+    if let Some(damaged) = reports
         .iter()
         .find(|report| report.verdict == Verdict::Unreadable)
     {
-        let why: Vec<&str> = bad
+        let messages: Vec<&str> = damaged
             .problems
             .iter()
-            .map(|said| said.message.as_str())
+            .map(|problem| problem.message.as_str())
             .collect();
-        let why = format!("{} cannot be compared: {}", bad.path, why.join("; "));
-        return Err(EndsWith::new(Exit::Unreadable, why).into());
+        return Err(unreadable(&damaged.path, messages.join("; ")).into());
     }
-    let first = Before::read(opened(before)?).map_err(|error| unreadable(before, &error))?;
-    let found = diff(&first, opened(after)?).map_err(|error| unreadable(after, &error))?;
+    let older = Before::read(opened(before)?).map_err(|error| unreadable(before, error))?;
+    let differences = diff(&older, opened(after)?).map_err(|error| unreadable(after, error))?;
     if json {
-        print_json(&found)?;
+        print_json(&differences)?;
     } else {
-        print(&text(
-            &found,
-            &reports,
-            if all { usize::MAX } else { ROWS_SHOWN },
-        ))?;
+        let rows = if all { usize::MAX } else { ROWS_SHOWN };
+        print(&text(&differences, &reports, rows))?;
     }
-    Ok(if found.equal {
+    Ok(if differences.equal {
         Exit::Done
     } else {
         Exit::Differs
@@ -58,73 +56,72 @@ pub(super) fn compare(before: &str, after: &str, json: bool, all: bool) -> anyho
 fn opened(path: &str) -> Result<Box<dyn Read>, EndsWith> {
     if path == "-" {
         let why = "`diff` reads each backup twice, so it cannot use standard input: save it to a file first";
-        return Err(EndsWith::new(Exit::Usage, why.to_owned()));
+        return Err(EndsWith::new(Exit::Usage, why));
     }
     open::open_or_end(path)
 }
 
-fn unreadable(path: &str, error: &DiffError) -> EndsWith {
+fn unreadable(path: &str, error: impl Display) -> EndsWith {
     EndsWith::new(
         Exit::Unreadable,
         format!("{path} cannot be compared: {error}"),
     )
 }
 
-fn text(found: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
+fn text(diff: &BackupDiff, reports: &[BackupReport; 2], rows: usize) -> String {
     let mut page = Page::default();
-    for (sign, report) in ["A", "B"].iter().zip(reports) {
-        page.words(&format!("{sign}  "), &report.path);
-        let taken = report
+    for (label, report) in ["A", "B"].iter().zip(reports) {
+        page.words(&format!("{label}  "), &report.path);
+        let time = report
             .timestamp_ms
             .map_or_else(|| "at an unknown time".to_owned(), words::moment);
-        let tasks = report
-            .counts
-            .tasks
-            .map(|tasks| format!(", {}", words::count(tasks, "task")))
-            .unwrap_or_default();
+        let tasks = output::after(
+            ", ",
+            report.counts.tasks.map(|tasks| words::count(tasks, "task")),
+        );
         page.words(
             "   ",
-            &format!("taken {taken}, {} ago{tasks}", words::age(report.age_ms)),
+            &format!("taken {time}, {} ago{tasks}", words::age(report.age_ms)),
         );
         if report.verdict != Verdict::Fit {
             verdict::reasons(&mut page, report);
         }
     }
     page.blank();
-    page.words("", &headline(found));
-    if found.framework_changed {
+    page.paragraph(&headline(diff));
+    if diff.framework_changed {
         page.words(
             "! ",
             "they have different framework ids: another cluster, or one that was reinitialized",
         );
-        for (name, side) in [("in A", &found.before), ("in B", &found.after)] {
+        for (name, side) in [("in A", &diff.before), ("in B", &diff.after)] {
             page.field(name, side.framework_id.as_deref().unwrap_or("none"));
         }
     }
-    tasks(&mut page, found, rows);
-    jobs(&mut page, found, rows);
+    tasks(&mut page, diff, rows);
+    jobs(&mut page, diff, rows);
     for kind in ItemKind::ALL {
-        items(&mut page, found, kind, rows);
+        items(&mut page, diff, kind, rows);
     }
     page.text().to_owned()
 }
 
-fn headline(found: &BackupDiff) -> String {
-    let when = match found.apart_ms {
+fn headline(diff: &BackupDiff) -> String {
+    let time_apart = match diff.apart_ms {
         None => String::new(),
         Some(0) => ", taken at the same moment".to_owned(),
         Some(ms) if ms < 0 => format!("; B is {} OLDER than A", words::duration(ms.unsigned_abs())),
         Some(ms) => format!("; B is {} newer than A", words::duration(ms.unsigned_abs())),
     };
-    if found.equal {
-        format!("They are equal{when}.")
+    if diff.equal {
+        format!("They are equal{time_apart}.")
     } else {
-        format!("From A to B: {}{when}.", found.headline())
+        format!("From A to B: {}{time_apart}.", diff.headline())
     }
 }
 
-fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
-    let tasks = &found.tasks;
+fn tasks(page: &mut Page, diff: &BackupDiff, rows: usize) {
+    let tasks = &diff.tasks;
     if !tasks.any() {
         return;
     }
@@ -147,15 +144,15 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
             .transitions
             .iter()
             .take(rows)
-            .map(|one| {
+            .map(|transition| {
                 vec![
                     String::new(),
-                    words::grouped(one.count),
-                    format!("{} -> {}", one.from, one.to),
+                    words::grouped(transition.count),
+                    format!("{} -> {}", transition.from, transition.to),
                 ]
             })
             .collect();
-        page.table(&[Side::Left, Side::Right, Side::Left], &lines);
+        page.table(&[Left, Right, Left], &lines);
         rest(page, tasks.transitions.len(), rows, 0);
     }
     if tasks.moved > 0 {
@@ -174,21 +171,20 @@ fn tasks(page: &mut Page, found: &BackupDiff, rows: usize) {
         );
     }
     for (lead, side) in [("    + ", &tasks.added), ("    - ", &tasks.removed)] {
-        let shown = side.ids.len().min(rows);
-        for id in side.ids.iter().take(shown) {
+        for id in side.ids.iter().take(rows) {
             page.words(lead, id);
         }
         rest(
             page,
             side.ids.len(),
-            shown,
+            rows,
             side.count - side.ids.len() as u64,
         );
     }
 }
 
-fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
-    let jobs = &found.jobs;
+fn jobs(page: &mut Page, diff: &BackupDiff, rows: usize) {
+    let jobs = &diff.jobs;
     if jobs.list.is_empty() {
         return;
     }
@@ -223,20 +219,11 @@ fn jobs(page: &mut Page, found: &BackupDiff, rows: usize) {
                 .collect(),
         );
     }
-    let sides = [
-        Side::Left,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Right,
-        Side::Left,
-    ];
-    page.table(&sides, &table);
+    page.table(&[Left, Right, Right, Right, Right, Right, Left], &table);
     rest(page, sorted.len(), rows, jobs.more);
 }
 
-fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
+fn items(page: &mut Page, diff: &BackupDiff, kind: ItemKind, rows: usize) {
     let title = match kind {
         ItemKind::CronJob => "Cron jobs",
         ItemKind::Quota => "Quotas",
@@ -245,13 +232,12 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
         ItemKind::Lock => "Locks",
         ItemKind::MaintenanceRequest => "Maintenance requests",
     };
-    let items = found.items(kind);
+    let items = diff.items(kind);
     if !items.compared {
         page.blank();
-        page.words(
-            "",
-            &format!("{title}: not compared, because one of the backups has them as SQL"),
-        );
+        page.paragraph(&format!(
+            "{title}: not compared, because one of the backups has them as SQL"
+        ));
         return;
     }
     if items.list.is_empty() {
@@ -266,7 +252,7 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
         ),
     );
     for change in items.list.iter().take(rows) {
-        let (sign, what) = match (&change.before, &change.after) {
+        let (sign, description) = match (&change.before, &change.after) {
             (None, after) => ("+", after.clone().unwrap_or_default()),
             (Some(before), None) => ("-", before.clone()),
             (Some(before), Some(after)) if before == after => {
@@ -274,7 +260,10 @@ fn items(page: &mut Page, found: &BackupDiff, kind: ItemKind, rows: usize) {
             }
             (Some(before), Some(after)) => ("~", format!("{before} -> {after}")),
         };
-        page.words(&format!("  {sign} "), &format!("{}: {what}", change.name));
+        page.words(
+            &format!("  {sign} "),
+            &format!("{}: {description}", change.name),
+        );
     }
     rest(page, items.list.len(), rows, items.more);
 }

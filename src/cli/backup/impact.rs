@@ -6,22 +6,21 @@ use std::{collections::BTreeSet, time::Duration};
 
 use clap::{Args, ValueEnum};
 
-use super::{live, open, verdict};
+use super::{live_scheduler, open, verdict};
 use crate::{
     cli::{
-        args::EndsWith,
+        cluster_identity,
         locate::{self, ClusterRef},
         output::{print, print_exact, print_json},
+        page::WIDTH,
     },
     exit::Exit,
 };
 use aurora::backups::Code;
-use aurora::impact::{self, BackupSide, CsvOf, Impact, LiveSide, Master, SideError, Verdict};
+use aurora::impact::{self, BackupSide, CsvOf, LiveSide, Master, SideError, Verdict};
 use aurora::snapshot::read_backup_from;
 use runbook::inventory::Inventory;
 
-/// Columns of the text: what a chat and a terminal have.
-const WIDTH: usize = 80;
 /// Longest time for the master: a state of a million tasks is about a gigabyte.
 const MASTER_TIME: Duration = Duration::from_mins(5);
 /// The cluster variable with the master's address.
@@ -29,7 +28,7 @@ const MASTER_VAR: &str = "master_url";
 /// The host variable with a scheduler's address.
 const SCHEDULER_VAR: &str = "api_url";
 
-#[derive(Debug, Args)]
+#[derive(Args)]
 pub struct ImpactArgs {
     /// The backup file, or `-` for standard input.
     pub file: String,
@@ -56,7 +55,7 @@ pub struct ImpactArgs {
     pub csv: Option<Rows>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, ValueEnum)]
 pub enum Rows {
     /// A row for each task.
     Tasks,
@@ -66,18 +65,18 @@ pub enum Rows {
 
 pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
     let file = open::open_or_end(&args.file)?;
-    let side = BackupSide::read(file).map_err(|error| {
+    let backup = BackupSide::read(file).map_err(|error| {
         // An empty backup is readable, but must not be restored, as in `backup verify`.
         let exit = if matches!(error, SideError::Empty) {
             Exit::Unfit
         } else {
             Exit::Unreadable
         };
-        EndsWith::new(exit, format!("{}: {error}", args.file))
+        exit.because(format!("{}: {error}", args.file))
     })?;
     let addresses = Addresses::of(args)?;
-    let live = ask(&side, &addresses, args.installed.clone())?;
-    let mut impact = impact::assess(&side, &live);
+    let live = ask(&backup, &addresses, args.installed.clone())?;
+    let mut impact = impact::assess(&backup, &live);
     // A scheduler accepts damaged backups. Standard input cannot be read a second time.
     if args.file != "-" {
         let file = open::open_or_end(&args.file)?;
@@ -95,16 +94,12 @@ pub(super) fn impact(args: &ImpactArgs) -> anyhow::Result<Exit> {
     } else {
         print(&impact.to_text(WIDTH))?;
     }
-    Ok(exit(&impact))
-}
-
-fn exit(impact: &Impact) -> Exit {
-    match impact.verdict {
+    Ok(match impact.verdict {
         Verdict::KillsNone => Exit::Done,
         Verdict::Kills => Exit::Kills,
         Verdict::MustNotRestore => Exit::Unfit,
         Verdict::Unknown => Exit::NotKnown,
-    }
+    })
 }
 
 /// The addresses of the master and the schedulers.
@@ -118,7 +113,7 @@ struct Addresses {
 
 impl Addresses {
     fn of(args: &ImpactArgs) -> anyhow::Result<Self> {
-        let mut found = match args.cluster.as_deref().map(locate::cluster).transpose()? {
+        let mut addresses = match args.cluster.as_deref().map(locate::cluster).transpose()? {
             None => Self::default(),
             Some(ClusterRef::Inventory { inventory, .. }) => Self::in_inventory(&inventory),
             Some(ClusterRef::Clusters { entry, .. }) => {
@@ -129,22 +124,21 @@ impl Addresses {
                 }
             }
         };
-        found.master = args.master.clone().or(found.master);
+        addresses.master = args.master.clone().or(addresses.master);
         if !args.scheduler.is_empty() {
-            found.schedulers.clone_from(&args.scheduler);
+            addresses.schedulers.clone_from(&args.scheduler);
         }
         if args.no_scheduler {
-            found.schedulers.clear();
+            addresses.schedulers.clear();
         }
-        Ok(found)
+        Ok(addresses)
     }
 
     fn in_inventory(inventory: &Inventory) -> Self {
-        let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
-        let mut known = BTreeSet::new();
-        let schedulers = hosts
+        let mut unique = BTreeSet::new();
+        let schedulers = cluster_identity::hosts(inventory)
             .filter_map(|host| inventory.host_var(&host.name, SCHEDULER_VAR).and_then(text))
-            .filter(|url| known.insert(url.clone()))
+            .filter(|url| unique.insert(url.clone()))
             .collect();
         Self {
             master: inventory.cluster_var(MASTER_VAR).and_then(text),
@@ -159,7 +153,7 @@ fn text(value: serde_json::Value) -> Option<String> {
 }
 
 fn ask(
-    side: &BackupSide,
+    backup: &BackupSide,
     addresses: &Addresses,
     installed: Option<String>,
 ) -> anyhow::Result<LiveSide> {
@@ -174,8 +168,8 @@ fn ask(
                 .map_or_else(Master::Silent, Master::Answered),
         };
         let at_ms = Some(open::now_ms());
-        let scheduler = live::scheduler(
-            side,
+        let scheduler = live_scheduler::scheduler(
+            backup,
             &master,
             &addresses.schedulers,
             addresses.cluster.as_deref(),

@@ -3,14 +3,16 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{
-    open,
-    rows::{heading, rest, table_of},
-    verdict,
+    layout::{cell, counted_heading, heading, rest, table_of},
+    open, verdict,
 };
 use crate::{
     cli::{
-        output::{print, print_json},
-        page::{Page, Side},
+        output::{after, print, print_json},
+        page::{
+            Page,
+            Side::{Left, Right},
+        },
     },
     exit::Exit,
 };
@@ -21,7 +23,6 @@ use aurora::snapshot::{BackupCounts, JobCount};
 /// Rows of a table to show without `--all`.
 const ROWS_SHOWN: usize = 8;
 
-/// Prints the report on a backup.
 pub(super) fn inspect(file: &str, json: bool, all: bool) -> anyhow::Result<Exit> {
     let report = open::report(file);
     if json {
@@ -39,16 +40,19 @@ fn text(report: &BackupReport, rows: usize) -> String {
     verdict::times(&mut page, report);
     verdict::file(&mut page, report);
     writer(&mut page, report);
-    let none = if report.verdict == Verdict::Unreadable {
+    let missing = if report.verdict == Verdict::Unreadable {
         "not read"
     } else {
         "none"
     };
-    page.field("framework", report.framework_id.as_deref().unwrap_or(none));
-    if let Some(found) = &report.counted_before_the_damage {
+    page.field(
+        "framework",
+        report.framework_id.as_deref().unwrap_or(missing),
+    );
+    if let Some(counts) = &report.counted_before_the_damage {
         page.field(
             "readable",
-            &format!("{}; the rest is unknown", counted_early(found)),
+            &format!("{}; the rest is unknown", counted_early(counts)),
         );
         return page.text().to_owned();
     }
@@ -56,13 +60,13 @@ fn text(report: &BackupReport, rows: usize) -> String {
     by_itself(&mut page, report, rows);
     statuses(&mut page, report);
     let lists = &report.lists;
-    for (by, found) in [
+    for (key, counts) in [
         ("role", &lists.by_role),
         ("environment", &lists.by_environment),
         ("job", &lists.by_job),
         ("host", &lists.by_host),
     ] {
-        groups(&mut page, by, found, rows);
+        groups(&mut page, key, counts, rows);
     }
     cron_jobs(&mut page, report, rows);
     quotas(&mut page, report, rows);
@@ -70,7 +74,7 @@ fn text(report: &BackupReport, rows: usize) -> String {
 }
 
 fn writer(page: &mut Page, report: &BackupReport) {
-    let words = match &report.written_by {
+    let description = match &report.written_by {
         Some(writer) if writer.made_by_restore => {
             "a commit of a staged backup, by an unknown version".to_owned()
         }
@@ -79,32 +83,26 @@ fn writer(page: &mut Page, report: &BackupReport) {
             let revision = ["build.git.revision", "git.revision"]
                 .iter()
                 .find_map(|key| writer.build.get(*key));
-            let revision = revision
-                .map(|text| format!(", revision {text}"))
-                .unwrap_or_default();
-            format!("Aurora {version}{revision}")
+            format!("Aurora {version}{}", after(", revision ", revision))
         }
         None if report.verdict == Verdict::Unreadable => "not read".to_owned(),
         None => "unknown, as in versions before 0.10".to_owned(),
     };
-    page.field("written by", &words);
+    page.field("written by", &description);
 }
 
-fn counted_early(found: &BackupCounts) -> String {
-    let tasks = words::count(found.tasks, "task");
+fn counted_early(counts: &BackupCounts) -> String {
+    let tasks = words::count(counts.tasks, "task");
     format!(
         "{tasks}, {} active, and {}",
-        words::grouped(found.active_tasks),
-        words::count(found.cron_jobs, "cron job")
+        words::grouped(counts.active_tasks),
+        words::count(counts.cron_jobs, "cron job")
     )
 }
 
 fn contents(page: &mut Page, report: &BackupReport) {
     let count = &report.counts;
-    let jobs = count
-        .jobs
-        .map(|jobs| format!(" of {}", words::count(jobs, "job")))
-        .unwrap_or_default();
+    let jobs = after(" of ", count.jobs.map(|jobs| words::count(jobs, "job")));
     let tasks = words::count(count.tasks.unwrap_or_default(), "task");
     let active = words::grouped(count.active_tasks.unwrap_or_default());
     let parts = [
@@ -115,9 +113,9 @@ fn contents(page: &mut Page, report: &BackupReport) {
         (count.locks, "lock"),
         (count.maintenance_requests, "maintenance request"),
     ]
-    .map(|(number, one)| match number {
-        Some(number) => words::count(number, one),
-        None => format!("{one}s in SQL, not counted"),
+    .map(|(number, noun)| match number {
+        Some(number) => words::count(number, noun),
+        None => format!("{noun}s in SQL, not counted"),
     });
     page.field(
         "contains",
@@ -182,18 +180,18 @@ fn statuses(page: &mut Page, report: &BackupReport) {
     heading(page, "Tasks by state");
     let mut states: Vec<_> = report.lists.by_status.iter().collect();
     states.sort_by_key(|(_, count)| Reverse(*count));
-    let words: Vec<String> = states
+    let counts: Vec<String> = states
         .iter()
         .map(|(name, count)| format!("{} {name}", words::grouped(**count)))
         .collect();
-    page.words("  ", &words.join(", "));
+    page.words("  ", &counts.join(", "));
 }
 
-fn groups(page: &mut Page, by: &str, found: &BTreeMap<String, JobCount>, rows: usize) {
-    if found.is_empty() {
+fn groups(page: &mut Page, key: &str, counts: &BTreeMap<String, JobCount>, rows: usize) {
+    if counts.is_empty() {
         return;
     }
-    let mut sorted: Vec<_> = found.iter().collect();
+    let mut sorted: Vec<_> = counts.iter().collect();
     sorted.sort_by_key(|(_, count)| Reverse((count.active, count.total)));
     let mut table = table_of(&["active", "all", ""]);
     for (name, count) in sorted.iter().take(rows) {
@@ -208,27 +206,18 @@ fn groups(page: &mut Page, by: &str, found: &BTreeMap<String, JobCount>, rows: u
             name.to_owned(),
         ]);
     }
-    heading(
-        page,
-        &format!("Tasks by {by} ({})", words::grouped(found.len() as u64)),
-    );
-    page.table(&[Side::Right, Side::Right, Side::Left], &table);
+    counted_heading(page, &format!("Tasks by {key}"), counts.len() as u64);
+    page.table(&[Right, Right, Left], &table);
     rest(page, sorted.len(), rows, 0);
 }
 
 fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
-    if report.lists.cron_jobs.is_empty() {
+    let BackupReport { lists, counts, .. } = report;
+    if lists.cron_jobs.is_empty() {
         return;
     }
-    heading(
-        page,
-        &format!(
-            "Cron jobs ({})",
-            words::grouped(report.counts.cron_jobs.unwrap_or_default())
-        ),
-    );
-    let table: Vec<Vec<String>> = report
-        .lists
+    counted_heading(page, "Cron jobs", counts.cron_jobs.unwrap_or_default());
+    let table: Vec<_> = lists
         .cron_jobs
         .iter()
         .take(rows)
@@ -240,40 +229,28 @@ fn cron_jobs(page: &mut Page, report: &BackupReport, rows: usize) {
             ]
         })
         .collect();
-    page.table(&[Side::Left, Side::Right, Side::Left], &table);
+    page.table(&[Left, Right, Left], &table);
     rest(
         page,
-        report.lists.cron_jobs.len(),
+        lists.cron_jobs.len(),
         rows,
-        report.lists.not_listed.cron_jobs,
+        lists.not_listed.cron_jobs,
     );
 }
 
 fn quotas(page: &mut Page, report: &BackupReport, rows: usize) {
-    if report.lists.quotas.is_empty() {
+    let BackupReport { lists, counts, .. } = report;
+    if lists.quotas.is_empty() {
         return;
     }
     let mut table = table_of(&["CPU", "RAM MiB", "disk MiB", ""]);
-    for quota in report.lists.quotas.iter().take(rows) {
-        let cpus = quota
-            .cpus
-            .map_or_else(|| "?".to_owned(), |cpus| cpus.to_string());
+    for quota in lists.quotas.iter().take(rows) {
+        let cpus = cell(quota.cpus, |cpus| cpus.to_string());
         let [ram, disk] = [quota.ram_mb, quota.disk_mb]
-            .map(|mb| mb.map_or_else(|| "?".to_owned(), |mb| words::grouped(mb.unsigned_abs())));
+            .map(|mb| cell(mb, |mb| words::grouped(mb.unsigned_abs())));
         table.push(vec![cpus, ram, disk, quota.role.clone()]);
     }
-    heading(
-        page,
-        &format!(
-            "Quotas ({})",
-            words::grouped(report.counts.quotas.unwrap_or_default())
-        ),
-    );
-    page.table(&[Side::Right, Side::Right, Side::Right, Side::Left], &table);
-    rest(
-        page,
-        report.lists.quotas.len(),
-        rows,
-        report.lists.not_listed.quotas,
-    );
+    counted_heading(page, "Quotas", counts.quotas.unwrap_or_default());
+    page.table(&[Right, Right, Right, Left], &table);
+    rest(page, lists.quotas.len(), rows, lists.not_listed.quotas);
 }

@@ -6,6 +6,7 @@ use crate::{
 };
 use ::text::words;
 use aurora::backups::{BackupReport, Code, Verdict};
+use runbook::inventory::scalar_text;
 
 pub(super) fn exit_of(verdict: Verdict) -> Exit {
     match verdict {
@@ -23,8 +24,8 @@ pub(super) fn page(report: &BackupReport) -> Page {
         Verdict::Unreadable => "DO NOT RESTORE this file: it cannot be read completely",
     };
     let mut page = Page::default();
-    page.words("", &report.path);
-    page.words("", headline);
+    page.paragraph(&report.path);
+    page.paragraph(headline);
     reasons(&mut page, report);
     page
 }
@@ -32,9 +33,9 @@ pub(super) fn page(report: &BackupReport) -> Page {
 /// Returns an error if the file could not be opened.
 pub(super) fn opened(report: &BackupReport) -> Result<(), EndsWith> {
     match report.problems.first() {
-        Some(said) if report.size.is_none() => Err(EndsWith::new(
+        Some(problem) if report.size.is_none() => Err(EndsWith::new(
             Exit::Unreadable,
-            format!("{} ({})", said.message, code(said.code)),
+            format!("{} ({})", problem.message, code(problem.code)),
         )),
         _ => Ok(()),
     }
@@ -51,17 +52,17 @@ pub(super) fn word(verdict: Verdict) -> &'static str {
 
 /// Returns a code as in the JSON output.
 pub(super) fn code(code: Code) -> String {
-    serde_json::to_value(code)
-        .ok()
-        .and_then(|value| value.as_str().map(str::to_owned))
-        .unwrap_or_default()
+    scalar_text(&serde_json::json!(code))
 }
 
 /// Adds the problems and warnings.
 pub(super) fn reasons(page: &mut Page, report: &BackupReport) {
-    for (lead, all) in [("  ✗ ", &report.problems), ("  ! ", &report.warnings)] {
-        for said in all {
-            page.words(lead, &format!("{}: {}", code(said.code), said.message));
+    for (lead, problems) in [("  ✗ ", &report.problems), ("  ! ", &report.warnings)] {
+        for problem in problems {
+            page.words(
+                lead,
+                &format!("{}: {}", code(problem.code), problem.message),
+            );
         }
     }
 }

@@ -7,12 +7,12 @@ mod activity;
 mod debrief;
 mod fault;
 mod hand_over;
-mod in_report;
 mod list;
 mod page;
-mod presence;
+mod participants;
 mod reactions;
 mod record;
+mod report;
 mod surprise;
 #[cfg(test)]
 mod tests;
@@ -20,7 +20,7 @@ mod watch;
 
 use std::{
     fs,
-    io::{Write as _, stderr, stdin},
+    io::{Write as _, stderr},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -31,20 +31,17 @@ use super::{
     args::bad_input,
     headless,
     locate::{self, RunbookSource},
-    output::{print, print_exact},
+    output::{ask, print, print_exact},
     page::Page,
     plain,
     practice_session::{
-        asked_to_resume, close_replaced, open_on, stopped_after, tell_if_left, unfinished_on,
-        with_its_cluster,
+        asked_to_resume, close_replaced, open_on, resumable_on, scenario_answers, stopped_after,
+        tell_if_left, with_its_cluster,
     },
     practice_system::RunningSystem,
-    session::{Front, Ready, at_a_terminal, reopen, serve},
+    session::{Front, Ready, reopen, serve},
 };
-use crate::{
-    exit::Exit,
-    headless::{Answers, load_answers},
-};
+use crate::{exit::Exit, headless::Answers};
 pub use activity::recorder;
 use engine::{
     journal::{Sessions, Standing},
@@ -52,21 +49,21 @@ use engine::{
 };
 use fault::{Fault, System, seed_for};
 pub use hand_over::take_along;
-pub use in_report::story;
 pub use list::Format;
 use practice::{Cluster, Options, Scenario, default_dir};
 use record::{DEBRIEF, DrillRecord, DrillResult, FORMAT, Joined};
+pub use report::story;
 use runbook::{Mode, model::HostName};
 
 use surprise::What;
-pub use surprise::{is_surprises, load as load_surprises, new as new_surprises};
+pub use surprise::{is_surprises, load_surprises, new_surprises};
 use watch::{DrillCluster, Watch, watch};
 
 /// Longest wait of a check if there are surprises and no person: a dead host never answers.
 const WITHOUT_PERSON_MAX: Duration = Duration::from_secs(100);
 
 /// Options of `drill`.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(clap::Args)]
 pub struct DrillArgs {
     /// `aurora`, `etcd`, or the directory of your own practice system.
     #[arg(default_value = "aurora", value_parser = System::parse)]
@@ -101,7 +98,7 @@ pub struct DrillArgs {
 /// Runs `drill`.
 pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
     let sessions = locate::sessions()?;
-    let has_person = !args.headless && can_ask();
+    let has_person = !args.headless && plain::has_person();
     if let Some(id) = &args.take_over {
         return take_over(&sessions, id, has_person);
     }
@@ -125,19 +122,14 @@ pub fn drill(args: &DrillArgs) -> anyhow::Result<Exit> {
         if asked_to_resume(&sessions, &id)? {
             let question = "Who continues? A name, or only [Enter] if it is the same person: ";
             join(&sessions, &id, question)?;
-            return with_its_cluster(reopen(&sessions, &id)?, |ready| {
-                walk(&sessions, ready, None)
+            return with_its_cluster(reopen(&sessions, &id)?, |session| {
+                walk(&sessions, session, None)
             });
         }
     }
     record.names = welcome(args, &dir, has_person)?;
     let answers = (!has_person).then(|| answers(&record)).transpose()?;
     begin(&sessions, &record, dir, answers)
-}
-
-/// Returns whether questions can be asked.
-fn can_ask() -> bool {
-    at_a_terminal() || plain::is_asked_for()
 }
 
 /// Chooses the seed and reads the surprises.
@@ -170,7 +162,7 @@ fn planned(args: &DrillArgs) -> anyhow::Result<DrillRecord> {
     })
 }
 
-/// The directory of the cluster. It is the same for every fault.
+/// The directory of the cluster. It is the same for every fault, so that it reveals nothing.
 fn place_of(system: &System) -> anyhow::Result<PathBuf> {
     match system.scripts() {
         Some(system) => system.place("drill-"),
@@ -185,23 +177,18 @@ fn unfinished(sessions: &Sessions, dir: &Path) -> anyhow::Result<Option<String>>
         (_, Some(cluster)) => (cluster.inventory_path(), cluster.created_ms()),
         _ => return Ok(None),
     };
-    let found = unfinished_on(sessions, &inventory, created_ms)?;
-    Ok(found
-        .filter(|listing| listing.held_by.is_none())
-        .map(|listing| listing.id))
+    resumable_on(sessions, &inventory, created_ms)
 }
 
 /// Explains the drill, and asks who takes part.
 fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec<String>> {
     let mut page = Page::default();
-    page.words(
-        "",
+    page.paragraph(
         "This is a drill on a practice cluster. Something may be broken: find out what, and recover the cluster. At the \
          end you see what it was, and how long each decision took.",
     );
     if args.system == System::Aurora {
-        page.words(
-            "",
+        page.paragraph(
             "If you want a colleague in the data centre to switch a dead host on, type this in another terminal:",
         );
         let dir = dir.display().to_string();
@@ -223,12 +210,8 @@ fn welcome(args: &DrillArgs, dir: &Path, has_person: bool) -> anyhow::Result<Vec
     }
 }
 
-/// Asks for names.
 fn asked(question: &str) -> anyhow::Result<Vec<String>> {
-    write!(stderr(), "{question}")?;
-    let mut line = String::new();
-    stdin().read_line(&mut line)?;
-    Ok(split(&line))
+    Ok(split(&ask(question)?.unwrap_or_default()))
 }
 
 fn split(names: &str) -> Vec<String> {
@@ -254,25 +237,23 @@ fn join(sessions: &Sessions, id: &str, question: &str) -> anyhow::Result<()> {
 
 /// The answers for a drill without a person.
 fn answers(record: &DrillRecord) -> anyhow::Result<Answers> {
+    let system = &record.system;
     let (mut answers, course) = match record.fault()? {
-        Fault::Aurora(scenario) => {
-            let (scenario, course) = match scenario {
-                Scenario::Healthy => (Scenario::CorruptLog, Some("do not restore")),
-                broken => (broken, None),
-            };
-            let (name, yaml) = scenario.answers();
-            (load_answers(name, yaml.as_bytes())?, course)
-        }
+        Fault::Aurora(Scenario::Healthy) => (
+            scenario_answers(Scenario::CorruptLog)?,
+            Some("do not restore"),
+        ),
+        Fault::Aurora(scenario) => (scenario_answers(scenario)?, None),
         // The other files are for practice with a known damage, and have another runbook or mode.
         Fault::Etcd(damage) if damage.name != "all-lost" => {
             let is_up = matches!(damage.name.as_str(), "healthy" | "lost-member");
             (
-                record.system.needed_scripts()?.answers("lost-quorum")?,
+                system.needed_scripts()?.answers("lost-quorum")?,
                 is_up.then_some("leave it"),
             )
         }
         Fault::Etcd(damage) | Fault::Own(damage) => {
-            (record.system.needed_scripts()?.answers(&damage.name)?, None)
+            (system.needed_scripts()?.answers(&damage.name)?, None)
         }
     };
     if let Some(course) = course {
@@ -292,10 +273,10 @@ fn begin(
     answers: Option<Answers>,
 ) -> anyhow::Result<Exit> {
     tell!("firstlight: starting the cluster …");
-    let found = record.system.runbook()?;
-    let (cluster, inventory) = create_cluster(record, dir, &found)?;
+    let runbook = record.system.runbook()?;
+    let (cluster, inventory) = create_cluster(record, dir, &runbook)?;
     close_replaced(sessions, &inventory)?;
-    let mut session = None;
+    let mut session_id = None;
     let exit = stopped_after(
         cluster.dir(),
         || cluster.down(),
@@ -303,16 +284,16 @@ fn begin(
             if let DrillCluster::Aurora(cluster) = &cluster {
                 cluster.start()?;
             }
-            let ready = open_on(sessions, &found, &inventory, Mode::Recovery)?;
-            let dir = sessions.dir(&ready.id)?;
+            let session = open_on(sessions, &runbook, &inventory, Mode::Recovery)?;
+            let dir = sessions.dir(&session.id)?;
             record.write(dir.path())?;
             hand_over::point_to(cluster.dir(), dir.path())?;
-            session = Some(ready.id.clone());
-            let _watch = watched(sessions, &ready);
-            walk(sessions, ready, answers)
+            session_id = Some(session.id.clone());
+            let _watch = watched(sessions, &session);
+            walk(sessions, session, answers)
         },
     )?;
-    if let Some(id) = session {
+    if let Some(id) = session_id {
         finish(sessions, &id);
     }
     Ok(exit)
@@ -323,8 +304,7 @@ fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<
     let record = named_drill(sessions, id)?;
     let mut page = Page::default();
     page.blank();
-    page.words(
-        "",
+    page.paragraph(
         "The session was KILLED, as if this machine had lost its power. The cluster is as it was at that moment. The next \
          person takes over, and continues at the same action.",
     );
@@ -335,16 +315,16 @@ fn take_over(sessions: &Sessions, id: &str, has_person: bool) -> anyhow::Result<
     } else {
         Some(answers(&record)?)
     };
-    let ready = reopen(sessions, id)?;
-    let cluster = DrillCluster::of(&ready.state.session.opened)
+    let session = reopen(sessions, id)?;
+    let cluster = DrillCluster::of(&session.state.session.opened)
         .context("the cluster of this drill no longer exists")?;
     let exit = stopped_after(
         cluster.dir(),
         || cluster.down(),
         || {
             cluster.start()?;
-            let _watch = watched(sessions, &ready);
-            walk(sessions, ready, answers)
+            let _watch = watched(sessions, &session);
+            walk(sessions, session, answers)
         },
     )?;
     finish(sessions, id);
@@ -360,13 +340,13 @@ fn named_drill(sessions: &Sessions, id: &str) -> anyhow::Result<DrillRecord> {
 fn create_cluster(
     record: &DrillRecord,
     dir: PathBuf,
-    found: &RunbookSource,
+    runbook: &RunbookSource,
 ) -> anyhow::Result<(DrillCluster, PathBuf)> {
     let scenario = match record.fault()? {
         Fault::Aurora(scenario) => scenario,
         Fault::Etcd(damage) | Fault::Own(damage) => {
             let system = record.system.needed_scripts()?;
-            system.check(found)?;
+            system.check(runbook)?;
             let cluster = RunningSystem::create(&system, &dir, &damage.name)?;
             let inventory = cluster.inventory_path();
             return Ok((DrillCluster::Scripts(cluster), inventory));
@@ -391,28 +371,28 @@ fn create_cluster(
     Ok((DrillCluster::Aurora(Box::new(cluster)), inventory))
 }
 
-fn walk(sessions: &Sessions, ready: Ready, answers: Option<Answers>) -> anyhow::Result<Exit> {
+fn walk(sessions: &Sessions, session: Ready, answers: Option<Answers>) -> anyhow::Result<Exit> {
     if let Some(answers) = answers {
-        return walk_alone(sessions, ready, answers);
+        return walk_alone(sessions, session, answers);
     }
-    let id = ready.id.clone();
-    let exit = serve(sessions, ready, Front::Wizard)?;
+    let id = session.id.clone();
+    let exit = serve(sessions, session, Front::Wizard)?;
     tell_if_left(exit, &id);
     Ok(exit)
 }
 
 /// Recovers without a person. If a host has died meanwhile, excludes it and continues. If a disk has filled up, frees
 /// space and continues.
-fn walk_alone(sessions: &Sessions, ready: Ready, mut answers: Answers) -> anyhow::Result<Exit> {
-    let id = ready.id.clone();
-    let cluster = DrillCluster::of(&ready.state.session.opened);
-    let mut exit = headless::walk(sessions, ready, answers.clone(), false)?;
+fn walk_alone(sessions: &Sessions, session: Ready, mut answers: Answers) -> anyhow::Result<Exit> {
+    let id = session.id.clone();
+    let cluster = DrillCluster::of(&session.state.session.opened);
+    let mut exit = headless::walk(sessions, session, answers.clone(), false)?;
     while sessions.listing(&id).standing == Standing::Unfinished {
         let record = DrillRecord::of(sessions, &id)?.unwrap_or_default();
         let mut has_reacted = false;
-        for one in record.happened {
-            let host = HostName(one.host.unwrap_or_default());
-            has_reacted |= match (one.what, &cluster) {
+        for surprise in record.happened {
+            let host = HostName(surprise.host.unwrap_or_default());
+            has_reacted |= match (surprise.what, &cluster) {
                 (What::HostDies, _) => answers
                     .leave_out
                     .insert(host, "it died during the drill".to_owned())
@@ -433,10 +413,10 @@ fn walk_alone(sessions: &Sessions, ready: Ready, mut answers: Answers) -> anyhow
 }
 
 /// Watches a session for its surprises, if it is a drill. The session continues without them if their file is damaged.
-pub fn watched(sessions: &Sessions, ready: &Ready) -> Option<Watch> {
-    let session = &ready.state.session;
-    let cluster = DrillCluster::of(&session.opened).filter(|_| ready.is_driver())?;
-    watch(cluster, sessions, &ready.id, session.at.utc_ms).unwrap_or_else(|error| {
+pub fn watched(sessions: &Sessions, session: &Ready) -> Option<Watch> {
+    let header = &session.state.session;
+    let cluster = DrillCluster::of(&header.opened).filter(|_| session.is_driver())?;
+    watch(cluster, sessions, &session.id, header.at.utc_ms).unwrap_or_else(|error| {
         tell!("firstlight: no more surprises: {error:#}");
         None
     })
@@ -486,26 +466,25 @@ fn debriefed(
     let fault = record.fault()?;
     let debrief =
         debrief::debrief(&records, record, &fault).context("the records contradict each other")?;
-    let noted = activity::read(sessions.dir(id)?.path());
-    let result = debrief.result(&fault, noted.as_deref());
+    let activity = activity::read(sessions.dir(id)?.path());
+    let result = debrief.result(&fault, activity.as_deref());
     let earlier = list::earlier(sessions, id, &result.scenario)?;
-    let page = page::page(record, &fault, &debrief, noted.as_deref(), &earlier);
+    let page = page::page(record, &fault, &debrief, activity.as_deref(), &earlier);
     Ok(Some((page, result)))
 }
 
 /// Runs `drills`: lists all drills, or prints the debrief of one.
-pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<Exit> {
+pub fn drills(id: Option<&str>, format: Format, reveal: bool) -> anyhow::Result<()> {
     let sessions = locate::sessions()?;
     match id {
         Some(id) => print(&debrief_of(
             &sessions,
             &list::resolve(&sessions, id)?,
             reveal,
-        )?)?,
-        None if format == Format::Table => print(&list::list(&sessions, format)?)?,
-        None => print_exact(&list::list(&sessions, format)?)?,
+        )?),
+        None if format == Format::Table => print(&list::list(&sessions, format)?),
+        None => print_exact(&list::list(&sessions, format)?),
     }
-    Ok(Exit::Done)
 }
 
 fn debrief_of(sessions: &Sessions, id: &str, reveal: bool) -> anyhow::Result<String> {

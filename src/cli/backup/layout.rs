@@ -3,7 +3,7 @@
 use crate::cli::page::Page;
 use ::text::words;
 
-/// Says how many of `count` rows were not shown. `unlisted` more are not even in the report.
+/// Adds a line that says how many of `count` rows were not shown. `unlisted` more are not even in the report.
 pub(super) fn rest(page: &mut Page, count: usize, shown: usize, unlisted: u64) {
     let hidden = count.saturating_sub(shown) as u64;
     let hint = match (hidden, unlisted) {
@@ -22,6 +22,16 @@ pub(super) fn rest(page: &mut Page, count: usize, shown: usize, unlisted: u64) {
 pub(super) fn heading(page: &mut Page, title: &str) {
     page.blank();
     page.line(title);
+}
+
+/// Begins a section whose title ends with a number of entries.
+pub(super) fn counted_heading(page: &mut Page, title: &str, count: u64) {
+    heading(page, &format!("{title} ({})", words::grouped(count)));
+}
+
+/// Returns a cell for a value that may be unknown.
+pub(super) fn cell<T>(value: Option<T>, show: impl Fn(T) -> String) -> String {
+    value.map_or_else(|| "?".to_owned(), show)
 }
 
 /// Returns a table that has only these column names.
