@@ -1169,6 +1169,19 @@ fn what_happens_is_held_against_what_was_predicted() {
 
     let silent = outcome::compare(&prediction, &LiveSide::silent("no answer in time"));
     assert!(silent.unknown.is_some() && !silent.is_as_predicted());
+
+    // Tasks that the master does not list are not gone if their agent is missing, or if it hides them.
+    let framework = framework_json("1.6.1", FRAMEWORK, "Aurora", true, &after);
+    let mut failed_over = state_json("1.6.1", vec![framework]);
+    failed_over["recovered_slaves"] = json!([{ "id": "agent-1" }]);
+    for (state, why) in [
+        (failed_over, "have not reconnected"),
+        (state_json("1.6.1", Vec::new()), "to this user"),
+    ] {
+        let outcome = outcome::compare(&prediction, &LiveSide::of_master(parsed(&state)));
+        assert_eq!(outcome.lost(), 0);
+        assert!(outcome.unknown.unwrap().contains(why));
+    }
 }
 
 /// Two tables of one meaning: what the rules come to is written down here a second time, as it is told in prose.

@@ -126,6 +126,10 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
             return outcome;
         }
     };
+    if let Some(hidden) = state.hides() {
+        outcome.unknown = Some(hidden);
+        return outcome;
+    }
     let own_framework = prediction
         .framework_id
         .as_deref()
@@ -172,6 +176,18 @@ pub fn compare(prediction: &Prediction, live: &LiveSide) -> Outcome {
             }
         }
     });
+    // After a failover, the master does not list the tasks of an agent until it is back.
+    if state.agents_missing > 0 && outcome.lost() > 0 {
+        return Outcome {
+            format: FORMAT,
+            at_ms: live.at_ms,
+            unknown: Some(format!(
+                "{} agents have not reconnected to the Mesos master yet, and missing tasks may run there",
+                state.agents_missing
+            )),
+            ..Outcome::default()
+        };
+    }
     for id in new.into_values().flatten() {
         outcome.new.add(&id);
     }
