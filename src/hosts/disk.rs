@@ -115,7 +115,7 @@ pub(super) fn stat(path: &Path) -> Result<Option<Stat>> {
     stat_of(path, fs::symlink_metadata(path))
 }
 
-fn stat_of(path: &Path, metadata: io::Result<Metadata>) -> Result<Option<Stat>> {
+pub(super) fn stat_of(path: &Path, metadata: io::Result<Metadata>) -> Result<Option<Stat>> {
     match metadata {
         Ok(metadata) => Ok(Some(facts(&metadata))),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {

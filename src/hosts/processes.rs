@@ -156,7 +156,7 @@ fn kernel_list(path: &str) -> Result<String> {
 
 /// Returns the process with a lock on this file, after following links.
 pub(super) fn lock_holder(path: &Path) -> Result<Option<i32>> {
-    let Some(stat) = disk::stat(path)? else {
+    let Some(stat) = disk::stat_of(path, fs::metadata(path))? else {
         return Ok(None);
     };
     let (locks, mounts) = (

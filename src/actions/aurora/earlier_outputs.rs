@@ -25,7 +25,7 @@ pub(super) async fn replicas(
     }
     let mut hosts = hosts_beside(context, register);
     hosts.retain(|host| !context.is_left_out(host));
-    let (mut replicas, mut notes) = (Vec::new(), Vec::new());
+    let (mut replicas, mut notes, mut locks_unknown) = (Vec::new(), Vec::new(), Vec::new());
     for host in &hosts {
         let summary = summary_of(context, register, host)?;
         let [holder, saved] = ["lock_holder", "values"].map(|name| {
@@ -43,6 +43,12 @@ pub(super) async fn replicas(
                 "it is unknown whether {host} agrees with the others: {why}"
             ));
         }
+        if let Some(why) = context.output_of(register, host, "lock_unknown") {
+            let why = why.as_str().unwrap_or_default();
+            locks_unknown.push(format!(
+                "it is unknown whether a process had the log on {host} open: {why}"
+            ));
+        }
         let (values, live) = (values.ok(), holder.is_some());
         replicas.push(verdict::Replica {
             host: host.0.clone(),
@@ -54,6 +60,7 @@ pub(super) async fn replicas(
     if replicas.iter().all(|replica| replica.values.is_none()) {
         notes.truncate(1);
     }
+    notes.append(&mut locks_unknown);
     Ok((replicas, notes))
 }
 

@@ -198,7 +198,10 @@ pub(crate) async fn compared_here(
     let message =
         judgement.clone() + &text_if(!lines.is_empty(), format!(" ({})", lines.join("; ")));
     let details: Vec<String> = summary.findings.iter().map(detail).collect();
-    let mut outputs = outputs(&summary, &judgement, holder.ok().flatten());
+    let mut outputs = outputs(&summary, &judgement, holder.clone().ok().flatten());
+    if let Err(why) = holder {
+        add_member(&mut outputs, "lock_unknown", why.into());
+    }
     let page = if details.is_empty() {
         json!(["no findings"])
     } else {

@@ -506,7 +506,7 @@ impl Host for ShellHost {
         let operation = Operation::moment("look at the lock of", path).at_most(LOCKS_BYTES_MAX);
         let p = word(path)?;
         let scripts = [
-            metadata::stat_script(&p),
+            metadata::stat_target_script(&p),
             format!("readlink -f -- {p}"),
             "cat /proc/self/mountinfo /proc/locks".to_owned(),
         ];

@@ -1097,6 +1097,9 @@ async fn machine(case: &Case<'_>) {
         host.lock_holder(&path).await.unwrap(),
         Some(i32::try_from(std::process::id()).unwrap())
     );
+    std::os::unix::fs::symlink(&path, case.at("link-to-lock")).unwrap();
+    let holder = host.lock_holder(&case.at("link-to-lock")).await.unwrap();
+    assert!(holder.is_some());
     drop(file);
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let at = listener.local_addr().unwrap().to_string();
