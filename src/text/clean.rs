@@ -64,6 +64,22 @@ pub fn is_hidden(char: char) -> bool {
         | '\u{e0000}'..='\u{e0fff}')
 }
 
+/// Removes user and password from an address such as `zk://user:password@host`.
+pub fn without_user(line: &str) -> String {
+    let mut parts = line.split("://");
+    let mut redacted = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let end = part.find([' ', '/', '"', '\'']).unwrap_or(part.len());
+        let at = part.get(..end).and_then(|address| address.rfind('@'));
+        redacted.push_str("://");
+        redacted.push_str(&at.map_or_else(
+            || part.to_owned(),
+            |at| format!("***{}", part.get(at..).unwrap_or_default()),
+        ));
+    }
+    redacted
+}
+
 fn trim_line_end(mut bytes: &[u8]) -> &[u8] {
     while let [before @ .., b'\n' | b'\r'] = bytes {
         bytes = before;

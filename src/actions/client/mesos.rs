@@ -174,7 +174,7 @@ pub async fn fetch_state(base: &str, options: &MasterOptions) -> Result<Fetched,
 
 fn bad_url(url: &str, why: String) -> MasterError {
     MasterError::BadUrl {
-        url: url.to_owned(),
+        url: ::text::clean::without_user(url),
         why,
     }
 }

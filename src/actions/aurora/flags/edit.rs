@@ -200,8 +200,17 @@ async fn nothing_kept(
     current: Option<&Content>,
     flags: &Flags,
 ) -> ActionResult {
-    if let Some(current) = current
-        && let Ok(given) = store.given(&current.bytes).await
+    let given = match current {
+        Some(current) => Some(store.given(&current.bytes).await),
+        None => None,
+    };
+    // This must not block the undo: the edit fails for the same reason, before it saves the original.
+    if let Some(Err(why)) = &given {
+        return Ok(Report::holds(format!(
+            "nothing was restored: there is no original at {keep}, and the flags cannot be read ({why})"
+        )));
+    }
+    if let Some(Ok(given)) = given
         && let Ok(resolved) = ResolvedFlags::of(flags.wanted(), &given)
         && is_applied(&resolved, &given)
     {

@@ -488,19 +488,22 @@ fn is_same_path(one: &str, other: &str) -> bool {
 fn compare(source: &str, given: &Given, resolved: &ResolvedFlags) -> Report {
     let mut differences = Vec::new();
     for (flag, expected) in &resolved.set {
-        match values(given, flag).as_slice() {
-            [value] if value == expected || is_same_path(value, expected) => {}
-            [value] => differences.push(format!("-{flag} is {value}, not {expected}")),
-            [] => differences.push(format!("-{flag} is missing; it must be {expected}")),
-            several => differences.push(format!(
-                "-{flag} is set {} times: {}",
-                several.len(),
-                several.join(" and ")
-            )),
-        }
+        let values = values(given, flag);
+        let shown: Vec<String> = values
+            .iter()
+            .map(|value| redact::masked_value(flag, value))
+            .collect();
+        let (shown, required) = (shown.join(" and "), redact::masked_value(flag, expected));
+        differences.push(match values.as_slice() {
+            [value] if value == expected || is_same_path(value, expected) => continue,
+            [_] => format!("-{flag} is {shown}, not {required}"),
+            [] => format!("-{flag} is missing; it must be {required}"),
+            several => format!("-{flag} is set {} times: {shown}", several.len()),
+        });
     }
     for flag in &resolved.unset {
         if let Some(value) = values(given, flag).first() {
+            let value = redact::masked_value(flag, value);
             differences.push(format!("-{flag} is set to {value:?}, but must not be set"));
         }
     }

@@ -1,6 +1,7 @@
 //! Hides the credentials in flags before they are shown.
 
 use crate::prelude::*;
+use ::text::clean::without_user;
 
 /// Maximum number of diff lines in a report.
 const DIFF_LINES: usize = 60;
@@ -20,20 +21,13 @@ pub(super) fn masked(line: &str) -> String {
     without_digest(&without_user(line))
 }
 
-/// Removes user and password from an address such as `zk://user:password@host`.
-fn without_user(line: &str) -> String {
-    let mut parts = line.split("://");
-    let mut redacted = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let end = part.find([' ', '/', '"', '\'']).unwrap_or(part.len());
-        let at = part.get(..end).and_then(|address| address.rfind('@'));
-        redacted.push_str("://");
-        redacted.push_str(&at.map_or_else(
-            || part.to_owned(),
-            |at| format!("***{}", part.get(at..).unwrap_or_default()),
-        ));
+/// Returns the value of a flag without secrets.
+pub(super) fn masked_value(flag: &str, value: &str) -> String {
+    if flag == SECRET {
+        "***".to_owned()
+    } else {
+        without_user(value)
     }
-    redacted
 }
 
 fn without_digest(line: &str) -> String {
@@ -64,6 +58,13 @@ fn without_digest(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn values_that_differ_are_shown_without_credentials() {
+        assert_eq!(super::masked_value(super::SECRET, "a:b"), "***");
+        let address = super::masked_value("mesos_master_address", "zk://a:b@h1/mesos");
+        assert_eq!(address, "zk://***@h1/mesos");
+    }
+
     #[test]
     fn credentials_are_not_shown() {
         for (line, expected) in [
