@@ -42,7 +42,7 @@ pub enum PracticeError {
     #[error("cannot read {path}, the record of the practice cluster: {why}")]
     Record { path: PathBuf, why: String },
     /// A process did not start.
-    #[error("{what} did not start within {seconds} s: see its log, {log}")]
+    #[error("{what} has ended, or did not start within {seconds} s: see its log, {log}")]
     Start {
         what: String,
         /// How long Firstlight waited.

@@ -417,9 +417,7 @@ impl Unit {
                 let _ = fs::write(self.home.stopped_file(), "");
                 self.stop().await;
                 match self.status() {
-                    Reply::Running { pid } => {
-                        Reply::refused(format!("process {pid:?} does not stop"))
-                    }
+                    Reply::Running { .. } => Reply::refused("the process does not stop"),
                     other => other,
                 }
             }

@@ -31,6 +31,15 @@ pub fn age(ms: Option<i64>) -> String {
     }
 }
 
+/// Describes an age after "is": `5m old`, `dated in the future` or `of unknown age`.
+pub fn how_old(ms: Option<i64>) -> String {
+    match ms {
+        Some(0..) => format!("{} old", age(ms)),
+        Some(_) => "dated in the future".to_owned(),
+        None => "of unknown age".to_owned(),
+    }
+}
+
 /// A running clock: `41:07`, `02:41:07`.
 pub fn clock(ms: u64) -> String {
     let seconds = ms / 1_000;

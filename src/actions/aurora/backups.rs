@@ -356,8 +356,8 @@ pub(super) fn line(report: &BackupReport) -> String {
     let problem = report.problems.first().map(|first| &first.message);
     let problem = clean::line(phrase("; not usable: ", problem, ""));
     format!(
-        "{name}: {} old, {}, {}, {}{problem}",
-        words::age(report.age_ms),
+        "{name}: {}, {}, {}, {}{problem}",
+        words::how_old(report.age_ms),
         describe_count(report.counts.tasks, "task"),
         describe_count(report.counts.jobs, "job"),
         describe_count(report.size, "byte"),

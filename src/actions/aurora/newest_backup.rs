@@ -90,13 +90,18 @@ impl Probe for NewestBackup {
         let [host, name] =
             ["host", "name"].map(|member| clean::line(newest[member].as_str().unwrap_or_default()));
         let (age, limit) = (words::age(age_ms), self.max_age.as_str().trim());
+        let how_old = words::how_old(age_ms);
+        let (relation, verdict) = match age_ms {
+            _ if !stale => ("within", "within"),
+            Some(0..) => ("more than", "past"),
+            _ => ("perhaps more than", "perhaps past"),
+        };
         let warning = format!(
-            "The newest usable backup is {age} old, past your limit of {limit}. Look for a newer one before you \
+            "The newest usable backup is {how_old}, {verdict} your limit of {limit}. Look for a newer one before you \
              restore: tasks started since then are killed."
         );
-        let relation = if stale { "more than" } else { "within" };
         let report = Report::holds(format!(
-            "{age} old, on {host}: {relation} the limit of {limit}"
+            "{how_old}, on {host}: {relation} the limit of {limit}"
         ));
         let outputs = Outputs {
             usable: "yes",

@@ -94,7 +94,7 @@ fn of_the_whole(problems: &mut ProblemList, info: &Walked) {
     if info.metadata.is_none() {
         problems.add(
             ProblemCode::NoMetadata,
-            "the name of the scheduler that wrote it is missing",
+            "its metadata is missing, and with it the framework id",
         );
     }
     if info.not_utf8 > 0 {

@@ -244,8 +244,8 @@ async fn backups(
             let is_recent = age_ms
                 .and_then(|age| u128::try_from(age).ok())
                 .is_some_and(|age| age <= (interval * 2).as_millis());
-            let age = words::age(age_ms);
-            let summary = format!("the newest usable one is {age} old, on {host}{problems}");
+            let age = words::how_old(age_ms);
+            let summary = format!("the newest usable one is {age}, on {host}{problems}");
             Checked::Backups.good_if(is_recent, summary)
         }
     };

@@ -123,8 +123,8 @@ pub fn explain(
              password or another key. At a terminal, ssh asks, and shows the cause; so does `{manual_command}`"
         ),
         Trouble::Way => format!(
-            "{to} closed the connection before it identified itself{in_brackets}. It blocks this machine after \
-             refused logins, or has too many logins. Wait a minute, then try `{manual_command}`"
+            "{to} closed the connection before it identified itself{in_brackets}. It may block this machine after \
+             refused logins, or have too many logins. Wait a minute, then try `{manual_command}`"
         ),
         Trouble::Other | Trouble::NoAnswer => format!("{to} cannot be reached: {messages}"),
     };

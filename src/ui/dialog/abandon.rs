@@ -187,7 +187,8 @@ fn stays(state: &State) -> Vec<String> {
     let renamed = kept_aside(state).len();
     if renamed > 0 {
         changes.push(format!(
-            "{renamed} directories that Firstlight renamed and keeps"
+            "{renamed} director{} that Firstlight renamed and keeps",
+            if renamed == 1 { "y" } else { "ies" }
         ));
     }
     changes

@@ -433,9 +433,11 @@ fn unseen(report: &Story, page: &mut Page) {
         lines.push(strong("not reached").plain(format!(": {unreached} steps")));
     }
     if lines.is_empty() {
-        page.text(plain(
-            "Nothing: every step ran as written, and every check passed.",
-        ));
+        page.text(plain(if report.by_hand.is_empty() {
+            "Nothing: every step ran as written, and every check passed."
+        } else {
+            "Every check passed. Firstlight did not see the steps that were done by hand."
+        }));
     }
     page.list(lines);
 }

@@ -490,7 +490,7 @@ impl<'a> Gatherer<'a> {
 
     fn add_losses(&mut self, step: &str, host: &str, gate: Option<usize>, outputs: &Value) {
         for kind in LOST {
-            let Some(value) = outputs.get(kind).filter(|value| is_loss(value)) else {
+            let Some(value) = outputs.get(kind) else {
                 continue;
             };
             // Skips the count next to the list itself.
@@ -503,19 +503,22 @@ impl<'a> Gatherer<'a> {
                 kind: kind.to_owned(),
                 what: value.clone(),
             };
-            match self
+            let earlier = self
                 .lost
                 .iter_mut()
-                .find(|(found_by, existing)| *found_by == gate && is_same_loss(existing, &loss))
-            {
-                Some((_, existing)) => *existing = loss,
-                None => self.lost.push((gate, loss)),
+                .find(|(found_by, existing)| *found_by == gate && is_same_loss(existing, &loss));
+            match earlier {
+                // A newer result of a gate replaces the older one. The loss of an action stays lost.
+                Some((_, existing)) if is_loss(value) || gate.is_some() => *existing = loss,
+                None if is_loss(value) => self.lost.push((gate, loss)),
+                _ => {}
             }
         }
     }
 
     /// Joins the lists that several gates of a step have found.
     fn join_losses(&mut self) {
+        self.lost.retain(|(_, loss)| is_loss(&loss.what));
         for (_, loss) in self.lost.drain(..) {
             let Some(existing) = self
                 .story

@@ -61,7 +61,11 @@ fn block(block: &Block, indent: &str) -> Option<String> {
             .collect(),
         Block::Lines(lines) => format!(
             "```text\n{}```\n",
-            lines.iter().map(|line| format!("{line}\n")).joined("")
+            // Three backticks at the start of a line would end the block.
+            lines
+                .iter()
+                .map(|line| line.replace("```", "'''") + "\n")
+                .joined("")
         ),
         Block::Chart(bars) => bars
             .iter()
