@@ -30,13 +30,12 @@ impl Observer {
             health: Health::ReadOnly(why.clone()),
         };
         let (published, snapshots) = watch::channel(snapshot);
-        let (output, leader) = (OutputStore::default(), LeaderBoard::default());
         let handle = Handle {
             snapshots,
             asks: asks_in,
             events: broadcast::Sender::new(1),
-            output,
-            leader,
+            output: OutputStore::default(),
+            leader: LeaderBoard::default(),
         };
         (
             Self {

@@ -6,7 +6,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::{
     sync::{Semaphore, broadcast, mpsc, watch},
-    task::JoinHandle,
+    time::{MissedTickBehavior, interval, sleep, timeout},
 };
 
 use super::{
@@ -73,32 +73,28 @@ impl Engine {
         let (published, snapshots) = watch::channel(snapshot);
         let output = OutputStore::default();
         let events = broadcast::Sender::new(EVENTS_MAX);
-        let leader = LeaderBoard::default();
         let handle = Handle {
             snapshots,
             asks: asks_in,
             events: events.clone(),
             output: output.clone(),
-            leader,
+            leader: LeaderBoard::default(),
         };
-        let looks = Arc::new(Semaphore::new(LOOKS_MAX));
-        let health = Health::Writing;
-        let left = false;
         let engine = Self {
             state,
             journal,
             mirror: None,
             performer,
             clock,
-            health,
+            health: Health::Writing,
             published,
             asks,
             results,
             report,
             events,
             output,
-            looks,
-            left,
+            looks: Arc::new(Semaphore::new(LOOKS_MAX)),
+            left: false,
         };
         (engine, handle)
     }
@@ -115,8 +111,8 @@ impl Engine {
     /// Runs until a view leaves, or until all views are gone. Actions that are still running then have an unknown
     /// result for the next process.
     pub async fn run(mut self) -> State {
-        let mut clocks = tokio::time::interval(CLOCKS_EVERY);
-        clocks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut clocks = interval(CLOCKS_EVERY);
+        clocks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut seen = (self.clock)();
         let mirror = self.mirror.clone();
         let mut taken_over = std::pin::pin!(taken_over(mirror.as_deref()));
@@ -197,15 +193,15 @@ impl Engine {
                 }
             }
         }
-        if !durable.is_empty()
-            && let Err(error) = self.journal.append(now, &durable)
-        {
-            let why = format!("the journal cannot be written, nothing new is started: {error}");
-            self.stop_writing(why.clone());
-            return Err(Refusal::NotYet(why));
-        }
-        if let Some(mirror) = self.mirror.as_ref().filter(|_| !durable.is_empty()) {
-            mirror.more(self.journal.head());
+        if !durable.is_empty() {
+            if let Err(error) = self.journal.append(now, &durable) {
+                let why = format!("the journal cannot be written, nothing new is started: {error}");
+                self.stop_writing(why.clone());
+                return Err(Refusal::NotYet(why));
+            }
+            if let Some(mirror) = &self.mirror {
+                mirror.more(self.journal.head());
+            }
         }
         let first = self.state.seq + 1;
         if let Some(next) = decided {
@@ -245,61 +241,42 @@ impl Engine {
     }
 
     fn hand_out(&self, effect: Effect) {
+        let (performer, output) = (Arc::clone(&self.performer), self.output.clone());
         match effect {
             Effect::Attempt(order) => {
-                let (performer, output) = (Arc::clone(&self.performer), self.output.clone());
                 let mirror = self.mirror.clone().filter(|_| !order.kind.looks());
-                let (head, attempt, longest) =
-                    (self.journal.head(), order.attempt, order.timeout_ms);
-                let on_record = async move {
-                    match mirror {
-                        Some(mirror) => mirror.holds(head).await,
-                        None => Ok(()),
-                    }
-                };
-                self.attempt(attempt, longest, on_record, async move {
+                self.attempt(order.attempt, order.timeout_ms, mirror, async move {
                     performer.attempt(order, output).await
                 });
             }
+            // The mirror already has this attempt.
             Effect::Reattach(order) => {
-                let (performer, output) = (Arc::clone(&self.performer), self.output.clone());
-                let (attempt, longest) = (order.attempt, order.timeout_ms);
-                // It is already on record.
-                let on_record = std::future::ready(Ok(()));
-                self.attempt(attempt, longest, on_record, async move {
+                self.attempt(order.attempt, order.timeout_ms, None, async move {
                     performer.reattach(order, output).await
                 });
             }
-            Effect::Check(request) => {
-                let (sender, purpose) = (self.report.clone(), request.purpose.clone());
-                let task = self.check(request);
-                tokio::spawn(async move {
-                    let report = task.await.unwrap_or_else(|error| {
-                        Report::unknown(format!(
-                            "a defect of firstlight interrupted the check: {error}"
-                        ))
-                    });
-                    drop(sender.send(Command::Looked { purpose, report }));
-                });
-            }
+            Effect::Check(request) => self.check(request),
         }
     }
 
-    /// Runs an action to its end and reports the result. It does not start before it is on record.
+    /// Runs an action to its end and reports the result. With a mirror, it waits until that has the whole journal.
     fn attempt(
         &self,
         attempt: AttemptId,
         timeout_ms: u64,
-        on_record: impl Future<Output = Result<(), String>> + Send + 'static,
+        mirror: Option<Arc<dyn Mirror>>,
         runs: impl Future<Output = Outcome> + Send + 'static,
     ) {
         let longest = Duration::from_millis(timeout_ms).saturating_add(PAST_TIME);
+        let head = self.journal.head();
         let task = tokio::spawn(async move {
-            if let Err(why) = on_record.await {
+            if let Some(mirror) = mirror
+                && let Err(why) = mirror.holds(head).await
+            {
                 return Outcome::Refused { why };
             }
             let why = "it did not end in time, and could not be stopped".to_owned();
-            tokio::time::timeout(longest, runs)
+            timeout(longest, runs)
                 .await
                 .unwrap_or(Outcome::InDoubt { why })
         });
@@ -312,15 +289,25 @@ impl Engine {
         });
     }
 
-    fn check(&self, request: CheckRequest) -> JoinHandle<Report> {
+    /// Runs a check and reports the result.
+    fn check(&self, request: CheckRequest) {
+        let (sender, purpose) = (self.report.clone(), request.purpose.clone());
         let (performer, looks) = (Arc::clone(&self.performer), Arc::clone(&self.looks));
         let longest = Duration::from_millis(request.timeout_ms).saturating_add(PAST_TIME);
-        tokio::spawn(async move {
-            tokio::time::sleep(Duration::from_millis(request.after_ms)).await;
+        let task = tokio::spawn(async move {
+            sleep(Duration::from_millis(request.after_ms)).await;
             let _turn = looks.acquire().await;
-            tokio::time::timeout(longest, performer.check(request))
+            timeout(longest, performer.check(request))
                 .await
                 .unwrap_or_else(|_| Report::unknown("the check did not end in time"))
-        })
+        });
+        tokio::spawn(async move {
+            let report = task.await.unwrap_or_else(|error| {
+                Report::unknown(format!(
+                    "a defect of firstlight interrupted the check: {error}"
+                ))
+            });
+            drop(sender.send(Command::Looked { purpose, report }));
+        });
     }
 }

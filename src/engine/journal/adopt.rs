@@ -7,18 +7,13 @@ use std::{
 };
 
 use super::{
-    Head, Holder, Journal, JournalError, SessionDir, Sessions,
-    disk::FileDisk,
-    lock::{self, Taken},
+    Head, Holder, Journal, JournalError, SessionDir, Sessions, lock,
     place::JournalFile,
     read,
-    store::{doing, private, sync_dir},
+    store::{doing, private, save_numbered, sync_dir},
 };
 use session::Event;
 use text::units::Stamp;
-
-/// Most saved journals that differ from a copy.
-const OTHERS_MAX: u32 = 1000;
 
 /// Start of the note about a take-over. The report skips it when it counts how long nobody drove the session.
 pub const TAKEN_OVER: &str = "taken over from ";
@@ -63,12 +58,8 @@ impl SessionDir {
 
     /// Deletes that name, once the session's lock is gone from all hosts.
     pub fn forget_claim(&self) -> Result<(), JournalError> {
-        match fs::remove_file(self.claim_file()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(doing("removing", &self.claim_file())(error))
-            }
-            _ => sync_dir(self.path()),
-        }
+        remove_if_exists(&self.claim_file())?;
+        sync_dir(self.path())
     }
 
     /// Saves that the session continues elsewhere, so that it is not offered here any more.
@@ -83,12 +74,7 @@ impl SessionDir {
 
     /// The session continues here again.
     pub fn forget_went_on(&self) -> Result<(), JournalError> {
-        match fs::remove_file(self.went_on_file()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(doing("removing", &self.went_on_file())(error))
-            }
-            _ => Ok(()),
-        }
+        remove_if_exists(&self.went_on_file())
     }
 }
 
@@ -112,39 +98,32 @@ impl Sessions {
             .get(..torn.map_or(it.copy.len(), |torn| torn.offset as usize))
             .unwrap_or_default();
         let dir = self.dir(&opened.session)?;
-        let (place, is_new) = if dir.path().exists() {
-            (dir.clone(), false)
+        let is_new = !dir.path().exists();
+        let place = if is_new {
+            self.fresh(&opened.session)?
         } else {
-            (self.fresh(&opened.session)?, true)
+            dir.clone()
         };
-        let lock = match lock::take(&place.lock(), holder)? {
-            Taken::Held(lock) => lock,
-            Taken::By(by) => {
-                return Err(JournalError::Locked {
-                    session: opened.session.clone(),
-                    by,
-                });
-            }
-        };
+        let lock = lock::take(&place, &opened.session, holder)?;
         if !is_new {
             set_other_aside(&place, whole)?;
         }
         // If the process is killed after this line, the session can still be resumed.
         place.keep_claim(it.claim)?;
         place.forget_went_on()?;
-        replace(&place, &place.journal(), whole)?;
+        let path = place.journal();
+        replace(&place, &path, whole)?;
         let file = OpenOptions::new()
             .append(true)
-            .open(place.journal())
-            .map_err(doing("opening", &place.journal()))?;
+            .open(&path)
+            .map_err(doing("opening", &path))?;
         let head = Head {
             seq: last.seq,
             hash: last.hash,
             bytes: whole.len() as u64,
         };
-        let own = JournalFile::of(&place, &place.journal(), holder)
-            .map_err(doing("opening", &place.journal()))?;
-        let mut journal = Journal::in_dir(Box::new(FileDisk(file)), head, own, lock);
+        let own = JournalFile::of(&place, &path, holder)?;
+        let mut journal = Journal::in_dir(file, head, own, lock);
         journal.append(
             at,
             &[Event::Noted {
@@ -169,22 +148,16 @@ fn set_other_aside(dir: &SessionDir, copy: &[u8]) -> Result<(), JournalError> {
     if copy.starts_with(&own) {
         return Ok(());
     }
-    for n in 1..=OTHERS_MAX {
-        let aside = dir.path().join(format!("journal.other-{n}"));
-        match private().write(true).create_new(true).open(&aside) {
-            Ok(mut file) => {
-                file.write_all(&own)
-                    .and_then(|()| file.sync_all())
-                    .map_err(doing("setting aside", &aside))?;
-                return sync_dir(dir.path());
-            }
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            Err(source) => return Err(doing("setting aside", &aside)(source)),
+    save_numbered(dir, "journal.other", "journals", &own)
+}
+
+fn remove_if_exists(path: &Path) -> Result<(), JournalError> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            Err(doing("removing", path)(error))
         }
+        _ => Ok(()),
     }
-    Err(doing("setting aside", &path)(io::Error::other(format!(
-        "{OTHERS_MAX} journals are there"
-    ))))
 }
 
 /// Replaces a file of a session completely or not at all.

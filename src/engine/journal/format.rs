@@ -80,6 +80,20 @@ struct LineIn {
     _crc: String,
 }
 
+impl LineIn {
+    fn into_record(self, line: &[u8]) -> Record {
+        Record {
+            seq: self.seq,
+            at: Stamp {
+                utc_ms: self.utc_ms,
+                mono_ms: self.mono_ms,
+            },
+            event: self.event,
+            hash: LineHash::of(line),
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct VersionIn {
     v: u64,
@@ -137,29 +151,12 @@ pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<Record, Damage> {
             "an event that is never kept".to_owned(),
         ));
     }
-    let at = Stamp {
-        utc_ms: parsed.utc_ms,
-        mono_ms: parsed.mono_ms,
-    };
-    Ok(Record {
-        seq,
-        at,
-        event: parsed.event,
-        hash: LineHash::of(line),
-    })
+    Ok(parsed.into_record(line))
 }
 
 /// Reads a line with its end, without looking at the previous one.
 pub(super) fn record_of(line: &[u8]) -> Result<Record, Damage> {
-    parse(line).map(|parsed| Record {
-        seq: parsed.seq,
-        at: Stamp {
-            utc_ms: parsed.utc_ms,
-            mono_ms: parsed.mono_ms,
-        },
-        event: parsed.event,
-        hash: LineHash::of(line),
-    })
+    Ok(parse(line)?.into_record(line))
 }
 
 fn parse(line: &[u8]) -> Result<LineIn, Damage> {

@@ -4,14 +4,17 @@
 //! lock.
 
 use std::{
-    fs::{File, OpenOptions, TryLockError},
+    fs::{File, TryLockError},
     io::{self, Read, Seek, Write},
-    os::unix::fs::OpenOptionsExt,
     path::Path,
     time::Duration,
 };
 
-use super::{JournalError, store::doing, utc_text};
+use super::{
+    JournalError, SessionDir,
+    store::{doing, private},
+    utc_text,
+};
 use text::units::Stamp;
 
 /// Other processes take the lock for a moment when they list sessions, so a writer tries this often.
@@ -89,35 +92,31 @@ pub(super) struct Lock {
     _file: File,
 }
 
-pub(super) enum Taken {
-    Held(Lock),
-    By(Holder),
-}
-
-/// Takes the lock, and writes the holder into the file.
-pub(super) fn take(path: &Path, holder: &Holder) -> Result<Taken, JournalError> {
-    let mut file = OpenOptions::new()
+/// Locks a session's directory, and writes the holder into the lock file. `session` is for the error.
+pub(super) fn take(dir: &SessionDir, session: &str, holder: &Holder) -> Result<Lock, JournalError> {
+    let path = &dir.lock();
+    let mut file = private()
         .read(true)
         .write(true)
         .create(true)
         .truncate(false)
-        .mode(0o600)
         .open(path)
         .map_err(doing("locking", path))?;
     for attempt in 1..=TRIES {
         match file.try_lock() {
             Ok(()) => {
                 write_holder(&mut file, holder).map_err(doing("locking", path))?;
-                return Ok(Taken::Held(Lock { _file: file }));
+                return Ok(Lock { _file: file });
             }
             Err(TryLockError::WouldBlock) if attempt < TRIES => std::thread::sleep(PAUSE),
             Err(TryLockError::WouldBlock) => {}
             Err(TryLockError::Error(source)) => return Err(doing("locking", path)(source)),
         }
     }
-    Ok(Taken::By(
-        read_holder(&mut file).map_err(doing("locking", path))?,
-    ))
+    Err(JournalError::Locked {
+        session: session.to_owned(),
+        by: read_holder(&mut file).map_err(doing("locking", path))?,
+    })
 }
 
 /// The holder of the lock, if there is one. A missing file is not locked.

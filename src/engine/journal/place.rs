@@ -14,7 +14,7 @@ use std::{
 use super::{
     Holder, JournalError, SessionDir,
     adopt::replace,
-    lock::{self, Lock, Taken},
+    lock::{self, Lock},
     store::{doing, make_dirs},
 };
 
@@ -42,17 +42,21 @@ struct Anew {
 
 type FileId = (u64, u64);
 
-fn id_of(found: &fs::Metadata) -> FileId {
+fn id_of(found: fs::Metadata) -> FileId {
     (found.dev(), found.ino())
 }
 
 impl JournalFile {
     /// The place of an existing journal.
-    pub(super) fn of(dir: &SessionDir, journal: &Path, holder: &Holder) -> io::Result<Self> {
+    pub(super) fn of(
+        dir: &SessionDir,
+        journal: &Path,
+        holder: &Holder,
+    ) -> Result<Self, JournalError> {
         let claim = fs::read_to_string(dir.claim_file()).ok();
         Ok(Self {
             dir: dir.clone(),
-            file: File::open(journal)?,
+            file: File::open(journal).map_err(doing("opening", journal))?,
             holder: holder.clone(),
             claim,
             anew: Mutex::new(None),
@@ -67,9 +71,9 @@ impl JournalFile {
     /// so that the session can be resumed.
     pub fn check(&self) -> Result<(), JournalError> {
         let path = self.dir.journal();
-        let there = fs::metadata(&path).map(|found| id_of(&found));
+        let there = fs::metadata(&path).map(id_of);
         if let (Ok(there), Ok(own)) = (&there, self.file.metadata())
-            && *there == id_of(&own)
+            && *there == id_of(own)
         {
             return Ok(());
         }
@@ -97,9 +101,9 @@ impl JournalFile {
         for _ in 0..TRIES {
             let written = self.write();
             sleep(STAYS);
-            let stays =
-                |anew: &Anew| fs::metadata(&path).is_ok_and(|found| id_of(&found) == anew.id);
-            if let Some(anew) = written.ok().filter(stays) {
+            if let Ok(anew) = written
+                && fs::metadata(&path).is_ok_and(|found| id_of(found) == anew.id)
+            {
                 return Some(anew);
             }
         }
@@ -109,15 +113,7 @@ impl JournalFile {
     fn write(&self) -> Result<Anew, JournalError> {
         let path = self.dir.journal();
         make_dirs(self.dir.path())?;
-        let lock = match lock::take(&self.dir.lock(), &self.holder)? {
-            Taken::Held(lock) => lock,
-            Taken::By(by) => {
-                return Err(JournalError::Locked {
-                    session: String::new(),
-                    by,
-                });
-            }
-        };
+        let lock = lock::take(&self.dir, "", &self.holder)?;
         if let Some(claim) = &self.claim {
             self.dir.keep_claim(claim)?;
         }
@@ -127,7 +123,7 @@ impl JournalFile {
             .map_err(doing("reading", &path))?;
         replace(&self.dir, &path, &bytes)?;
         let id = fs::metadata(&path)
-            .map(|found| id_of(&found))
+            .map(id_of)
             .map_err(doing("looking at", &path))?;
         Ok(Anew { id, _lock: lock })
     }

@@ -78,13 +78,9 @@ pub fn verify(path: &Path) -> Result<Verified, JournalError> {
 /// Opens a journal up to its present end. Without that limit, a record that is written meanwhile could look like
 /// damage.
 pub(super) fn open(path: &Path) -> Result<io::Take<File>, JournalError> {
-    let opened = File::open(path).and_then(|file| Ok((file.metadata()?.len(), file)));
-    let opened = opened.map(|(length, file)| file.take(length));
-    opened.map_err(|source| JournalError::Io {
-        doing: "opening",
-        path: path.to_owned(),
-        source,
-    })
+    let file = File::open(path).map_err(doing("opening", path))?;
+    let metadata = file.metadata().map_err(doing("opening", path))?;
+    Ok(file.take(metadata.len()))
 }
 
 /// The first record, if it can be read.

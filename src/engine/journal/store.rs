@@ -9,8 +9,7 @@ use std::{
 };
 
 use super::{
-    FileDisk, Head, Holder, Journal, JournalError, Record, Torn, check_id,
-    lock::{self, Taken},
+    Head, Holder, Journal, JournalError, Record, Torn, check_id, lock,
     place::JournalFile,
     read::{self, scan},
 };
@@ -26,8 +25,8 @@ const OUTPUT: &str = "output";
 const KEPT: &str = "kept";
 const MACHINES: &str = "machines.json";
 
-/// Most saved ends of one journal. Each takes a crash during a write.
-const TORN_MAX: u32 = 1000;
+/// Maximum number of saved files with the same prefix. Each takes a crash during a write, or a takeover.
+const NUMBERED_MAX: u32 = 1000;
 
 /// The usual directory of the sessions: below `$XDG_STATE_HOME` if that is an absolute path, else below
 /// `~/.local/state`. `None` if neither is known.
@@ -157,9 +156,13 @@ impl Sessions {
     /// The directory of a session, which need not exist yet.
     pub fn dir(&self, id: &str) -> Result<SessionDir, JournalError> {
         check_id(id)?;
-        Ok(SessionDir {
-            path: self.root.join(id),
-        })
+        Ok(self.unchecked_dir(id))
+    }
+
+    pub(super) fn unchecked_dir(&self, name: &str) -> SessionDir {
+        SessionDir {
+            path: self.root.join(name),
+        }
     }
 
     /// Creates a session with its first event. The directory gets its name only when that event is on the disk.
@@ -170,23 +173,15 @@ impl Sessions {
         }
         let fresh = self.fresh(&opened.session)?;
         let holder = Holder::this_process(&opened.operator, &opened.machine, at);
-        let lock = match lock::take(&fresh.lock(), &holder)? {
-            Taken::Held(lock) => lock,
-            Taken::By(by) => {
-                return Err(JournalError::Locked {
-                    session: opened.session.clone(),
-                    by,
-                });
-            }
-        };
+        let lock = lock::take(&fresh, &opened.session, &holder)?;
+        let path = fresh.journal();
         let file = private()
             .append(true)
             .create_new(true)
-            .open(fresh.journal())
-            .map_err(doing("making", &fresh.journal()))?;
-        let place = JournalFile::of(&dir, &fresh.journal(), &holder)
-            .map_err(doing("opening", &fresh.journal()))?;
-        let mut journal = Journal::in_dir(Box::new(FileDisk(file)), Head::EMPTY, place, lock);
+            .open(&path)
+            .map_err(doing("making", &path))?;
+        let place = JournalFile::of(&dir, &path, &holder)?;
+        let mut journal = Journal::in_dir(file, Head::EMPTY, place, lock);
         journal.append(at, &[Event::Opened(Box::new(opened.clone()))])?;
         self.name(&fresh, &dir)?;
         Ok(journal)
@@ -196,14 +191,8 @@ impl Sessions {
     pub(super) fn fresh(&self, id: &str) -> Result<SessionDir, JournalError> {
         make_dirs(&self.root)?;
         // This is no valid id, so no other function takes it for a session.
-        let fresh = SessionDir {
-            path: self.root.join(format!(".{id}.new")),
-        };
-        for dir in [
-            &fresh.path,
-            &fresh.path.join(OUTPUT),
-            &fresh.path.join(KEPT),
-        ] {
+        let fresh = self.unchecked_dir(&format!(".{id}.new"));
+        for dir in [&fresh.path, &fresh.path.join(OUTPUT), &fresh.kept()] {
             match make_dir(dir) {
                 // Left by a killed process.
                 Err(JournalError::Io { source, .. })
@@ -237,15 +226,7 @@ impl Sessions {
         holder: &Holder,
     ) -> Result<(Journal, Vec<Record>, Option<Torn>), JournalError> {
         let dir = self.existing(id)?;
-        let lock = match lock::take(&dir.lock(), holder)? {
-            Taken::Held(lock) => lock,
-            Taken::By(by) => {
-                return Err(JournalError::Locked {
-                    session: id.to_owned(),
-                    by,
-                });
-            }
-        };
+        let lock = lock::take(&dir, id, holder)?;
         let path = dir.journal();
         let (records, torn) = read::read(read::open(&path)?, &path)?;
         let last = records
@@ -256,7 +237,7 @@ impl Sessions {
             .open(&path)
             .map_err(doing("opening", &path))?;
         if let Some(torn) = &torn {
-            set_aside(&dir, torn)?;
+            save_numbered(&dir, "journal.torn", "torn ends", &torn.bytes)?;
             file.set_len(torn.offset)
                 .map_err(doing("shortening", &path))?;
         }
@@ -269,27 +250,18 @@ impl Sessions {
             bytes,
         };
         // Someone may have removed them with their contents.
-        for below in [OUTPUT, KEPT]
-            .map(|name| dir.path.join(name))
-            .iter()
-            .filter(|below| !below.is_dir())
-        {
-            make_dir(below)?;
+        for below in [dir.path.join(OUTPUT), dir.kept()] {
+            if !below.is_dir() {
+                make_dir(&below)?;
+            }
         }
-        let place = JournalFile::of(&dir, &path, holder).map_err(doing("opening", &path))?;
-        Ok((
-            Journal::in_dir(Box::new(FileDisk(file)), head, place, lock),
-            records,
-            torn,
-        ))
+        let place = JournalFile::of(&dir, &path, holder)?;
+        Ok((Journal::in_dir(file, head, place, lock), records, torn))
     }
 
     /// True if the journal has more than the first event.
     pub(super) fn holds_something(&self, id: &str) -> bool {
-        let journal = SessionDir {
-            path: self.root.join(id),
-        }
-        .journal();
+        let journal = self.unchecked_dir(id).journal();
         let lines =
             File::open(journal).map(|file| BufReader::new(file).split(b'\n').take(2).count());
         !lines.is_ok_and(|lines| lines < 2)
@@ -387,9 +359,7 @@ impl Sessions {
 
     /// The entry of a session in the list.
     pub fn listing(&self, id: &str) -> Listing {
-        let dir = SessionDir {
-            path: self.root.join(id),
-        };
+        let dir = self.unchecked_dir(id);
         let mut listing = Listing {
             id: id.to_owned(),
             heading: None,
@@ -413,19 +383,17 @@ impl Sessions {
         }
         let scanned = read::open(&path)
             .and_then(|file| scan(file, &path, &mut |record| listing.take(&record)));
-        match scanned {
-            Ok(_) if listing.records == 0 => {
-                listing.standing = Standing::Damaged {
-                    why: JournalError::Empty(path).to_string(),
-                };
+        let error = match scanned {
+            Ok(_) if listing.records == 0 => JournalError::Empty(path),
+            Ok(torn) => {
+                listing.torn = torn.is_some();
+                return listing;
             }
-            Ok(torn) => listing.torn = torn.is_some(),
-            Err(error) => {
-                listing.standing = Standing::Damaged {
-                    why: error.to_string(),
-                }
-            }
-        }
+            Err(error) => error,
+        };
+        listing.standing = Standing::Damaged {
+            why: error.to_string(),
+        };
         listing
     }
 }
@@ -459,13 +427,19 @@ impl Listing {
     }
 }
 
-/// Saves the incomplete end of a journal before the journal is cut.
-fn set_aside(dir: &SessionDir, torn: &Torn) -> Result<(), JournalError> {
-    for n in 1..=TORN_MAX {
-        let path = dir.path.join(format!("journal.torn-{n}"));
+/// Saves records that the journal is about to lose, in the first free file `PREFIX-N`. `what` names such files in an
+/// error.
+pub(super) fn save_numbered(
+    dir: &SessionDir,
+    prefix: &str,
+    what: &str,
+    bytes: &[u8],
+) -> Result<(), JournalError> {
+    for n in 1..=NUMBERED_MAX {
+        let path = dir.path.join(format!("{prefix}-{n}"));
         match private().write(true).create_new(true).open(&path) {
             Ok(mut file) => {
-                file.write_all(&torn.bytes)
+                file.write_all(bytes)
                     .and_then(|()| file.sync_all())
                     .map_err(doing("setting aside", &path))?;
                 return sync_dir(&dir.path);
@@ -474,7 +448,7 @@ fn set_aside(dir: &SessionDir, torn: &Torn) -> Result<(), JournalError> {
             Err(source) => return Err(doing("setting aside", &path)(source)),
         }
     }
-    let full = io::Error::other(format!("{TORN_MAX} torn ends are there"));
+    let full = io::Error::other(format!("{NUMBERED_MAX} {what} are there"));
     Err(doing("setting aside", &dir.journal())(full))
 }
 

@@ -3,7 +3,6 @@
 use super::{
     JournalError, Sessions,
     read::{ended, first},
-    store::JOURNAL,
 };
 use session::{Event, Opened};
 use text::units::Stamp;
@@ -21,14 +20,11 @@ pub struct Unfinished {
 impl Sessions {
     /// Like [`Self::resolve`], for a resume: `last` is the newest unfinished session, if there is one.
     pub fn resolve_to_resume(&self, word: &str) -> Result<String, JournalError> {
-        let open: Vec<String> = if word == "last" {
-            self.ids()?
-                .into_iter()
-                .filter(|id| self.is_open(id))
-                .collect()
-        } else {
-            Vec::new()
-        };
+        if word != "last" {
+            return self.resolve(word);
+        }
+        let mut open = self.ids()?;
+        open.retain(|id| self.is_open(id));
         // A session with only its first event has nothing to continue.
         let newest = open
             .iter()
@@ -39,8 +35,8 @@ impl Sessions {
 
     /// True if a session has not ended and did not continue elsewhere.
     fn is_open(&self, id: &str) -> bool {
-        ended(&self.root().join(id).join(JOURNAL)).is_none()
-            && self.dir(id).is_ok_and(|dir| dir.went_on().is_none())
+        self.dir(id)
+            .is_ok_and(|dir| ended(&dir.journal()).is_none() && dir.went_on().is_none())
     }
 
     /// The unfinished sessions among the newest `most`, newest first, without those that continued elsewhere. This
@@ -54,7 +50,7 @@ impl Sessions {
             if !self.is_open(&id) {
                 return None;
             }
-            let record = first(&self.root().join(&id).join(JOURNAL))?;
+            let record = first(&self.unchecked_dir(&id).journal())?;
             match record.event {
                 Event::Opened(opened) => Some(Unfinished {
                     id,

@@ -1,9 +1,9 @@
 //! Writes records.
 
-use std::sync::Arc;
+use std::{fs::File, sync::Arc};
 
 use super::{
-    Disk, FILE_BYTES_MAX, JournalError, LineHash, SessionDir, encode, lock::Lock,
+    Disk, FILE_BYTES_MAX, FileDisk, JournalError, LineHash, SessionDir, encode, lock::Lock,
     place::JournalFile,
 };
 use session::Event;
@@ -51,13 +51,11 @@ impl Journal {
         }
     }
 
-    pub(super) fn in_dir(disk: Box<dyn Disk>, head: Head, place: JournalFile, lock: Lock) -> Self {
+    pub(super) fn in_dir(file: File, head: Head, place: JournalFile, lock: Lock) -> Self {
         Self {
-            disk,
-            head,
-            closed: None,
             place: Some(Arc::new(place)),
             _lock: Some(lock),
+            ..Self::on(Box::new(FileDisk(file)), head)
         }
     }
 
@@ -67,11 +65,8 @@ impl Journal {
         if let Some(why) = &self.closed {
             return Err(JournalError::Poisoned(why.clone()));
         }
-        let written = self.try_append(at, events);
-        if let Err(error) = &written {
-            self.closed = Some(error.to_string());
-        }
-        written
+        self.try_append(at, events)
+            .inspect_err(|error| self.closed = Some(error.to_string()))
     }
 
     /// The end of the journal on the disk.
