@@ -20,9 +20,6 @@ use runbook::{
 };
 use session::{EarlierOutputs, Finding, LEFT_OUT, Outcome, Prediction, Report};
 
-/// Path in a message if an internal error prevented access to the file.
-const DEFECT: &str = "an evidence file";
-
 /// Everything that one action or check can use.
 pub(super) struct Context<'a> {
     pub world: &'a World,
@@ -124,14 +121,13 @@ impl<'a> Context<'a> {
     /// other hosts with a result.
     pub fn hosts_around(&self, register: &str) -> Vec<HostName> {
         let mut known: Vec<&HostName> = self.results(register).map(|(host, _)| host).collect();
-        let groups = self
-            .world
-            .inventory
-            .groups
-            .values()
-            .map(|group| &group.hosts);
-        let groups = groups.filter(|hosts| hosts.iter().any(|host| known.contains(&&host.name)));
-        let mut hosts: Vec<&HostName> = groups.flatten().map(|host| &host.name).collect();
+        let groups = self.world.inventory.groups.values();
+        let groups =
+            groups.filter(|group| group.hosts.iter().any(|host| known.contains(&&host.name)));
+        let mut hosts: Vec<&HostName> = groups
+            .flat_map(|group| &group.hosts)
+            .map(|host| &host.name)
+            .collect();
         known.retain(|host| !hosts.contains(host));
         hosts.extend(known);
         hosts.into_iter().cloned().collect()
@@ -250,16 +246,9 @@ impl<'a> Context<'a> {
         let (Some(evidence), Some(tag)) = (&self.world.evidence, &self.tag) else {
             return Err(EvidenceError::NoSession);
         };
-        let bytes = self.world.secrets.redact_bytes(&bytes).unwrap_or(bytes);
+        let bytes = self.world.secrets.redact_owned(bytes);
         let (evidence, tag, name) = (evidence.clone(), tag.clone(), name.to_owned());
-        let kept = tokio::task::spawn_blocking(move || evidence.keep(&tag, &name, &bytes)).await;
-        kept.unwrap_or_else(|error| {
-            Err(EvidenceError::Io {
-                doing: "keeping",
-                path: DEFECT.to_owned(),
-                why: error.to_string(),
-            })
-        })
+        on_blocking_thread("keeping", move || evidence.keep(&tag, &name, &bytes)).await
     }
 
     /// Saves data like [`Self::keep`] and returns the output value: null if it could not be saved, with the
@@ -288,21 +277,28 @@ impl<'a> Context<'a> {
 
     /// Reads what an earlier action or check saved.
     pub async fn kept(&self, evidence: &Value) -> Result<Vec<u8>, EvidenceError> {
-        let from = self
+        let store = self
             .world
             .evidence
             .clone()
             .ok_or(EvidenceError::NoSession)?;
         let evidence = evidence.clone();
-        let read = tokio::task::spawn_blocking(move || from.read(&evidence)).await;
-        read.unwrap_or_else(|error| {
-            Err(EvidenceError::Io {
-                doing: "reading",
-                path: DEFECT.to_owned(),
-                why: error.to_string(),
-            })
-        })
+        on_blocking_thread("reading", move || store.read(&evidence)).await
     }
+}
+
+/// Reads or writes an evidence file without blocking other tasks. A panic becomes an error.
+async fn on_blocking_thread<T: Send + 'static>(
+    doing: &'static str,
+    work: impl FnOnce() -> Result<T, EvidenceError> + Send + 'static,
+) -> Result<T, EvidenceError> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| EvidenceError::Io {
+            doing,
+            path: "an evidence file".to_owned(),
+            why: error.to_string(),
+        })?
 }
 
 /// Why an action was not completed.
@@ -384,13 +380,11 @@ impl From<HostError> for ActionError {
 
 /// Converts an error that occurred while reading, before any change.
 pub(super) fn nothing_changed(error: HostError) -> ActionError {
-    if matches!(error, HostError::Lost { .. }) {
-        return ActionError::Unseen(format!("{error}; nothing was changed"));
+    match error {
+        HostError::Lost { .. } => ActionError::Unseen(format!("{error}; nothing was changed")),
+        HostError::NotReached { .. } => ActionError::Unseen(error.to_string()),
+        _ => ActionError::from(error).before_it_began(),
     }
-    if matches!(error, HostError::NotReached { .. }) {
-        return ActionError::Unseen(error.to_string());
-    }
-    ActionError::from(error).before_it_began()
 }
 
 /// Converts an error that occurred after a partial change; `left` describes that change.

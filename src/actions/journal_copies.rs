@@ -196,15 +196,16 @@ fn enough(
             Copy::NoPlace => {}
         }
     }
-    match (has, open || (late && (!has || whom == For::All))) {
-        (_, true) => None,
-        (false, false) if !away.is_empty() => Some(Err(format!(
-            "no host could store a copy of the record, so nobody could take over the session if this machine were \
-             lost: {}",
-            away.join("; ")
-        ))),
-        (_, false) => Some(Ok(())),
+    if open || late && (!has || whom == For::All) {
+        return None;
     }
+    if has || away.is_empty() {
+        return Some(Ok(()));
+    }
+    Some(Err(format!(
+        "no host could store a copy of the record, so nobody could take over the session if this machine were lost: {}",
+        away.join("; ")
+    )))
 }
 
 #[async_trait]
@@ -338,11 +339,7 @@ impl Writer {
         };
         let journal = self.read(0, u64::MAX).await?;
         // An incomplete record is ignored.
-        let whole = found
-            .copy
-            .iter()
-            .rposition(|byte| *byte == b'\n')
-            .map_or(0, |end| end + 1);
+        let whole = memchr::memrchr(b'\n', &found.copy).map_or(0, |end| end + 1);
         let goes_on = found
             .copy
             .get(..whole)

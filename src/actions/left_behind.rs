@@ -22,10 +22,10 @@ use tokio::time::timeout;
 
 use super::write_whole;
 use crate::{
-    kinds::{Files, Service, action_of},
+    kinds::{Files, Service, action_of, files::is_set_aside},
     prelude::*,
 };
-use hosts::{Host, Stat, is_beside};
+use hosts::{Host, Stat};
 use session::KEEPER;
 use text::digest::sha256_hex;
 
@@ -201,14 +201,12 @@ async fn note(context: &Context<'_>, from: &str, to: &str, whole: bool) {
     }
     let seen = timeout(NOTING_MAX, async {
         let found = context.host.stat(to).await.ok()?;
-        Some((
-            found,
-            if whole {
-                listing(&*context.host, to).await
-            } else {
-                None
-            },
-        ))
+        let below = if whole {
+            listing(&*context.host, to).await
+        } else {
+            None
+        };
+        Some((found, below))
     });
     let Ok(Some((found, below))) = seen.await else {
         return end(context, from);
@@ -262,10 +260,7 @@ async fn listing(host: &dyn Host, path: &str) -> Option<String> {
         None => Vec::new(),
     };
     let mut text = String::new();
-    for entry in entries
-        .iter()
-        .filter(|entry| !is_beside(entry.name.split('/').next().unwrap_or_default()))
-    {
+    for entry in entries.iter().filter(|entry| !is_set_aside(entry)) {
         let _ = writeln!(
             text,
             "{:?} {} {} {}",

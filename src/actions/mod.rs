@@ -47,8 +47,7 @@ pub use self::aurora::{
     leadership::LeaderWatch,
     master::master_state,
 };
-pub use evidence::write_whole;
-pub use evidence::{Evidence, EvidenceError, Kept, Tag};
+pub use evidence::{Evidence, EvidenceError, Kept, Tag, write_whole};
 pub use hosts::{Stop, Stopper};
 pub use journal_copies::{JournalCopies, MARK_GONE};
 pub use kinds::service::block_start::{Mark, held_by};

@@ -24,6 +24,11 @@ pub(super) enum Need<'a> {
     As(&'a str),
 }
 
+/// Returns the needs for these programs.
+pub(super) fn programs<'a>(names: impl IntoIterator<Item = &'a String>) -> Vec<Need<'a>> {
+    names.into_iter().map(|name| Need::Program(name)).collect()
+}
+
 /// Returns the message for a missing program.
 pub(super) fn no_program(name: &str) -> String {
     format!("there is no program {name}")

@@ -75,9 +75,9 @@ fn newest(evidence: &Path, ends: &str) -> Option<PathBuf> {
     fs::read_dir(evidence)
         .ok()?
         .flatten()
+        // This runs with every record, and a session may have many files, so the name is tested first.
+        .filter(|entry| is_plain(&entry.file_name().to_string_lossy(), ends))
         .filter_map(|entry| {
-            // This runs with every record, and a session may have many files, so only these are examined.
-            is_plain(&entry.file_name().to_string_lossy(), ends).then_some(())?;
             let found = entry
                 .metadata()
                 .ok()

@@ -18,6 +18,7 @@ use crate::{
         zookeeper::NO_ENSEMBLE,
     },
     wording::error_text,
+    world::all_hosts,
 };
 use ::aurora::{
     ensemble::{Ensemble, path_fault},
@@ -396,12 +397,11 @@ fn place_of_var(inventory: &Inventory, host: &HostName, var: &str) -> Option<Doc
 }
 
 fn zones(inventory: &Inventory) -> Vec<Unreadable> {
-    let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
-    let wrong = hosts.filter_map(|host| {
-        let text = inventory.host_text(&host.name, ZONE_VAR)?;
+    let wrong = all_hosts(inventory).filter_map(|host| {
+        let text = inventory.host_text(host, ZONE_VAR)?;
         let why = text::units::zone::read(&text).err()?;
         Some(Unreadable::new(
-            place_of_var(inventory, &host.name, ZONE_VAR)?,
+            place_of_var(inventory, host, ZONE_VAR)?,
             why,
             None,
         ))
@@ -515,27 +515,23 @@ fn no_quorum(text: &str, hosts: usize) -> Option<String> {
 }
 
 fn release(text: &str) -> Option<String> {
-    let version = AuroraVersion::parse(text).filter(|version| !version.is_far_beyond_the_newest());
-    if let Some(release) = text
-        .trim()
-        .strip_prefix(['v', 'V'])
-        .filter(|_| version.is_some())
-    {
+    let Some(version) =
+        AuroraVersion::parse(text).filter(|version| !version.is_far_beyond_the_newest())
+    else {
+        return Some(format!(
+            "`{text}` is not an Aurora release: enter it like 0.22.0"
+        ));
+    };
+    if let Some(release) = text.trim().strip_prefix(['v', 'V']) {
         return Some(format!("`{text}` is the name of a tag: enter {release}"));
     }
-    if version
-        .as_ref()
-        .is_some_and(AuroraVersion::is_before_the_first)
-    {
-        // Without quotes, 0.20 is a number and loses its last zero.
-        return Some(format!(
+    // Without quotes, 0.20 is a number and loses its last zero.
+    version.is_before_the_first().then(|| {
+        format!(
             "`{text}` is not an Aurora release: enter it completely, for example 0.{}0.0",
             text.trim_start_matches("0.")
-        ));
-    }
-    version
-        .is_none()
-        .then(|| format!("`{text}` is not an Aurora release: enter it like 0.22.0"))
+        )
+    })
 }
 
 fn path(text: &str) -> Option<String> {

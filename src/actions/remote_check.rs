@@ -129,14 +129,15 @@ pub(super) async fn check(context: &Context<'_>, probe: FileProbe) -> Report {
 
 /// Does the same as [`check`], but saves nothing.
 pub(super) async fn read(context: &Context<'_>, probe: FileProbe) -> FileReport {
-    let (mut found, why) = match ask_helper(context, &probe).await {
-        Ok(Some(found)) => (found, None),
-        Ok(None) => (check_here(context, &probe).await, None),
-        Err(why) => (check_here(context, &probe).await, Some(why)),
+    let fallback_note = match ask_helper(context, &probe).await {
+        Ok(Some(found)) => return found,
+        Ok(None) => None,
+        Err(why) => Some(format!(
+            "read over the network, because the host cannot read it itself: {why}"
+        )),
     };
-    let why = why
-        .map(|why| format!("read over the network, because the host cannot read it itself: {why}"));
-    found.report.details.extend(why);
+    let mut found = check_here(context, &probe).await;
+    found.report.details.extend(fallback_note);
     found
 }
 
@@ -152,19 +153,10 @@ pub async fn compared(
         Ok(host) => Context::new(world, name, host, &known, within),
         Err(why) => return (Report::unknown(why), None),
     };
-    let Ok(found) = timeout_at(
-        context.deadline,
-        read(&context, FileProbe::Compared(replica)),
-    )
-    .await
-    else {
-        return (
-            Report::unknown(format!(
-                "it could not be read within {} s",
-                within.as_secs()
-            )),
-            None,
-        );
+    let reading = read(&context, FileProbe::Compared(replica));
+    let Ok(found) = timeout_at(context.deadline, reading).await else {
+        let why = format!("it could not be read within {} s", within.as_secs());
+        return (Report::unknown(why), None);
     };
     (found.report, found.values)
 }
@@ -208,22 +200,12 @@ async fn ask_helper(
         sink: &context.sink,
         rest: Mutex::default(),
     };
-    match ask(
-        &*context.host,
-        about,
-        context.time_left(),
-        &notes,
-        &context.stop,
-    )
-    .await?
-    {
+    let within = context.time_left();
+    match ask(&*context.host, about, within, &notes, &context.stop).await? {
         Some((Answer::Seen { mut report, values }, rest)) => {
             // This text comes from the host, so control characters are removed.
             report.seen = clean::line(&report.seen);
-            report
-                .details
-                .iter_mut()
-                .for_each(|line| *line = clean::line(&line));
+            report.details = report.details.iter().map(clean::line).collect();
             Ok(Some(FileReport {
                 report,
                 values: values.then_some(rest),

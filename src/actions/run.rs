@@ -8,7 +8,10 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::{
     Secrets, Sink, Tag, World, ahead::Before, context::Programs, left_behind, slow::late_commands,
 };
-use crate::{kinds::action_of, prelude::*};
+use crate::{
+    kinds::{action_of, check_once},
+    prelude::*,
+};
 use hosts::{Host, Stop};
 use runbook::text::Slot;
 use session::{ActionRequest, CheckRequest, EarlierOutputs, Outcome, Purpose};
@@ -182,13 +185,11 @@ async fn check_within(context: &Context<'_>, kind: &Kind) -> Report {
         pending().await
     };
     let looked = tokio::select! {
-        looked = timeout_at(context.deadline, action_of(kind).check(context)) => looked,
+        looked = timeout_at(context.deadline, check_once(context, kind)) => looked,
         never = measure => never,
     };
     let late = phrase(". ", late, "");
-    looked
-        .unwrap_or_else(|_| Err(format!("no answer within {longest}{late}")))
-        .unwrap_or_else(Report::unknown)
+    looked.unwrap_or_else(|_| Report::unknown(format!("no answer within {longest}{late}")))
 }
 
 /// Predicts what an action would do after the earlier ones, each given with its host. Only reads.
@@ -244,8 +245,7 @@ pub(super) async fn prediction_of(context: &Context<'_>, kind: &Kind) -> Predict
 }
 
 async fn predicted(context: &Context<'_>, kind: &Kind) -> Prediction {
-    let action = action_of(kind);
-    if let Some(predicted) = action.predict(context).await.transpose() {
+    if let Some(predicted) = action_of(kind).predict(context).await.transpose() {
         return predicted.unwrap_or_else(ActionError::into_prediction);
     }
     if !kind.looks() {
@@ -254,7 +254,7 @@ async fn predicted(context: &Context<'_>, kind: &Kind) -> Prediction {
             format!("it is unknown what {} would do", kind.name()),
         );
     }
-    let report = action.check(context).await.unwrap_or_else(Report::unknown);
+    let report = check_once(context, kind).await;
     let would = format!("would check ({}); now: {}", kind.name(), report.seen);
     Prediction::new(report.finding, would).with(report.details)
 }

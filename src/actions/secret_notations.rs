@@ -184,9 +184,9 @@ fn backslashed(text: &[u8], at: usize, take: &mut dyn FnMut(Part<char>)) {
         .iter()
         .take_while(|byte| **byte == b'\\')
         .count();
-    for (length, char) in [(2, '\\'), (4, '\\')] {
+    for length in [2, 4] {
         if count >= length {
-            take(Part::Is(char, at + length));
+            take(Part::Is('\\', at + length));
         }
     }
     let behind = at + count;

@@ -88,18 +88,14 @@ fn is_special(byte: u8) -> bool {
 impl Spellings {
     /// Adds a secret; earlier ones remain.
     pub fn add(&mut self, secret: &str) {
-        let count = secret.chars().count();
-        if count < CHARS_MIN {
+        if secret.chars().count() < CHARS_MIN {
             return;
         }
         // A shell removes spaces around the output of a command.
         if secret.trim() != secret {
             self.add(secret.trim());
         }
-        self.insert(Pattern {
-            units: secret.chars().map(Unit::Char).collect(),
-            own_word: count < ANYWHERE_CHARS_MIN,
-        });
+        self.insert(Pattern::plain(secret));
         for before in 0..3 {
             self.insert(Pattern {
                 units: base64(secret.as_bytes(), before),
@@ -110,10 +106,7 @@ impl Spellings {
             .lines()
             .filter(|line| *line != secret && line.chars().count() >= LINE_CHARS_MIN)
         {
-            self.insert(Pattern {
-                units: line.chars().map(Unit::Char).collect(),
-                own_word: false,
-            });
+            self.insert(Pattern::plain(line));
         }
     }
 
@@ -281,6 +274,13 @@ fn add(places: &mut Vec<Position>, one: Position) {
 }
 
 impl Pattern {
+    fn plain(text: &str) -> Self {
+        Self {
+            units: text.chars().map(Unit::Char).collect(),
+            own_word: text.chars().count() < ANYWHERE_CHARS_MIN,
+        }
+    }
+
     fn may_break(&self) -> bool {
         self.units.len() >= BROKEN_CHARS_MIN
     }

@@ -82,22 +82,23 @@ impl Secrets {
 
     /// Removes all secrets from a text.
     pub fn redact(&self, text: &str) -> String {
-        String::from_utf8_lossy(
-            &self
-                .known()
-                .spellings
-                .cleaned(text.as_bytes(), false, true)
-                .text,
-        )
-        .into_owned()
+        match self.redact_bytes(text.as_bytes()) {
+            Some(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            None => text.to_owned(),
+        }
     }
 
     /// Removes all secrets from the bytes; `None` if there were none.
-    pub(super) fn redact_bytes(&self, bytes: &[u8]) -> Option<Vec<u8>> {
+    fn redact_bytes(&self, bytes: &[u8]) -> Option<Vec<u8>> {
         match self.known().spellings.cleaned(bytes, false, true).text {
             Cow::Owned(text) => Some(text),
             Cow::Borrowed(_) => None,
         }
+    }
+
+    /// Removes all secrets from the bytes, without a copy if there are none.
+    pub(super) fn redact_owned(&self, bytes: Vec<u8>) -> Vec<u8> {
+        self.redact_bytes(&bytes).unwrap_or(bytes)
     }
 
     /// Removes secrets from a part of a stream. A possible beginning of a secret at its end is left for the
@@ -109,7 +110,7 @@ impl Secrets {
     /// Removes secrets from the beginning of a longer text, including a secret that was cut off at the end.
     pub(super) fn redact_beginning(&self, bytes: &[u8], is_cut: bool) -> Vec<u8> {
         if !is_cut {
-            return self.redact_bytes(bytes).unwrap_or_else(|| bytes.to_vec());
+            return self.redact_owned(bytes.to_vec());
         }
         let Cleaned { text, open } = self.redact_part(bytes, false);
         let mut text = text.into_owned();

@@ -15,6 +15,7 @@ use std::{cmp::Ordering, slice::Iter, sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
+use crate::world::all_hosts;
 use hosts::{Attributes, Claim, FileKind, Host, HostError, Hosts, OPEN_TO_ALL, clean};
 use runbook::{inventory::Inventory, model::HostName};
 use text::words;
@@ -279,10 +280,9 @@ impl LockPlace {
             "someone whose lock belongs to {}",
             clean::line(&found.owner)
         );
-        let (host, path) = (self.name.clone(), self.path.clone());
         Ok(Some(FoundMark {
-            host,
-            path,
+            host: self.name.clone(),
+            path: self.path.clone(),
             mark,
             copy: Vec::new(),
             silent: None,
@@ -300,12 +300,8 @@ impl LockPlace {
         found: &FoundMark,
         mark: &SessionMark,
     ) -> Result<(), HostError> {
-        self.host
-            .rename(
-                &format!("{}/{}", self.path, found.mark.claim),
-                &format!("{}/{}", self.path, mark.claim),
-            )
-            .await?;
+        let [old, new] = [&found.mark, mark].map(|mark| format!("{}/{}", self.path, mark.claim));
+        self.host.rename(&old, &new).await?;
         if let Some(like) = &found.like {
             let who = self.beside_copy(mark, WHO);
             // The takeover counts even if the disk is full and the description cannot be written.
@@ -465,11 +461,10 @@ impl MarkPlaces {
     /// Returns all locks, and an error for each host where they cannot be read.
     pub async fn find_locks(&self) -> (Vec<FoundMark>, Vec<String>) {
         let (mut found, mut unknown) = (Vec::new(), Vec::new());
-        for (place, looked) in on_each(self.all.iter(), |place| {
+        let results = on_each(self.all.iter(), |place| {
             timeout(ANSWER_MAX, place.find_lock())
-        })
-        .await
-        {
+        });
+        for (place, looked) in results.await {
             let why = no_answer(ANSWER_MAX);
             match looked.unwrap_or(Err(HostError::NotReached { why })) {
                 Ok(mark) => found.extend(mark),
@@ -488,18 +483,15 @@ impl MarkPlaces {
         for place in rest.by_ref() {
             match take_one_over(place, mark).await {
                 Ok(()) => break,
-                Err(Untaken::Others(why)) => return Err(why),
-                Err(Untaken::NotNow(why)) => said.push(format!("{}: {why}", place.name)),
+                Err(error) => said.push(error.skip_host(place)?),
             }
         }
         if said.len() == self.all.len() {
             return Err(said.join("; "));
         }
         for (place, taken) in on_each(rest, |place| take_one_over(place, mark)).await {
-            match taken {
-                Ok(()) => {}
-                Err(Untaken::Others(why)) => return Err(why),
-                Err(Untaken::NotNow(why)) => said.push(format!("{}: {why}", place.name)),
+            if let Err(error) = taken {
+                said.push(error.skip_host(place)?);
             }
         }
         Ok(said)
@@ -508,11 +500,10 @@ impl MarkPlaces {
     /// Removes the locks of a session. Returns the hosts where that failed.
     pub async fn let_go(&self, mark: &SessionMark) -> Vec<String> {
         let mut said = Vec::new();
-        for (place, gone) in on_each(self.all.iter(), |place| {
+        let results = on_each(self.all.iter(), |place| {
             timeout(ANSWER_MAX, place.let_go(mark))
-        })
-        .await
-        {
+        });
+        for (place, gone) in results.await {
             let why = match gone {
                 Ok(Ok(_)) => continue,
                 Ok(Err(error)) => &error.to_string(),
@@ -532,6 +523,16 @@ enum Untaken {
     Others(String),
     /// The host does not answer.
     NotNow(String),
+}
+
+impl Untaken {
+    /// Returns a note about the host if the takeover can continue without it, and otherwise why it must end.
+    fn skip_host(self, place: &LockPlace) -> Result<String, String> {
+        match self {
+            Self::Others(why) => Err(why),
+            Self::NotNow(why) => Ok(format!("{}: {why}", place.name)),
+        }
+    }
 }
 
 impl From<HostError> for Untaken {
@@ -603,14 +604,6 @@ async fn on_each<'a, W: Future>(
     work: impl Fn(&'a LockPlace) -> W,
 ) -> impl Iterator<Item = (&'a LockPlace, W::Output)> {
     places.clone().zip(join_all(places.map(work)).await)
-}
-
-fn all_hosts(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
-    inventory
-        .groups
-        .values()
-        .flat_map(|group| &group.hosts)
-        .map(|host| &host.name)
 }
 
 /// Returns the paths of the locks, in the order of the inventory's hosts.

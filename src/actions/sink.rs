@@ -89,7 +89,7 @@ impl Sink {
         let mut pending = lock(&inner.pending);
         for stream in [Stream::Out, Stream::Err] {
             let Unwritten { mut line, open } = std::mem::take(pending.of(stream));
-            line.extend_from_slice(&inner.secrets.redact_bytes(&open).unwrap_or(open));
+            line.extend(inner.secrets.redact_owned(open));
             inner.lines(&mut pending, stream, &line);
         }
     }
@@ -101,9 +101,8 @@ impl Output for Sink {
         let mut pending = lock(&inner.pending);
         if stream == Stream::Note {
             // Notes are always complete lines, and separate from the output of a program.
-            let redacted = inner.secrets.redact_bytes(bytes);
-            let bytes = redacted.as_deref().unwrap_or(bytes);
-            inner.lines(&mut pending, stream, bytes);
+            let redacted = inner.secrets.redact_owned(bytes.to_vec());
+            inner.lines(&mut pending, stream, &redacted);
             return;
         }
         let Unwritten { mut line, mut open } = std::mem::take(pending.of(stream));
@@ -113,13 +112,10 @@ impl Output for Sink {
         let mut open = open.get(part.open..).unwrap_or_default().to_vec();
         if open.len() > LINE_BYTES_MAX {
             // No secret is this long.
-            line.extend_from_slice(&inner.secrets.redact_bytes(&open).unwrap_or(open));
+            line.extend(inner.secrets.redact_owned(open));
             open = Vec::new();
         }
-        let ended = line
-            .iter()
-            .rposition(|byte| *byte == b'\n')
-            .map_or(0, |end| end + 1);
+        let ended = memchr::memrchr(b'\n', &line).map_or(0, |end| end + 1);
         let mut rest = line.split_off(ended);
         inner.lines(&mut pending, stream, &line);
         if rest.len() > LINE_BYTES_MAX {

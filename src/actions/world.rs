@@ -24,7 +24,7 @@ pub struct World {
     pub evidence: Option<Evidence>,
     /// The session's record, which must be writable for any change; none without a session.
     pub record: Option<Arc<engine::journal::JournalFile>>,
-    pub(super) http: web::Client,
+    pub(super) http: Result<reqwest::Client, String>,
 }
 
 impl World {
@@ -47,7 +47,7 @@ impl World {
             secrets,
             evidence: None,
             record: None,
-            http: web::Client::new(),
+            http: web::plain_client(),
         }
     }
 
@@ -74,11 +74,7 @@ impl World {
 
     /// Returns the names of all hosts of the inventory.
     pub(super) fn host_names(&self) -> impl Iterator<Item = &HostName> {
-        self.inventory
-            .groups
-            .values()
-            .flat_map(|group| &group.hosts)
-            .map(|host| &host.name)
+        all_hosts(&self.inventory)
     }
 
     /// Returns the configuration of a service.
@@ -106,4 +102,13 @@ impl World {
             )
         })
     }
+}
+
+/// Returns the names of all hosts of an inventory.
+pub(super) fn all_hosts(inventory: &Inventory) -> impl Iterator<Item = &HostName> {
+    inventory
+        .groups
+        .values()
+        .flat_map(|group| &group.hosts)
+        .map(|host| &host.name)
 }

@@ -3,11 +3,7 @@
 //! At the deadline, its process group is killed and the result is unknown. A later process can take over a
 //! running command, because the host keeps its exit code and output.
 
-use crate::{
-    needs::{self, Need},
-    prelude::*,
-    program::sh,
-};
+use crate::{needs, prelude::*, program::sh};
 use hosts::{End, Output, Quiet, Ran, Run};
 use runbook::kind::{Capture, Command};
 
@@ -22,20 +18,19 @@ impl Action for Command {
         let run = prepare(context, self)?;
         let ran = context.exec(&run, &context.sink).await?;
         let shown = context.world.secrets.redact_ran(&ran);
-        let words = ended(&ran, &run) + &last_words(&shown);
-        Ok(match ran.end {
+        let words = ended_saying(&shown, &run);
+        let report = match ran.end {
             End::Exited(code) if ok(self, code) => match outputs(self, &ran) {
-                Ok(outputs) => Report::holds(seen(&outputs).unwrap_or(words))
-                    .with_details(output_lines(&shown))
-                    .with_outputs(outputs),
-                Err(why) => Report::unknown(format!("it ran, but {why}")),
+                Ok(outputs) => Report::holds(seen(&outputs).unwrap_or(words)).with_outputs(outputs),
+                Err(why) => return Ok(Report::unknown(format!("it ran, but {why}"))),
             },
             End::Exited(code) if !NOT_RUN.contains(&code) => {
                 let said = outputs(self, &ran).ok().as_ref().and_then(seen);
-                Report::fails(said.unwrap_or(words)).with_details(output_lines(&shown))
+                Report::fails(said.unwrap_or(words))
             }
-            _ => Report::unknown(words).with_details(output_lines(&shown)),
-        })
+            _ => Report::unknown(words),
+        };
+        Ok(report.with_details(output_lines(&shown)))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -52,7 +47,7 @@ impl Action for Command {
             (ran.stdout, ran.stderr) = (Vec::new(), Vec::new());
         }
         let shown = context.world.secrets.redact_ran(&ran);
-        let why = ended(&ran, &run) + &last_words(&shown);
+        let why = ended_saying(&shown, &run);
         match ran.end {
             End::Exited(code) if ok(self, code) && hidden && self.capture != Capture::Nothing => {
                 failed(
@@ -78,11 +73,7 @@ impl Action for Command {
             return Ok(None);
         }
         let programs = self.named_programs();
-        let needs: Vec<Need<'_>> = programs
-            .iter()
-            .map(|program| Need::Program(program))
-            .collect();
-        needs::met(context, &needs).await?;
+        needs::met(context, &needs::programs(&programs)).await?;
         Ok(Some(feasible(format!("would run {}", self.describe()))))
     }
 }

@@ -103,13 +103,12 @@ impl Spec for Edit {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let (_, lines) = self.parts();
         if lines.is_empty() {
-            checker.report(path, "there is no line: add one to `lines`", None);
+            checker.error(path, "there is no line: add one to `lines`");
         }
         for begins in lines.keys().filter(|begins| begins.trim().is_empty()) {
-            checker.report(
+            checker.error(
                 path,
                 format!("{begins:?} matches every line: write how the line begins"),
-                None,
             );
         }
     }
@@ -201,13 +200,13 @@ fn place_of_a_new_line(all: &[String], begins: &str) -> (usize, String) {
     let dashes = begins.len() - begins.trim_start_matches(['-', ' ']).len();
     let is_like_it =
         |line: &str| begins.starts_with("- ") && line.trim_start().starts_with(&begins[..dashes]);
-    let last = all.iter().enumerate().rfind(|(_, line)| is_like_it(line));
-    last.map_or((all.len(), String::new()), |(at, line)| {
-        (
+    match all.iter().enumerate().rfind(|(_, line)| is_like_it(line)) {
+        Some((at, line)) => (
             at + 1,
             line.chars().take_while(|char| *char == ' ').collect(),
-        )
-    })
+        ),
+        None => (all.len(), String::new()),
+    }
 }
 
 fn text_of<'a>(file: &Text, found: &'a FileContent) -> Result<&'a str, String> {

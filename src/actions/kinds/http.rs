@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     kinds::command::captured,
     prelude::*,
-    web::{BODY_BYTES_MAX, HttpError, Request, Response, Tls},
+    web::{self, BODY_BYTES_MAX, HttpError, Response},
 };
 use hosts::Output as _;
 use runbook::{
@@ -108,27 +108,24 @@ impl Spec for Http {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.web_url(&self.url, &path.key("url"));
         if self.cert.is_some() != self.key.is_some() {
-            checker.report(
+            checker.error(
                 path,
                 "`cert` and `key` belong together: add the missing one",
-                None,
             );
         }
         for (name, file) in [("ca", &self.ca), ("cert", &self.cert)] {
             if file.is_some() && self.url.as_str().starts_with("http://") {
-                checker.report(
+                checker.error(
                     &path.key(name),
                     "it needs a `url` that begins with `https://`",
-                    None,
                 );
             }
         }
         for (at, status) in self.status.iter().enumerate() {
             if !(100..600).contains(status) {
-                checker.report(
+                checker.error(
                     &path.key("status").index(at),
                     format!("{status} is not an HTTP status"),
-                    None,
                 );
             }
         }
@@ -143,7 +140,9 @@ impl Action for Http {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match send(context, self).await {
             Ok(response) => Ok(judge(context, self, &response)),
-            Err(error) => Err(format!("{}: {}", self.request_line(), error.why())),
+            Err(HttpError::NotSent(why) | HttpError::Lost(why)) => {
+                Err(format!("{}: {why}", self.request_line()))
+            }
         }
     }
 
@@ -183,29 +182,39 @@ impl Action for Http {
 }
 
 async fn send(context: &Context<'_>, http: &Http) -> Result<Response, HttpError> {
-    let mut headers = BTreeMap::new();
+    web::send(build_request(context, http).map_err(HttpError::NotSent)?).await
+}
+
+fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestBuilder, String> {
+    let mut headers = Vec::new();
     for (name, text) in &http.headers {
-        headers.insert(
-            name.clone(),
-            context.reveal(text).map_err(HttpError::NotSent)?,
-        );
+        headers.push((name, context.reveal(text)?));
     }
-    let body = http.body.as_ref().map(|text| context.reveal(text));
-    let body = body.transpose().map_err(HttpError::NotSent)?;
-    let within = context.time_left().mul_f32(0.95);
-    let [ca, cert, key] =
-        [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
-    let tls = Tls { ca, cert, key };
-    let ask = Request {
-        method: http.method(),
-        url: http.url.as_str(),
-        tls,
-        headers: &headers,
-        body,
-        within,
-        limit: BODY_BYTES_MAX,
+    let body = http
+        .body
+        .as_ref()
+        .map(|text| context.reveal(text))
+        .transpose()?;
+    let (url, timeout) = (http.url.as_str(), context.time_left().mul_f32(0.95));
+    let client = if url.starts_with("https://") {
+        let [ca, cert, key] =
+            [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
+        web::tls_client(ca, cert.zip(key))?
+    } else if url.starts_with("http://") {
+        context.world.http.clone()?
+    } else {
+        return Err(format!(
+            "{url} is neither an http:// nor an https:// address"
+        ));
     };
-    context.world.http.send(ask).await
+    let mut request = client.request(http.method(), url).timeout(timeout);
+    for (name, value) in headers {
+        request = request.header(name, value);
+    }
+    Ok(match body {
+        Some(body) => request.body(body),
+        None => request,
+    })
 }
 
 fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {

@@ -23,12 +23,11 @@ pub(crate) mod zookeeper;
 pub use crate::aurora::flags::Wanted;
 pub use crate::aurora::replica::ReplicaStatus;
 pub use crate::aurora::serverset::Presence;
-pub use files::aside_within;
 pub use http::Method;
-pub use service::mark_beside;
 
-use crate::action::Action;
+use crate::{action::Action, context::Context};
 use runbook::kind::{Catalog, Kind, KindType};
+use session::Report;
 
 /// Defines everything that needs the whole list.
 macro_rules! kinds {
@@ -110,6 +109,14 @@ kinds! {
         "unknown_tasks" = UnknownTasks in crate::aurora::unknown_tasks: "Find running tasks that the log does not have.",
         "newest_backup" = NewestBackup in crate::aurora::newest_backup: "Compare the age of the newest usable backup with a limit.",
     }
+}
+
+/// Runs a check once. If nothing could be seen, the result is unknown.
+pub(crate) async fn check_once(context: &Context<'_>, kind: &Kind) -> Report {
+    action_of(kind)
+        .check(context)
+        .await
+        .unwrap_or_else(Report::unknown)
 }
 
 runbook::kind::register! {

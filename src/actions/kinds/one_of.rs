@@ -1,7 +1,7 @@
 //! `one_of`: runs checks in order until one passes. If none passes and one gave no answer, the result is
 //! unknown.
 
-use crate::{kinds::action_of, prelude::*};
+use crate::{kinds::check_once, prelude::*};
 
 fields! {
     /// Runs several checks in order until one passes: for example, a member is healthy, or its port is closed. Outputs
@@ -34,18 +34,17 @@ impl Spec for OneOf {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         let path = path.key("looks");
         if self.looks.len() < 2 {
-            checker.report(&path, "it needs at least two checks", None);
+            checker.error(&path, "it needs at least two checks");
         }
         for (at, check) in self.looks.iter().enumerate() {
             let path = path.index(at);
             if !check.looks() {
-                checker.report(
+                checker.error(
                     &path,
                     format!(
                         "it can only contain checks, but this `{}` may change something",
                         check.name()
                     ),
-                    None,
                 );
             }
             check.validate(checker, &path.key(check.name()));
@@ -53,9 +52,9 @@ impl Spec for OneOf {
     }
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        self.looks.iter().for_each(|check| {
+        for check in &self.looks {
             check.references(&mut |_, reference| give(&["looks"], reference));
-        });
+        }
     }
 
     fn registers(&self) -> Vec<&str> {
@@ -71,10 +70,7 @@ impl Probe for OneOf {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let (mut seen, mut finding) = (Vec::new(), Finding::Fails);
         for (at, check) in self.looks.iter().enumerate() {
-            let report = action_of(check)
-                .check(context)
-                .await
-                .unwrap_or_else(Report::unknown);
+            let report = check_once(context, check).await;
             if report.finding == Finding::Holds {
                 let mut outputs = report.outputs.as_object().cloned().unwrap_or_default();
                 outputs.insert("which".to_owned(), json!((at + 1).to_string()));

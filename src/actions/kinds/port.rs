@@ -98,7 +98,7 @@ impl Spec for Port {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         for at in self.addresses() {
             if !at.as_str().contains(':') && !at.as_str().contains("{{") {
-                checker.report(path, format!("`{at}` is not `address:port`"), None);
+                checker.error(path, format!("`{at}` is not `address:port`"));
             }
         }
     }
@@ -321,15 +321,12 @@ async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResul
         zookeeper::replicas(context, &connect, path).await
     };
     Ok(match nodes {
-        Ok(nodes) => {
-            if nodes.iter().flatten().any(is_master) {
-                Report::holds(format!("ZooKeeper has a leading Mesos master under {path}"))
-            } else {
-                Report::fails(format!(
-                    "no Mesos master leads: ZooKeeper at {connect} has no master node under {path}"
-                ))
-            }
+        Ok(nodes) if nodes.iter().flatten().any(is_master) => {
+            Report::holds(format!("ZooKeeper has a leading Mesos master under {path}"))
         }
+        Ok(_) => Report::fails(format!(
+            "no Mesos master leads: ZooKeeper at {connect} has no master node under {path}"
+        )),
         Err(why) => {
             let lines = lines.join("; ");
             Report::holds(format!(

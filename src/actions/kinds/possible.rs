@@ -12,8 +12,8 @@ use tokio::time::timeout;
 use crate::{
     ahead::Before,
     context::worse,
-    kinds::{Flags, Port, Typed, action_of, service::signs, typed},
-    needs::{self, Need},
+    kinds::{Flags, Port, Typed, check_once, service::signs, typed},
+    needs,
     prelude::*,
     run::prediction_of,
 };
@@ -34,16 +34,11 @@ impl Probe for Possible {
             .filter(|(_, action)| !action.unasked);
         let looks =
             asked.map(|(at, action)| predict(context, action, self.actions.iter().take(at)));
-        let compared = async {
-            tokio::join!(
-                signs::contradictions(context, &self.checks),
-                join_all(self.checks.iter().map(|one| now(context, one)))
-            )
-        };
-        let (predictions, missing, (contradictions, unmet)) = tokio::join!(
+        let (predictions, missing, contradictions, unmet) = tokio::join!(
             join_all(looks),
             missing_programs(context, &self.programs),
-            compared
+            signs::contradictions(context, &self.checks),
+            join_all(self.checks.iter().map(|one| now(context, one)))
         );
         if self.steps.is_empty() {
             let missing = missing.join("; ");
@@ -61,11 +56,9 @@ impl Probe for Possible {
             .collect();
         let asked = self.actions.iter().filter(|action| !action.unasked);
         let all: Vec<_> = asked.zip(&predictions).collect();
-        let (mut refused, unseen) = (
-            reasons(&wrong, &all, Finding::Fails),
-            reasons(&wrong, &all, Finding::Unknown),
-        );
+        let mut refused = reasons(&wrong, &all, Finding::Fails);
         refused.extend(missing);
+        let unseen = reasons(&wrong, &all, Finding::Unknown);
         let details = all
             .iter()
             .flat_map(|(action, prediction)| lines(action, prediction.as_ref()))
@@ -127,10 +120,7 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
             .filter(|needed| &needed.host == name)
             .collect();
         let there = context.on(name, context.host_named(name).ok()?);
-        let needs: Vec<Need<'_>> = own
-            .iter()
-            .map(|needed| Need::Program(&needed.program))
-            .collect();
+        let needs = needs::programs(own.iter().map(|needed| &needed.program));
         let missing = timeout(
             context.at_most(PROGRAMS_MAX),
             needs::missing(&there, &needs),
@@ -167,10 +157,7 @@ async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Findi
         Typed::Master(_) | Typed::Serverset(_) | Typed::LogGroup(_) => false,
         _ => return None,
     };
-    let report = action_of(&check.kind)
-        .check(context)
-        .await
-        .unwrap_or_else(Report::unknown);
+    let report = check_once(context, &check.kind).await;
     let counts =
         report.finding == Finding::Unknown || has_to_hold && report.finding == Finding::Fails;
     counts.then(|| (check.step.clone(), report.finding, report.seen))

@@ -122,10 +122,11 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
     }
     for (host, report) in hosts.iter().zip(reports) {
         worst = worse(worst, report.finding);
-        if report.finding != Finding::Holds || hosts.len() == 1 {
-            lines.insert(0, format!("{host}: {}", report.seen));
+        let line = format!("{host}: {}", report.seen);
+        if report.finding == Finding::Holds {
+            lines.push(line);
         } else {
-            lines.push(format!("{host}: {}", report.seen));
+            lines.insert(0, line);
         }
     }
     let words = if worst == Finding::Holds {
@@ -222,24 +223,17 @@ pub(crate) async fn processes_of(
     });
     let (pid_file, matches) = (pid_file?, matches?);
     let all = host.processes().await?;
-    // `None`: the host shows only a part of the command line.
-    let alive: Vec<(&Proc, Option<bool>)> = all
-        .iter()
-        .filter(|process| !process.zombie)
-        .map(|process| {
-            (
-                process,
-                matches
-                    .as_ref()
-                    .map_or(Some(false), |text| process.has(text)),
-            )
-        })
-        .collect();
-    let mut found: Vec<Proc> = alive
-        .iter()
-        .filter(|(_, is_own)| *is_own == Some(true))
-        .map(|(process, _)| (*process).clone())
-        .collect();
+    let (mut found, mut undecided) = (Vec::new(), None);
+    if let Some(text) = &matches {
+        for process in all.iter().filter(|process| !process.zombie) {
+            match process.has(text) {
+                Some(true) => found.push(process.clone()),
+                Some(false) => {}
+                // The host shows only a part of the command line.
+                None => undecided = undecided.or(Some(process)),
+            }
+        }
+    }
     let note = match (&pid_file, &matches) {
         (Some(path), _) => {
             let (own, note) = by_file(&*host, path, &all, matches.as_deref()).await?;
@@ -258,7 +252,7 @@ pub(crate) async fn processes_of(
         }
     };
     if found.is_empty()
-        && let Some((other, _)) = alive.iter().find(|(_, is_own)| is_own.is_none())
+        && let Some(other) = undecided
     {
         return Err(format!(
             "process {} may be {service}: the host shows only the beginning of its command line, as kernels before \
@@ -295,16 +289,14 @@ async fn by_file(
     }
     if let Some(text) = matches {
         // If the command line is hidden, the pid file counts.
-        let own = process.has(text) != Some(false);
+        if process.has(text) != Some(false) {
+            return Ok((Some(process.clone()), String::new()));
+        }
         let note = format!(
             "process {pid} of {path} is another program: {}",
             shown(process)
         );
-        return Ok(if own {
-            (Some(process.clone()), String::new())
-        } else {
-            (None, note)
-        });
+        return Ok((None, note));
     }
     let written = host.stat(path).await?.map_or(0, |stat| stat.modified_ms);
     if process.started_ms > written + STARTED_AFTER_MS {

@@ -54,17 +54,15 @@ impl Spec for Tally {
             let path = path.key("count").key(name);
             checker.id(name, &path);
             if ALWAYS.iter().chain(&WITH_MOST).any(|taken| taken == name) {
-                checker.report(
+                checker.error(
                     &path,
                     format!("`{name}` is already the name of an output of `tally`"),
-                    None,
                 );
             }
             if wanted.is_empty() {
-                checker.report(
+                checker.error(
                     &path,
                     "there is nothing to count: add an output and its value",
-                    None,
                 );
             }
         }
@@ -90,14 +88,9 @@ impl Probe for Tally {
         let mut outputs = Map::new();
         let mut words = Vec::new();
         for (name, wanted) in &self.count {
-            let on = found.iter().filter(|(_, outputs)| {
-                outputs.is_some_and(|outputs| {
-                    wanted.iter().all(|(member, value)| {
-                        text_of(outputs, member)
-                            .is_some_and(|found| meaning::is_same(&found, value.as_str()))
-                    })
-                })
-            });
+            let on = found
+                .iter()
+                .filter(|(_, outputs)| outputs.is_some_and(|outputs| has_values(outputs, wanted)));
             let on: Vec<&str> = on.map(|(host, _)| host.as_str()).collect();
             let who = text_if(!on.is_empty(), format!(" ({})", on.join(", ")));
             words.push(format!(
@@ -180,6 +173,12 @@ fn best(found: &[(&HostName, Option<&Value>)], member: &str) -> Best {
         }
     }
     best
+}
+
+fn has_values(outputs: &Value, wanted: &BTreeMap<String, Text>) -> bool {
+    wanted.iter().all(|(member, value)| {
+        text_of(outputs, member).is_some_and(|found| meaning::is_same(&found, value.as_str()))
+    })
 }
 
 fn text_of(outputs: &Value, member: &str) -> Option<String> {

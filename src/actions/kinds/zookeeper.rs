@@ -53,20 +53,18 @@ impl Probe for Zookeeper {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let path = self.path.as_str();
         let reader = open(context, &access(context, self.connect.as_str())?).await?;
-        match reader.node(path).await? {
-            Some(Node { data, children }) => {
-                let words = format!(
-                    "{path} exists, with {} bytes and {children} children",
-                    data.len()
-                );
-                let report = passes_if(self.exists != Some(false), words);
-                Ok(report.with_details(clean::lines(&data, DATA_LINES)))
-            }
-            None => Ok(passes_if(
+        let Some(Node { data, children }) = reader.node(path).await? else {
+            return Ok(passes_if(
                 self.exists != Some(true),
                 format!("{path} does not exist"),
-            )),
-        }
+            ));
+        };
+        let words = format!(
+            "{path} exists, with {} bytes and {children} children",
+            data.len()
+        );
+        let report = passes_if(self.exists != Some(false), words);
+        Ok(report.with_details(clean::lines(&data, DATA_LINES)))
     }
 }
 

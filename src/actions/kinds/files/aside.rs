@@ -10,13 +10,16 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::{DETAIL_LINES, ENTRIES_MAX, amount, aside_within, check_path, file_lines, with_mode};
+use super::{
+    DETAIL_LINES, ENTRIES_MAX, amount, aside_within, check_path, file_lines, is_set_aside,
+    regular_files, with_mode,
+};
 use crate::{
     left_behind::{self, Standing},
     needs::{self, Need},
     prelude::*,
 };
-use hosts::{Aside, Entry, FileKind, Host, Site, Stat, above, bytes_of, is_beside};
+use hosts::{Aside, Entry, FileKind, Host, Site, Stat, above, bytes_of};
 use runbook::kind::file_name;
 use session::KEPT_AT;
 
@@ -56,8 +59,7 @@ async fn survey(
             .filter(|entry| !entry.name.contains('/'))
             .cloned()
             .collect();
-        site.entries
-            .retain(|entry| !is_beside(entry.name.split('/').next().unwrap_or_default()));
+        site.entries.retain(|entry| !is_set_aside(entry));
         site.target = context.stat(&to).await?;
     }
     check_path(path, site.found.as_ref())?;
@@ -74,20 +76,12 @@ async fn parent_of(context: &Context<'_>, path: &str) -> Result<Stat, ActionErro
 
 pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let host = &*context.host;
-    let (
-        Site {
-            found,
-            entries,
-            target,
-            beside,
-            is_mount_point,
-        },
-        to,
-    ) = survey(context, path, to, DIGEST_BYTES_MAX).await?;
-    if target.is_some() {
+    let (site, to) = survey(context, path, to, DIGEST_BYTES_MAX).await?;
+    let entries = site.entries;
+    if site.target.is_some() {
         return refused(format!("{to} already exists; nothing was renamed"));
     }
-    let Some(found) = found else {
+    let Some(found) = site.found else {
         return note_absence(context, path, &to).await;
     };
     context.cancel_if_stopped("stopped before anything was renamed")?;
@@ -102,12 +96,12 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
         },
     )
     .await?;
-    forget_moves_that_never_came(host, &to, &beside).await;
+    forget_moves_that_never_came(host, &to, &site.beside).await;
     let undigested = text_if(
         bytes_of(&entries) > DIGEST_BYTES_MAX,
         "; too large for checksums in the manifest",
     );
-    let what = text_if(is_mount_point, "the contents of ");
+    let what = text_if(site.is_mount_point, "the contents of ");
     let words = format!(
         "renamed {what}{path} ({}) to {to}{undigested}",
         amount(&entries)
@@ -127,10 +121,8 @@ async fn note_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResu
     let host = &*context.host;
     let parent = parent_of(context, path).await?.attributes;
     let like = with_mode(parent, parent.mode);
-    let (manifest, text) = (
-        manifest_of(to),
-        json!({ "moved": path, "to": to, (ABSENT): true }).to_string() + "\n",
-    );
+    let manifest = manifest_of(to);
+    let text = json!({ "moved": path, "to": to, (ABSENT): true }).to_string() + "\n";
 
     host.write_atomic(
         &manifest,
@@ -172,8 +164,7 @@ async fn place(
 }
 
 pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str) -> CheckResult {
-    let found = place(context, path, to, false).await?;
-    Ok(match found {
+    Ok(match place(context, path, to, false).await? {
         Some(place) => Report::holds(format!("the renamed original is at {place}"))
             .with_outputs(json!({ "to": place, "manifest": manifest_of(&place) })),
         None => Report::fails(format!("{to} does not exist")),
@@ -181,8 +172,7 @@ pub(super) async fn look_moved_aside(context: &Context<'_>, path: &str, to: &str
 }
 
 pub(super) async fn look_moved_back(context: &Context<'_>, from: &str, to: &str) -> CheckResult {
-    let found = place(context, to, from, true).await?;
-    Ok(match found {
+    Ok(match place(context, to, from, true).await? {
         Some(place) => Report::fails(format!("{place} still exists")),
         None => Report::holds(format!("{from} no longer exists")),
     })
@@ -258,10 +248,10 @@ pub(super) async fn move_back(
         return Ok(report);
     }
     // Only complete directories are compared with their manifest.
-    let text = text.ok().filter(|_| found.is_some());
-    let differences = text
-        .map(|text| against_manifest(&text, &entries))
-        .unwrap_or_default();
+    let differences = match text {
+        Ok(text) if found.is_some() => against_manifest(&text, &entries),
+        _ => Vec::new(),
+    };
     let replaced = match host
         .put_back(from, to, &aside, &manifest)
         .await
@@ -358,7 +348,7 @@ fn against_manifest(text: &[u8], entries: &[Entry]) -> Vec<String> {
         .lines()
         .skip(1)
         .filter_map(|line| serde_json::from_str::<Value>(line).ok())
-        .filter(|entry| entry.get("kind").and_then(|kind| kind.as_str()) == Some("file"))
+        .filter(|entry| entry["kind"] == "file")
         .filter_map(|entry| {
             Some((
                 entry.get("name")?.as_str()?.to_owned(),
@@ -367,10 +357,7 @@ fn against_manifest(text: &[u8], entries: &[Entry]) -> Vec<String> {
         })
         .collect();
     let mut lines = Vec::new();
-    for entry in entries
-        .iter()
-        .filter(|entry| entry.stat.kind == FileKind::File)
-    {
+    for entry in regular_files(entries) {
         match missing.remove(&entry.name) {
             Some(len) if len == entry.stat.len => {}
             Some(len) => lines.push(format!(
@@ -414,23 +401,15 @@ fn manifest(path: &str, to: &str, found: &Stat, entries: &[Entry]) -> String {
 
 /// Predicts `move_aside`. The replacement of a directory is expected to need as much space.
 pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -> PredictResult {
-    let (
-        Site {
-            found,
-            entries,
-            target,
-            is_mount_point: is_emptied,
-            ..
-        },
-        to,
-    ) = survey(context, path, to, 0).await?;
-    let Some(found) = found else {
+    let (site, to) = survey(context, path, to, 0).await?;
+    let (entries, is_emptied) = (site.entries, site.is_mount_point);
+    let Some(found) = site.found else {
         parent_of(context, path).await?;
         return Ok(feasible(format!(
             "{path} does not exist: nothing to rename"
         )));
     };
-    if target.is_some() {
+    if site.target.is_some() {
         return failed(format!("{to} already exists"));
     }
     let (amount, lines) = (amount(&entries), file_lines(&entries));
@@ -456,14 +435,12 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
     )
     .await?;
     if found.kind == FileKind::Directory {
-        let (free, size) = (
-            context
-                .host
-                .free_bytes(path)
-                .await
-                .map_err(nothing_changed)?,
-            bytes_of(&entries),
-        );
+        let free = context
+            .host
+            .free_bytes(path)
+            .await
+            .map_err(nothing_changed)?;
+        let size = bytes_of(&entries);
         if free < size {
             return failed(format!(
                 "{path} has {size} bytes, which are kept, and only {free} are free for the new data: free some space"

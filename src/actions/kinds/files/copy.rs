@@ -70,10 +70,8 @@ impl<'a> Transfer<'a> {
             source.survey(from, from, ENTRIES_MAX, u64::MAX),
             context.host.survey(to, directory, ENTRIES_MAX, u64::MAX)
         );
-        let (here, there) = (
-            here.map_err(nothing_changed)?,
-            there.map_err(nothing_changed)?,
-        );
+        let here = here.map_err(nothing_changed)?;
+        let there = there.map_err(nothing_changed)?;
         let Some(original) = here.found else {
             return refused(format!("{from} does not exist on {from_host}"));
         };
@@ -138,10 +136,8 @@ impl<'a> Transfer<'a> {
             context.host.survey(to, directory, ENTRIES_MAX, 0),
             context.host.free_bytes(directory)
         );
-        let (original, there) = (
-            original.map_err(nothing_changed)?,
-            there.map_err(nothing_changed)?,
-        );
+        let original = original.map_err(nothing_changed)?;
+        let there = there.map_err(nothing_changed)?;
         let Some(original) = original else {
             return failed(format!("{from} does not exist on {from_host}"));
         };
@@ -195,10 +191,8 @@ impl<'a> Transfer<'a> {
             source.survey(from, from, ENTRIES_MAX, u64::MAX),
             context.host.survey(to, to, ENTRIES_MAX, u64::MAX)
         );
-        let (here, there) = (
-            here.map_err(nothing_changed)?,
-            there.map_err(nothing_changed)?,
-        );
+        let here = here.map_err(nothing_changed)?;
+        let there = there.map_err(nothing_changed)?;
         if here
             .found
             .is_none_or(|found| found.kind != FileKind::Directory)

@@ -7,7 +7,9 @@ mod save_deleted;
 
 use self::copy::Transfer;
 use crate::prelude::*;
-use hosts::{Attributes, Entry, FileContent, FileKind, Precondition, Site, Stat, bytes_of};
+use hosts::{
+    Attributes, Entry, FileContent, FileKind, Precondition, Site, Stat, bytes_of, is_beside,
+};
 use runbook::{kind::file_name, model::Danger};
 
 fields! {
@@ -294,7 +296,7 @@ impl Spec for Files {
 
 /// Returns the new path for the contents of a directory that cannot be renamed to `to`, such as a mount point: a
 /// directory inside it with the name of `to`.
-pub fn aside_within(path: &str, to: &str) -> String {
+fn aside_within(path: &str, to: &str) -> String {
     format!(
         "{}/{}",
         path.trim_end_matches('/'),
@@ -333,13 +335,12 @@ impl Action for Files {
                     return Ok(Report::fails(format!("{path} does not exist")));
                 }
                 let digest = host.sha256(path.as_str()).await?;
-                let same = digest.eq_ignore_ascii_case(sha256.as_str());
-                let words = if same {
-                    "has the expected SHA-256".to_owned()
-                } else {
-                    format!("has SHA-256 {digest}, not {sha256}")
-                };
-                Ok(passes_if(same, format!("{path} {words}")))
+                if digest.eq_ignore_ascii_case(sha256.as_str()) {
+                    return Ok(Report::holds(format!("{path} has the expected SHA-256")));
+                }
+                Ok(Report::fails(format!(
+                    "{path} has SHA-256 {digest}, not {sha256}"
+                )))
             }
             Files::MovedAside { path, to } => {
                 aside::look_moved_aside(context, trim(path), trim(to)).await
@@ -487,19 +488,25 @@ fn check_path(path: &str, stat: Option<&Stat>) -> Result<(), ActionError> {
     refused(format!("refused to change {path:?}: {why}"))
 }
 
-fn amount(entries: &[Entry]) -> String {
-    let files = entries
+/// Returns whether an entry below a mount point belongs to contents that were moved aside within it.
+pub(crate) fn is_set_aside(entry: &Entry) -> bool {
+    is_beside(entry.name.split('/').next().unwrap_or_default())
+}
+
+fn regular_files(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
+    entries
         .iter()
         .filter(|entry| entry.stat.kind == FileKind::File)
-        .count();
+}
+
+fn amount(entries: &[Entry]) -> String {
+    let files = regular_files(entries).count();
     let noun = if files == 1 { "file" } else { "files" };
     format!("{files} {noun}, {} bytes", bytes_of(entries))
 }
 
 fn file_lines(entries: &[Entry]) -> Vec<String> {
-    entries
-        .iter()
-        .filter(|entry| entry.stat.kind == FileKind::File)
+    regular_files(entries)
         .take(DETAIL_LINES)
         .map(|entry| format!("{} bytes  {}", entry.stat.len, clean::line(&entry.name)))
         .collect()

@@ -50,7 +50,7 @@ impl Net {
         } else {
             address
         };
-        let most = if address.is_ipv4() { 32 } else { 128 };
+        let most = address_bits(address);
         let bits = bits.unwrap_or(most);
         (bits <= most).then_some(Self { address, bits })
     }
@@ -59,7 +59,7 @@ impl Net {
         let address = address.to_canonical();
         Self {
             address,
-            bits: if address.is_ipv4() { 32 } else { 128 },
+            bits: address_bits(address),
         }
     }
 
@@ -68,12 +68,17 @@ impl Net {
     }
 }
 
+fn address_bits(address: IpAddr) -> u8 {
+    if address.is_ipv4() { 32 } else { 128 }
+}
+
 impl fmt::Display for Net {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.address, self.bits) {
-            (IpAddr::V4(address), 32) => write!(f, "{address}"),
-            (IpAddr::V6(address), 128) => write!(f, "{address}"),
-            (address, bits) => write!(f, "{address}/{bits}"),
+        let Self { address, bits } = *self;
+        if bits == address_bits(address) {
+            write!(f, "{address}")
+        } else {
+            write!(f, "{address}/{bits}")
         }
     }
 }

@@ -15,7 +15,7 @@ mod nft;
 mod shell;
 mod tables;
 
-use self::{allowed::Allowed, shell::Script, tables::Backend};
+use self::{allowed::Allowed, shell::Script};
 use crate::prelude::*;
 use hosts::{End, Ran};
 use runbook::{
@@ -110,8 +110,8 @@ impl Firewall {
             }
             (FirewallManager::Nftables, Some(allowed)) => nft::block(name, allowed),
             (FirewallManager::Nftables, None) => nft::unblock(name),
-            (manager, Some(allowed)) => tables::block(Backend::of(manager), name, allowed),
-            (manager, None) => tables::unblock(Backend::of(manager), name),
+            (manager, Some(allowed)) => tables::block(manager, name, allowed),
+            (manager, None) => tables::unblock(manager, name),
         };
         Ok((script, allowed))
     }
@@ -268,12 +268,8 @@ impl Action for Firewall {
         lines.iter().for_each(|line| context.sink.note(line));
         let ran = script.change(context).await?;
         check_exit_code(&ran)?;
-        let found = match &context
-            .world
-            .firewall()
-            .map_err(ActionError::Failed)?
-            .manager
-        {
+        let firewall = context.world.firewall().map_err(ActionError::Failed)?;
+        let found = match &firewall.manager {
             FirewallManager::Custom(own) => custom::inspect(context, &own.status, &name).await,
             manager => read(manager, &name, &ran),
         };
@@ -412,7 +408,7 @@ async fn inspect(
                 Vec::new(),
             ));
         }
-        manager => tables::inspect(Backend::of(manager), name),
+        manager => tables::inspect(manager, name),
     };
     let ran = script.run(context).await?;
     if ran.end != End::Exited(0) {

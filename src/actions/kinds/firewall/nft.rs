@@ -3,7 +3,7 @@
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
-    shell::{COMMON, RULES, Script, WAS_GONE},
+    shell::{COMMON, LOOK, RULES, Script, WAS_GONE},
 };
 use runbook::inventory::{BlockName, firewall::OWN_PREFIX};
 
@@ -22,8 +22,6 @@ see() {
     for one in "$table" "$earlier"; do if there "$one"; then nft -nn list table inet "$one" || return 1; fi; done
 }
 "#;
-
-const LOOK: &str = "see || exit 66\n";
 
 const BLOCK: &str = r#"
 tables=$(nft list tables) || exit 65
@@ -58,12 +56,15 @@ fn rules(name: &BlockName, allowed: &Allowed) -> String {
     )
 }
 
+/// Creates a script. `more` follows the arguments that every script has.
+fn script(main: &str, name: &BlockName, more: &[&str]) -> Script {
+    let (table, earlier) = (name.table(), name.earlier_table());
+    Script::new(&[COMMON, SEE, main], &[&[&*table, &earlier], more].concat())
+}
+
 pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
     let client = allowed.client.as_deref().unwrap_or_default();
-    let mut script = Script::new(
-        &[COMMON, SEE, BLOCK],
-        &[&name.table(), &name.earlier_table(), client],
-    );
+    let mut script = script(BLOCK, name, &[client]);
     let rules = rules(name, allowed);
     script.by_hand = std::iter::once("nft -f - <<'END'")
         .chain(rules.lines())
@@ -75,19 +76,13 @@ pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
 }
 
 pub(super) fn unblock(name: &BlockName) -> Script {
-    let mut script = Script::new(
-        &[COMMON, SEE, UNBLOCK],
-        &[&name.table(), &name.earlier_table()],
-    );
+    let mut script = script(UNBLOCK, name, &[]);
     script.by_hand = vec![format!("nft delete table inet {}", name.table())];
     script
 }
 
 pub(super) fn inspect(name: &BlockName) -> Script {
-    Script::new(
-        &[COMMON, SEE, LOOK],
-        &[&name.table(), &name.earlier_table()],
-    )
+    script(LOOK, name, &[])
 }
 
 /// Parses the output of a script.

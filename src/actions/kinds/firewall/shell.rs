@@ -19,6 +19,9 @@ pub(super) const RULES: &str = "--- rules";
 /// Printed if there was nothing to remove.
 pub(super) const WAS_GONE: &str = "--- was gone";
 
+/// The main part of a script that only prints the rules.
+pub(super) const LOOK: &str = "see || exit 66\n";
+
 /// Maximum size of the output; the rules of one port are far shorter.
 const KEEP_BYTES: usize = 256 * 1024;
 /// Maximum number of shown lines of an error.

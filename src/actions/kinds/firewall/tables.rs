@@ -4,19 +4,14 @@
 //! firewalld applies them one by one; there the jump is added last and removed first, so that an incomplete
 //! chain is never active.
 
+use std::collections::BTreeSet;
+
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
-    shell::{COMMON, Script},
+    shell::{COMMON, LOOK, Script},
 };
 use runbook::inventory::{BlockName, FirewallManager, firewall::OWN_PREFIX};
-
-/// The program that applies the rules.
-#[derive(Clone, Copy)]
-pub(super) enum Backend {
-    Iptables,
-    Firewalld,
-}
 
 /// Only the beginning of `INPUT` is read, because our jump was added as the first rule.
 const SEE: &str = r#"
@@ -102,8 +97,6 @@ remove() {
 }
 "#;
 
-const LOOK: &str = "see || exit 66\n";
-
 /// If IPv6 fails, the IPv4 rules are removed again: half a block would look like a complete one.
 const BLOCK: &str = r#"
 readable
@@ -124,26 +117,17 @@ unblock || { see; exit 67; }
 see || exit 68
 ";
 
-impl Backend {
-    pub fn of(manager: &FirewallManager) -> Self {
-        match manager {
-            FirewallManager::Firewalld => Self::Firewalld,
-            _ => Self::Iptables,
-        }
-    }
-
-    /// Creates a script with the functions of this program. `more` follows the arguments that every script has.
-    fn script(self, main: &str, name: &BlockName, more: &[&str]) -> Script {
-        let functions = match self {
-            Self::Iptables => IPTABLES,
-            Self::Firewalld => FIREWALLD,
-        };
-        let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
-        Script::new(
-            &[COMMON, SEE, functions, main],
-            &[&[&*chain, &port, &comment], more].concat(),
-        )
-    }
+/// Creates a script with the functions for this manager. `more` follows the arguments that every script has.
+fn script(manager: &FirewallManager, main: &str, name: &BlockName, more: &[&str]) -> Script {
+    let functions = match manager {
+        FirewallManager::Firewalld => FIREWALLD,
+        _ => IPTABLES,
+    };
+    let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
+    Script::new(
+        &[COMMON, SEE, functions, main],
+        &[&[&*chain, &port, &comment], more].concat(),
+    )
 }
 
 /// The program of each address family, and firewalld's name for the family.
@@ -173,42 +157,41 @@ fn jump(name: &BlockName) -> String {
     )
 }
 
-pub(super) fn block(backend: Backend, name: &BlockName, allowed: &Allowed) -> Script {
+pub(super) fn block(manager: &FirewallManager, name: &BlockName, allowed: &Allowed) -> Script {
     let client = allowed.client.as_deref().unwrap_or_default();
     let bodies = [true, false].map(|four| rules(name, allowed, four));
     let [four, six] = bodies.each_ref().map(|body| body.join("\n"));
-    let mut script = backend.script(BLOCK, name, &[client, &four, &six]);
+    let mut script = script(manager, BLOCK, name, &[client, &four, &six]);
     let chain = name.chain();
     for (mut rules, (program, ipv)) in bodies.into_iter().zip(FAMILIES) {
         rules.push(format!("-I INPUT 1 {}", jump(name)));
         let lines = &mut script.by_hand;
-        match backend {
-            Backend::Iptables => {
-                lines.extend([
-                    format!("{program}-restore --noflush <<'END'"),
-                    "*filter".to_owned(),
-                    format!(":{chain} - [0:0]"),
-                ]);
-                lines.extend(rules);
-                lines.extend(["COMMIT", "END"].map(str::to_owned));
-            }
-            Backend::Firewalld => {
-                rules.insert(0, format!("-N {chain}"));
-                lines.extend(rules.iter().map(|rule| {
+        if matches!(manager, FirewallManager::Firewalld) {
+            rules.insert(0, format!("-N {chain}"));
+            lines.extend(
+                rules.iter().map(|rule| {
                     format!("firewall-cmd --direct --passthrough {ipv} -t filter {rule}")
-                }));
-            }
+                }),
+            );
+        } else {
+            lines.extend([
+                format!("{program}-restore --noflush <<'END'"),
+                "*filter".to_owned(),
+                format!(":{chain} - [0:0]"),
+            ]);
+            lines.extend(rules);
+            lines.extend(["COMMIT", "END"].map(str::to_owned));
         }
     }
     script
 }
 
-pub(super) fn unblock(backend: Backend, name: &BlockName) -> Script {
-    let (mut script, chain) = (backend.script(UNBLOCK, name, &[]), name.chain());
+pub(super) fn unblock(manager: &FirewallManager, name: &BlockName) -> Script {
+    let (mut script, chain) = (script(manager, UNBLOCK, name, &[]), name.chain());
     for (program, ipv) in FAMILIES {
-        let program = match backend {
-            Backend::Iptables => program,
-            Backend::Firewalld => &format!("firewall-cmd --direct --passthrough {ipv}"),
+        let program = match manager {
+            FirewallManager::Firewalld => &format!("firewall-cmd --direct --passthrough {ipv}"),
+            _ => program,
         };
         let rules = [
             format!("-D INPUT {}", jump(name)),
@@ -222,8 +205,8 @@ pub(super) fn unblock(backend: Backend, name: &BlockName) -> Script {
     script
 }
 
-pub(super) fn inspect(backend: Backend, name: &BlockName) -> Script {
-    backend.script(LOOK, name, &[])
+pub(super) fn inspect(manager: &FirewallManager, name: &BlockName) -> Script {
+    script(manager, LOOK, name, &[])
 }
 
 /// The relevant rules of one family.
@@ -258,35 +241,31 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
             }
         }
     }
-    let each: Vec<RulesState> = families
+    let states: Vec<RulesState> = families
         .iter()
         .map(|family| rules_state(name, family))
         .collect();
-    let mut others: Vec<String> = families
+    let others: BTreeSet<String> = families
         .iter()
         .flat_map(|family| others(name, family))
         .collect();
-    others.sort();
-    others.dedup();
-    let rules_state = if each
-        .iter()
-        .all(|rules_state| *rules_state == RulesState::Gone)
-    {
-        RulesState::Gone
-    } else {
-        let worst = each.into_iter().map(|rules_state| {
-            if rules_state == RulesState::Gone {
-                RulesState::Partly("they are missing for IPv4 or for IPv6".to_owned())
-            } else {
-                rules_state
-            }
-        });
-        worst.max_by_key(rank).unwrap_or(RulesState::Gone)
-    };
     Ok(Inspection {
-        rules_state,
-        others,
+        rules_state: worst(states),
+        others: others.into_iter().collect(),
     })
+}
+
+/// Combines the states of the address families.
+fn worst(states: Vec<RulesState>) -> RulesState {
+    if states.iter().all(|state| *state == RulesState::Gone) {
+        return RulesState::Gone;
+    }
+    match states.into_iter().max_by_key(rank) {
+        Some(RulesState::Gone) | None => {
+            RulesState::Partly("they are missing for IPv4 or for IPv6".to_owned())
+        }
+        Some(state) => state,
+    }
 }
 
 fn rank(rules_state: &RulesState) -> u8 {

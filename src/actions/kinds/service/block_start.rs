@@ -10,15 +10,11 @@
 //! --runtime` is not used, because a reboot removes it and a unit in `/etc` has priority over it.
 
 use super::{
+    current_state,
     managers::{State, property},
-    must_run, run, status,
+    mark_beside, must_run, run,
 };
-use crate::{
-    kinds::{files::with_mode, mark_beside},
-    prelude::*,
-    program::command_line,
-    session_mark::read_value,
-};
+use crate::{kinds::files::with_mode, prelude::*, program::command_line, session_mark::read_value};
 use hosts::{FileKind, Host, HostError, Quiet, Replacement, above};
 use runbook::inventory::{Managed, Manager, ServiceTemplates};
 
@@ -62,16 +58,13 @@ pub(super) struct Reason<'a> {
 impl Mark {
     /// Parses the lock file at a path.
     fn at(path: &str, text: &str) -> Result<Self, String> {
-        Self::read(text)
-            .ok_or_else(|| format!("{path} exists, but Firstlight did not write it: look at it"))
-    }
-
-    fn read(text: &str) -> Option<Self> {
-        if !text.starts_with(TITLE) {
-            return None;
-        }
-        Some(Self {
-            session: clean::line(read_value(text, "session")?),
+        let Some(session) = read_value(text, "session").filter(|_| text.starts_with(TITLE)) else {
+            return Err(format!(
+                "{path} exists, but Firstlight did not write it: look at it"
+            ));
+        };
+        Ok(Self {
+            session: clean::line(session),
             since: clean::line(read_value(text, "since").unwrap_or_default()),
             found_held: read_value(text, "held before") == Some("yes"),
             stays: read_value(text, "stays") == Some("yes"),
@@ -215,9 +208,11 @@ async fn hold_state(
     let means = told?;
     let held = match manager {
         Some(Manager::Systemd) => {
-            let counts =
-                |text: &String| means.asserts || !text.contains(TITLE) || text.contains(CONDITION);
-            Some(means.has_read.unwrap_or(read.is_some()) && read.as_ref().is_none_or(counts))
+            let is_ignored = !means.asserts
+                && read
+                    .as_ref()
+                    .is_some_and(|text| text.contains(TITLE) && !text.contains(CONDITION));
+            Some(means.has_read.unwrap_or(read.is_some()) && !is_ignored)
         }
         Some(Manager::Upstart) if means.none => None,
         Some(Manager::Upstart) => Some(read.is_some_and(|text| {
@@ -268,7 +263,7 @@ async fn upstart_means(
         return Ok(Means::default());
     };
     let (_, ran) = run(context, &asked, &Quiet).await?;
-    let text = String::from_utf8_lossy(&ran.stdout).into_owned();
+    let text = String::from_utf8_lossy(&ran.stdout);
     let release = text.split_once("upstart ").and_then(|(_, rest)| {
         let mut numbers = rest
             .split(|c: char| !c.is_ascii_digit())
@@ -317,11 +312,8 @@ pub(super) async fn hold(
     if !templates.hold.is_empty() || !found_held {
         block_start(context, templates, path, before.asserts).await?;
     }
-    match hold_state(context, templates, path)
-        .await
-        .map_err(ActionError::InDoubt)?
-        .held
-    {
+    let after = hold_state(context, templates, path).await;
+    match after.map_err(ActionError::InDoubt)?.held {
         Some(true) => Ok(Report::holds(format!(
             "the start of {name} is blocked; {path} says why"
         ))),
@@ -343,11 +335,7 @@ fn with_manual(before: Option<&str>) -> String {
     if before.lines().any(|line| line == MANUAL) {
         return before.to_owned();
     }
-    let gap = if before.is_empty() || before.ends_with('\n') {
-        ""
-    } else {
-        "\n"
-    };
+    let gap = text_if(!before.is_empty() && !before.ends_with('\n'), "\n");
     format!("{before}{gap}{MANUAL}\n")
 }
 
@@ -448,12 +436,8 @@ pub(super) async fn release(
     }
     if !found.found_held {
         unblock_start(context, templates).await?;
-        if hold_state(context, templates, path)
-            .await
-            .map_err(ActionError::InDoubt)?
-            .held
-            == Some(true)
-        {
+        let after = hold_state(context, templates, path).await;
+        if after.map_err(ActionError::InDoubt)?.held == Some(true) {
             return failed(format!(
                 "the service manager still blocks the start of {name}; {path} was not removed"
             ));
@@ -624,12 +608,12 @@ pub(super) async fn look_held(context: &Context<'_>, name: &Text, beside: &Text)
 /// Returns whether the service still runs, although its manager should have stopped it when it blocked the
 /// start. If that is unknown, the file that blocks the start is sufficient.
 async fn still_runs(context: &Context<'_>, name: &Text) -> bool {
-    let told =
-        |templates: &&ServiceTemplates| templates.managed.is_some() && !templates.hold.is_empty();
-    let Some(templates) = context.world.service(name).ok().filter(told) else {
+    let Ok(templates) = context.world.service(name) else {
         return false;
     };
-    matches!(status(context, templates).await, Ok((State::Running, _)))
+    templates.managed.is_some()
+        && !templates.hold.is_empty()
+        && current_state(context, templates).await == State::Running
 }
 
 pub(super) async fn look_free(context: &Context<'_>, name: &Text, beside: &Text) -> CheckResult {

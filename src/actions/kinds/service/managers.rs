@@ -25,10 +25,10 @@ pub(super) enum State {
 
 /// Interprets the output of a status command.
 pub(super) fn state(manager: Option<Manager>, ran: &Ran) -> State {
-    let (text, code) = (String::from_utf8_lossy(&ran.stdout), ran.end);
-    let End::Exited(code) = code else {
-        return State::Unknown(format!("{code:?}"));
+    let End::Exited(code) = ran.end else {
+        return State::Unknown(format!("{:?}", ran.end));
     };
+    let text = String::from_utf8_lossy(&ran.stdout);
     match manager {
         None => by_code(code),
         Some(Manager::Sysv) => sysv(&text, code),
@@ -139,24 +139,22 @@ fn supervisor(text: &str, code: i32) -> State {
     let states: Vec<&str> = lines
         .map(|line| line.split_whitespace().nth(1).unwrap_or_default())
         .collect();
-    let all =
-        |words: &[&str]| !states.is_empty() && states.iter().all(|state| words.contains(state));
-    if all(&["RUNNING"]) {
-        return State::Running;
-    }
-    if all(&["STOPPED", "EXITED", "FATAL"]) {
-        return State::Stopped;
-    }
-    let known = [
-        "RUNNING", "STOPPED", "EXITED", "FATAL", "STARTING", "BACKOFF", "STOPPING",
-    ];
-    match states
+    if let Some(state) = states
         .iter()
-        .find(|state| ["STARTING", "BACKOFF", "STOPPING"].contains(state))
+        .find(|state| matches!(**state, "STARTING" | "BACKOFF" | "STOPPING"))
     {
-        Some(state) => State::Between((*state).to_owned()),
-        None if all(&known) => State::Between(states.join(", ")),
-        None => unsaid(text, code),
+        return State::Between((*state).to_owned());
+    }
+    let running = states.iter().filter(|state| **state == "RUNNING").count();
+    let stopped = states
+        .iter()
+        .filter(|state| matches!(**state, "STOPPED" | "EXITED" | "FATAL"))
+        .count();
+    match (running, stopped) {
+        _ if states.is_empty() || running + stopped < states.len() => unsaid(text, code),
+        (_, 0) => State::Running,
+        (0, _) => State::Stopped,
+        _ => State::Between(states.join(", ")),
     }
 }
 

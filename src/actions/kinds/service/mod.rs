@@ -91,7 +91,7 @@ fields! {
 }
 
 /// Returns the path of the file that explains why the start is blocked.
-pub fn mark_beside(beside: &Text) -> String {
+fn mark_beside(beside: &Text) -> String {
     format!("{}.held", beside.as_str().trim_end_matches('/'))
 }
 
@@ -376,17 +376,11 @@ impl Action for Service {
                 by,
                 ..
             } => {
-                block_start::hold(
-                    context,
-                    name,
-                    beside,
-                    &block_start::Reason {
-                        because,
-                        stays: *stays,
-                    },
-                    by.as_ref(),
-                )
-                .await
+                let reason = block_start::Reason {
+                    because,
+                    stays: *stays,
+                };
+                block_start::hold(context, name, beside, &reason, by.as_ref()).await
             }
             Service::Release { beside, by, .. } => {
                 block_start::release(context, name, beside, by.as_ref()).await
@@ -478,10 +472,7 @@ async fn check_needs(
     let first = commands.iter().filter_map(|command| command.first());
     let programs: Result<Vec<String>, String> = first.map(|text| context.render(text)).collect();
     let programs = programs.map_err(ActionError::Failed)?;
-    let mut needs: Vec<Need<'_>> = programs
-        .iter()
-        .map(|program| Need::Program(program))
-        .collect();
+    let mut needs = needs::programs(&programs);
     if let Some((beside, by)) = mark {
         block_start::not_by_others(context, beside, by).await?;
         let directory = above(beside.as_str());
@@ -575,15 +566,12 @@ async fn state_before(
     if context.programs.begun {
         return None;
     }
-    match status(context, templates).await.ok()?.0 {
+    match current_state(context, templates).await {
         State::Running => Some("running"),
         State::Stopped if verb == Verb::Start => Some("stopped"),
         State::Stopped => {
             sleep(DOWN_AGAIN.min(context.time_left())).await;
-            let still = status(context, templates)
-                .await
-                .is_ok_and(|(state, _)| matches!(state, State::Stopped));
-            still.then_some("stopped")
+            (current_state(context, templates).await == State::Stopped).then_some("stopped")
         }
         State::Between(_) | State::Unknown(_) => None,
     }
@@ -627,10 +615,8 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
     let ran = match run_change(context, &format!("stop {name}"), &templates.stop).await {
         // The stop command waited for the service, but it did not end.
         Err(ActionError::InDoubt(why)) if !context.stop.is_stopped() => {
-            return Err(stopping
-                .ignored(context, name)
-                .await
-                .unwrap_or(ActionError::InDoubt(why)));
+            stopping.fail_if_running(context, name).await?;
+            return in_doubt(why);
         }
         ran => ran?,
     };
@@ -643,13 +629,12 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
             stopping.ended(context, name).await?;
             format!("stop {name}: done")
         }
-        Err(why) if stopping.has_waited() => {
-            return Err(stopping
-                .ignored(context, name)
-                .await
-                .unwrap_or(ActionError::Failed(why)));
+        Err(why) => {
+            if stopping.has_waited() {
+                stopping.fail_if_running(context, name).await?;
+            }
+            return failed(why);
         }
-        Err(why) => return failed(why),
     };
     Ok(Report::holds(seen).with_details(lines))
 }
@@ -667,9 +652,7 @@ async fn stays_down(
     let also = phrase(" (", said, ")");
     loop {
         // If the connection fails, the check is repeated.
-        let state = status(context, templates)
-            .await
-            .map_or_else(State::Unknown, |(state, _)| state);
+        let state = current_state(context, templates).await;
         let now = Instant::now();
         down_since = (state == State::Stopped).then(|| down_since.unwrap_or(now));
         if down_since.is_some_and(|since| now.duration_since(since) >= STAYS_DOWN) {
@@ -681,9 +664,7 @@ async fn stays_down(
         }
         stopping.tell(context, name).await;
         if context.time_left() <= margin {
-            if let Some(ignored) = stopping.ignored(context, name).await {
-                return Err(ignored);
-            }
+            stopping.fail_if_running(context, name).await?;
             let words = match state {
                 State::Running => "it runs".to_owned(),
                 State::Stopped => "it is down, but not for long enough".to_owned(),
@@ -705,4 +686,11 @@ async fn status(
     let (_, ran) = run(context, &templates.status, &Quiet).await?;
     let manager = templates.managed.as_ref().map(|managed| managed.manager);
     Ok((state(manager, &ran), ran))
+}
+
+/// Returns the state of a service; unknown if its status command cannot be run.
+async fn current_state(context: &Context<'_>, templates: &ServiceTemplates) -> State {
+    status(context, templates)
+        .await
+        .map_or_else(State::Unknown, |(state, _)| state)
 }

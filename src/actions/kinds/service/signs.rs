@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::sleep;
 
-use super::{managers::State, status};
+use super::{current_state, managers::State};
 use crate::{
     aurora::replica::lock_of,
     kinds::{
@@ -70,8 +70,8 @@ pub(crate) async fn contradictions(
             .filter(|check| check.step == title)
             .map(|check| &check.kind)
             .collect();
-        let found = of_step(context, &kinds).await?;
-        Some((title.to_owned(), found.0, found.1))
+        let (finding, why) = of_step(context, &kinds).await?;
+        Some((title.to_owned(), finding, why))
     });
     join_all(looks).await.into_iter().flatten().collect()
 }
@@ -168,8 +168,7 @@ async fn status_of(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Op
         .service(service)
         .ok()
         .filter(|_| asks_status)?;
-    let answer = status(context, templates).await;
-    Some(answer.map_or_else(State::Unknown, |(state, _)| state))
+    Some(current_state(context, templates).await)
 }
 
 async fn open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {

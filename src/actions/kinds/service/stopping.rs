@@ -49,7 +49,8 @@ impl Stopping {
     pub(super) async fn of(context: &Context<'_>, name: &Text) -> Self {
         let before = processes_of(context, context.name, name)
             .await
-            .map_or_else(|_| Vec::new(), |found| found.alive);
+            .map(|found| found.alive)
+            .unwrap_or_default();
         Self {
             before,
             since: Instant::now(),
@@ -115,9 +116,8 @@ impl Stopping {
                 return in_doubt(format!("stopped while {name} was being stopped"));
             }
             if context.time_left() <= margin {
-                let unseen =
-                    || ActionError::InDoubt(format!("it is unknown whether {name} has ended"));
-                return Err(self.ignored(context, name).await.unwrap_or_else(unseen));
+                self.fail_if_running(context, name).await?;
+                return in_doubt(format!("it is unknown whether {name} has ended"));
             }
             self.tell(context, name).await;
             sleep(LOOK_EVERY.min(context.time_left())).await;
@@ -125,17 +125,23 @@ impl Stopping {
         Ok(())
     }
 
-    /// Returns the error of a stop whose service still runs.
-    pub(super) async fn ignored(&self, context: &Context<'_>, name: &Text) -> Option<ActionError> {
-        let process = self.first_left(context).await?;
-        Some(ActionError::Failed(format!(
+    /// Fails if a listed process is known to still run.
+    pub(super) async fn fail_if_running(
+        &self,
+        context: &Context<'_>,
+        name: &Text,
+    ) -> Result<(), ActionError> {
+        let Some(process) = self.first_left(context).await else {
+            return Ok(());
+        };
+        failed(format!(
             "{name} {IGNORES_STOP}: process {}, started at {}, still runs {}s after it was told to stop. It may be \
              in a deadlock, which happens if a program is stopped while it starts. SIGKILL ends it at once; data \
              that it is writing at that moment may be incomplete",
             process.pid,
             moment(process.started_ms),
             self.since.elapsed().as_secs()
-        )))
+        ))
     }
 }
 
