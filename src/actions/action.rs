@@ -19,7 +19,7 @@ pub(crate) fn not_an_action() -> ActionResult {
     failed("this kind only checks and cannot be used as an action")
 }
 
-/// Implements a kind that can change something. `Kind::looks` says whether a kind only checks.
+/// Implements a kind that can change something. The `Kind` knows whether it is read-only.
 #[async_trait]
 pub(crate) trait Action: Sync {
     /// Checks once.
@@ -27,20 +27,20 @@ pub(crate) trait Action: Sync {
         not_a_check()
     }
 
-    /// Executes it.
+    /// Makes the change.
     async fn act(&self, context: &Context<'_>) -> ActionResult;
 
-    /// Says what it would do, and only reads for that. `None` for kinds that only check: a preview runs the
+    /// Predicts what it would do, without changing anything. `None` for kinds that only check: a preview runs the
     /// check itself.
     async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError>;
 
     /// After this passed as a safety check: conditions that the host tests again in the command that changes
-    /// something. Empty if a few words of shell cannot test them, for example who leads or what a log contains.
+    /// something. Empty if a short shell command cannot test them, for example who leads or what a log contains.
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
         Vec::new()
     }
 
-    /// Tells what is at `to`, from which something was moved to `from`. For actions that know what they create
+    /// Reports who owns the data at `to`, from which something was moved to `from`. For actions that know what they create
     /// there.
     async fn standing(
         &self,
@@ -55,10 +55,10 @@ pub(crate) trait Action: Sync {
 /// Implements a kind that only checks.
 #[async_trait]
 pub(crate) trait Probe: Sync {
-    /// See [`Action::check`].
+    /// See [`ActionImpl::check`].
     async fn check(&self, context: &Context<'_>) -> CheckResult;
 
-    /// See [`Action::preconditions`].
+    /// See [`ActionImpl::preconditions`].
     fn preconditions(&self, _: &Context<'_>, _: &Report) -> Vec<Precondition> {
         Vec::new()
     }

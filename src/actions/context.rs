@@ -12,7 +12,7 @@ use std::{
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{EvidenceError, Kept, Sink, Tag, World, ahead::Before};
+use super::{EvidenceError, Kept, Sink, Tag, World, predicted_host::Before};
 use hosts::{DetachedId, Host, HostError, Output, Ran, Run, Stat, Stop};
 use runbook::{
     model::{GroupName, HostName, Register},
@@ -61,20 +61,20 @@ impl Programs {
 impl<'a> Context<'a> {
     /// Creates a context that shows no output, saves nothing and cannot be stopped.
     pub fn new(
-        world: &'a World,
+        env: &'a World,
         name: &'a HostName,
         host: Arc<dyn Host>,
-        known: &'a EarlierOutputs,
-        within: Duration,
+        earlier_outputs: &'a EarlierOutputs,
+        timeout: Duration,
     ) -> Self {
         Self {
-            world,
+            world: env,
             name,
             host,
-            known,
+            known: earlier_outputs,
             sink: Sink::none(),
             stop: Stop::never(),
-            deadline: Instant::now() + within,
+            deadline: Instant::now() + timeout,
             tag: None,
             programs: Programs::default(),
             before: None,
@@ -120,16 +120,21 @@ impl<'a> Context<'a> {
     /// Returns all hosts of the groups that have a result in a register, in the order of the inventory, and then the
     /// other hosts with a result.
     pub fn hosts_around(&self, register: &str) -> Vec<HostName> {
-        let mut known: Vec<&HostName> = self.results(register).map(|(host, _)| host).collect();
+        let mut with_result: Vec<&HostName> =
+            self.results(register).map(|(host, _)| host).collect();
         let groups = self.world.inventory.groups.values();
-        let groups =
-            groups.filter(|group| group.hosts.iter().any(|host| known.contains(&&host.name)));
+        let groups = groups.filter(|group| {
+            group
+                .hosts
+                .iter()
+                .any(|host| with_result.contains(&&host.name))
+        });
         let mut hosts: Vec<&HostName> = groups
             .flat_map(|group| &group.hosts)
             .map(|host| &host.name)
             .collect();
-        known.retain(|host| !hosts.contains(host));
-        hosts.extend(known);
+        with_result.retain(|host| !hosts.contains(host));
+        hosts.extend(with_result);
         hosts.into_iter().cloned().collect()
     }
 
@@ -161,7 +166,7 @@ impl<'a> Context<'a> {
     }
 
     pub fn is_left_out(&self, host: &HostName) -> bool {
-        self.results(LEFT_OUT).any(|(out, _)| out == host)
+        self.results(LEFT_OUT).any(|(excluded, _)| excluded == host)
     }
 
     /// Returns a remark about excluded hosts, for the result of a check of a whole group; empty if there are
@@ -220,9 +225,9 @@ impl<'a> Context<'a> {
             .max(Duration::from_millis(1))
     }
 
-    /// Returns the remaining time, but at most `longest`.
-    pub fn at_most(&self, longest: Duration) -> Duration {
-        self.time_left().min(longest)
+    /// Returns the remaining time, but at most `limit`.
+    pub fn at_most(&self, limit: Duration) -> Duration {
+        self.time_left().min(limit)
     }
 
     /// Returns the id for the next program that changes something. With it, the host keeps the program running
@@ -251,7 +256,7 @@ impl<'a> Context<'a> {
         on_blocking_thread("keeping", move || evidence.keep(&tag, &name, &bytes)).await
     }
 
-    /// Saves data like [`Self::keep`] and returns the output value: null if it could not be saved, with the
+    /// Saves data like [`Self::save_evidence`] and returns the output value: null if it could not be saved, with the
     /// reason in the details.
     pub async fn keep_as_output(
         &self,
@@ -260,13 +265,13 @@ impl<'a> Context<'a> {
         details: &mut Vec<String>,
     ) -> Value {
         match self.keep(name, bytes).await {
-            Ok(kept) => {
+            Ok(file) => {
                 details.push(format!(
                     "{name}: {} ({} bytes)",
-                    kept.path.display(),
-                    kept.bytes
+                    file.path.display(),
+                    file.bytes
                 ));
-                kept.to_value()
+                file.to_value()
             }
             Err(error) => {
                 details.push(format!("{name}: {error}"));
@@ -337,7 +342,7 @@ impl ActionError {
 
 pub(super) type ActionResult = Result<Report, ActionError>;
 pub(super) type PredictResult = Result<Prediction, ActionError>;
-/// The result of a check. The error is the reason why nothing could be seen.
+/// The result of a check. An error makes the result unknown, and says why.
 pub(super) type CheckResult = Result<Report, String>;
 
 /// Returns [`ActionError::Refused`].
@@ -387,11 +392,11 @@ pub(super) fn nothing_changed(error: HostError) -> ActionError {
     }
 }
 
-/// Converts an error that occurred after a partial change; `left` describes that change.
-pub(super) fn partly_done(error: HostError, left: &str) -> ActionError {
+/// Converts an error that occurred after a partial change; `done` describes that change.
+pub(super) fn partly_done(error: HostError, done: &str) -> ActionError {
     match ActionError::from(error) {
-        ActionError::Failed(why) => ActionError::Failed(format!("{why}; {left}")),
-        ActionError::InDoubt(why) => ActionError::InDoubt(format!("{why}; {left}")),
+        ActionError::Failed(why) => ActionError::Failed(format!("{why}; {done}")),
+        ActionError::InDoubt(why) => ActionError::InDoubt(format!("{why}; {done}")),
         error => error,
     }
 }
@@ -430,16 +435,16 @@ pub(super) fn finding(condition: bool) -> Finding {
 }
 
 /// Creates the report of a check that passes if the condition is true, and otherwise fails.
-pub(super) fn passes_if(condition: bool, seen: impl Into<String>) -> Report {
-    Report::new(finding(condition), seen)
+pub(super) fn passes_if(condition: bool, summary: impl Into<String>) -> Report {
+    Report::new(finding(condition), summary)
 }
 
 /// Combines two findings: a failure outweighs an unknown result, and both outweigh a pass.
-pub(super) fn worse(one: Finding, other: Finding) -> Finding {
-    if one == Finding::Fails || other == Finding::Holds {
-        one
+pub(super) fn worse(first: Finding, second: Finding) -> Finding {
+    if first == Finding::Fails || second == Finding::Holds {
+        first
     } else {
-        other
+        second
     }
 }
 

@@ -171,16 +171,16 @@ pub(crate) fn add_member(object: &mut Value, name: &str, value: Value) {
 
 /// Lists a required register and the optional ones that are given, for `Spec::registers`.
 pub(crate) fn registers<'a>(required: &'a str, optional: &[&'a Option<String>]) -> Vec<&'a str> {
-    let given = optional.iter().filter_map(|name| name.as_deref());
-    std::iter::once(required).chain(given).collect()
+    let present = optional.iter().filter_map(|name| name.as_deref());
+    std::iter::once(required).chain(present).collect()
 }
 
 /// Passes on the group in the field `among`, and the variable of its hosts in the field `key`, for `Spec::references`.
 pub(crate) fn among<'a>(
     group: &'a str,
     (key, var): (&str, &'a str),
-    give: &mut dyn FnMut(&[&str], Reference<'a>),
+    visit: &mut dyn FnMut(&[&str], Reference<'a>),
 ) {
-    give(&["among"], Reference::Group(group));
-    give(&[key], Reference::GroupVar { group, var });
+    visit(&["among"], Reference::Group(group));
+    visit(&[key], Reference::GroupVar { group, var });
 }

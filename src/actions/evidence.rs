@@ -34,7 +34,7 @@ const DIGITS: usize = 12;
 /// Name of the evidence directory in a session's directory.
 pub(super) const EVIDENCE: &str = "evidence";
 
-/// A saved file.
+/// A saved evidence file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Kept {
     /// Path of the file in the session's directory.
@@ -43,7 +43,6 @@ pub struct Kept {
     pub path: PathBuf,
     /// SHA-256 of the content, in hex.
     pub sha256: String,
-    /// Size in bytes.
     pub bytes: u64,
 }
 
@@ -62,7 +61,6 @@ impl Kept {
 /// Why evidence was not saved or cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum EvidenceError {
-    /// There is no session.
     #[error("not saved to a file: files are only saved in a session")]
     NoSession,
     /// The output does not name an evidence file.
@@ -80,7 +78,6 @@ pub enum EvidenceError {
         /// The attempted operation.
         doing: &'static str,
         path: String,
-        /// The reason.
         why: String,
     },
 }
@@ -137,7 +134,7 @@ impl Evidence {
         }
         let sha256 = sha256_hex(bytes);
         let file = format!("{EVIDENCE}/{}", tag.file_name(name, &sha256));
-        let kept = Kept {
+        let saved = Kept {
             path: self.session.join(&file),
             file,
             sha256,
@@ -146,26 +143,26 @@ impl Evidence {
         let dir = self.session.join(EVIDENCE);
         // Locked during the whole function, because an action and a check may save files at the same time.
         let mut usage = lock(&self.usage);
-        let now = match *usage {
-            Some(now) => now,
+        let used = match *usage {
+            Some(used) => used,
             None => self.open(&dir)?,
         };
-        if holds(&kept.path, bytes) {
-            *usage = Some(now);
-            return Ok(kept);
+        if holds(&saved.path, bytes) {
+            *usage = Some(used);
+            return Ok(saved);
         }
-        if now.files >= FILES_MAX || now.bytes.saturating_add(size) > SESSION_BYTES_MAX {
+        if used.files >= FILES_MAX || used.bytes.saturating_add(size) > SESSION_BYTES_MAX {
             return Err(EvidenceError::OverLimit(format!(
                 "this session already has {} bytes of evidence in {} files",
-                now.bytes, now.files
+                used.bytes, used.files
             )));
         }
-        write_whole(&dir, &kept.path, bytes)?;
+        write_whole(&dir, &saved.path, bytes)?;
         *usage = Some(Usage {
-            files: now.files + 1,
-            bytes: now.bytes + size,
+            files: used.files + 1,
+            bytes: used.bytes + size,
         });
-        Ok(kept)
+        Ok(saved)
     }
 
     /// Adds a file that was saved on another machine, with the same name.
@@ -185,7 +182,7 @@ impl Evidence {
         let mut usage = Usage::default();
         for entry in fs::read_dir(dir).map_err(doing("reading", dir))?.flatten() {
             usage.files += 1;
-            usage.bytes += entry.metadata().map_or(0, |found| found.len());
+            usage.bytes += entry.metadata().map_or(0, |metadata| metadata.len());
         }
         Ok(usage)
     }
@@ -193,7 +190,7 @@ impl Evidence {
     /// Reads the file that an output names (`file`, `sha256`) and checks that it has not changed.
     pub fn read(&self, evidence: &Value) -> Result<Vec<u8>, EvidenceError> {
         let text = |name: &str| evidence.get(name).and_then(Value::as_str);
-        let (Some(file), Some(wanted)) = (text("file"), text("sha256")) else {
+        let (Some(file), Some(expected)) = (text("file"), text("sha256")) else {
             return Err(EvidenceError::NotNamed);
         };
         // Only names in the evidence directory are valid.
@@ -201,23 +198,23 @@ impl Evidence {
         if dir != EVIDENCE || name.contains('/') || name.starts_with('.') {
             return Err(EvidenceError::NotNamed);
         }
-        let here = self.session.join(file);
+        let local_path = self.session.join(file);
         // After a take-over on the same machine, the file is still in the session's first directory.
-        let same = Path::new(self.session.file_name().unwrap_or_default()).join(file);
-        let first = text("path").map(PathBuf::from);
-        let first =
-            first.filter(|first| first.ends_with(&same) && !here.exists() && first.is_file());
-        let path = first.unwrap_or(here);
+        let suffix = Path::new(self.session.file_name().unwrap_or_default()).join(file);
+        let original_path = text("path").map(PathBuf::from);
+        let original_path = original_path
+            .filter(|path| path.ends_with(&suffix) && !local_path.exists() && path.is_file());
+        let path = original_path.unwrap_or(local_path);
         let mut bytes = Vec::new();
-        let opened = File::open(&path).map_err(doing("opening", &path))?;
-        opened
+        let reader = File::open(&path).map_err(doing("opening", &path))?;
+        reader
             .take(FILE_BYTES_MAX)
             .read_to_end(&mut bytes)
             .map_err(doing("reading", &path))?;
-        let found = sha256_hex(&bytes);
-        if found != wanted {
+        let actual = sha256_hex(&bytes);
+        if actual != expected {
             return Err(EvidenceError::Changed(format!(
-                "{file} has changed since it was saved: its SHA-256 is {found}, not {wanted}"
+                "{file} has changed since it was saved: its SHA-256 is {actual}, not {expected}"
             )));
         }
         Ok(bytes)
@@ -226,25 +223,26 @@ impl Evidence {
 
 /// Returns whether a file has exactly this content.
 fn holds(path: &Path, bytes: &[u8]) -> bool {
-    let same_size =
-        fs::metadata(path).is_ok_and(|found| found.is_file() && found.len() == bytes.len() as u64);
-    same_size && fs::read(path).is_ok_and(|found| found == bytes)
+    let same_size = fs::metadata(path)
+        .is_ok_and(|existing| existing.is_file() && existing.len() == bytes.len() as u64);
+    same_size && fs::read(path).is_ok_and(|existing| existing == bytes)
 }
 
 /// Writes a file of a session atomically and syncs it.
 pub fn write_whole(dir: &Path, path: &Path, bytes: &[u8]) -> Result<(), EvidenceError> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let draft = dir.join(format!(".{name}.new"));
-    let open = OpenOptions::new()
+    let temporary = dir.join(format!(".{name}.new"));
+    let opened = OpenOptions::new()
         .write(true)
         .create(true)
         .truncate(true)
         .mode(0o600)
-        .open(&draft);
-    let mut file = open.map_err(doing("making", &draft))?;
-    file.write_all(bytes).map_err(doing("writing", &draft))?;
-    file.sync_all().map_err(doing("syncing", &draft))?;
-    fs::rename(&draft, path).map_err(doing("naming", path))?;
+        .open(&temporary);
+    let mut file = opened.map_err(doing("making", &temporary))?;
+    file.write_all(bytes)
+        .map_err(doing("writing", &temporary))?;
+    file.sync_all().map_err(doing("syncing", &temporary))?;
+    fs::rename(&temporary, path).map_err(doing("naming", path))?;
     sync_dir(dir)
 }
 
@@ -266,21 +264,20 @@ pub enum Tag {
 impl Tag {
     /// Returns the file name: short, and safe for shells.
     fn file_name(&self, name: &str, sha256: &str) -> String {
-        let whole = match self {
+        let full = match self {
             Self::Attempt(attempt) => format!("{attempt}-{name}"),
             Self::Check(check) => {
                 format!("{check}-{}-{name}", sha256.get(..DIGITS).unwrap_or(sha256))
             }
         };
-        let whole = whole.replace(
+        let full = full.replace(
             |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c),
             "_",
         );
-        let from = whole.len().saturating_sub(NAME_MAX);
+        let start = full.len().saturating_sub(NAME_MAX);
         // The end of the name is kept, because it tells what the file contains.
-        whole
-            .get(from..)
-            .unwrap_or(&whole)
+        full.get(start..)
+            .unwrap_or(&full)
             .trim_start_matches('.')
             .to_owned()
     }

@@ -7,7 +7,7 @@
 //! started, unless nobody can write there at all, which is reported at the beginning.
 //!
 //! The records on a host are compared before anything is appended, so that lost connections and incomplete records do
-//! no harm. The next record or sign of life shows whether somebody took the session over. The outputs of
+//! no harm. The next record or heartbeat shows whether somebody took the session over. The outputs of
 //! attempts and most evidence are not copied.
 
 use std::{
@@ -27,7 +27,7 @@ use tokio::{
 
 use super::{
     prediction_copies::PredictionCopies,
-    session_mark::{
+    session_lock::{
         FoundMark, JOURNAL, LockPlace, MarkPlaces, Marked, SessionMark, no_answer, stopped_by,
     },
 };
@@ -41,7 +41,7 @@ const WRITE_MAX: Duration = Duration::from_secs(10);
 const SLOWEST: u64 = 32 * 1024;
 /// Records within this time are sent together.
 const TOGETHER: Duration = Duration::from_secs(1);
-/// Time between signs of life if there are no records.
+/// Time between heartbeats if there are no records.
 const SIGN_EVERY: Duration = Duration::from_secs(20);
 
 /// Returns the longest wait for a transfer of this size.
@@ -86,31 +86,36 @@ pub struct JournalCopies {
 }
 
 impl JournalCopies {
-    /// Starts to copy a journal next to the session's locks, until [`Self::finish`]. `had` says that the
-    /// session has locks that no host has confirmed yet.
-    pub fn of(journal: PathBuf, places: &MarkPlaces, mark: &SessionMark, had: bool) -> Self {
-        let wanted = watch::Sender::new(Wanted::default());
+    /// Starts to copy a journal next to the session's locks, until [`Self::finish`]. With `must_be_locked`,
+    /// the session has locked the hosts before, so a missing lock means that someone has removed it.
+    pub fn of(
+        journal: PathBuf,
+        places: &MarkPlaces,
+        owner: &SessionMark,
+        must_be_locked: bool,
+    ) -> Self {
+        let target = watch::Sender::new(Wanted::default());
         let names = places
             .all
             .iter()
             .map(|place| (place.name.to_string(), Copy::Has(0)));
         let copies = watch::Sender::new(names.collect());
         let mut writers = JoinSet::new();
-        for (at, place) in places.all.iter().cloned().enumerate() {
+        for (index, place) in places.all.iter().cloned().enumerate() {
             let writer = Writer {
                 place,
-                mark: mark.clone(),
+                mark: owner.clone(),
                 journal: journal.clone(),
                 has: None,
-                had,
+                had: must_be_locked,
                 was_there: false,
                 predictions: PredictionCopies::default(),
             };
-            writers.spawn(writer.run(wanted.subscribe(), copies.clone(), at));
+            writers.spawn(writer.run(target.subscribe(), copies.clone(), index));
         }
         Self {
             journal,
-            wanted,
+            wanted: target,
             copies,
             writers: Mutex::new(writers),
         }
@@ -123,13 +128,13 @@ impl JournalCopies {
 
     /// Copies the rest and stops. Returns the hosts with incomplete copies.
     pub async fn finish(&self) -> Vec<String> {
-        let Ok(found) = std::fs::metadata(&self.journal) else {
+        let Ok(metadata) = std::fs::metadata(&self.journal) else {
             return Vec::new();
         };
-        let waited = self.wait_for(found.len(), For::All).await;
+        let result = self.wait_for(metadata.len(), For::All).await;
         // Stopped first, so that no host gets its lock again after it was removed.
         lock(&self.writers).abort_all();
-        if let Err(why) = waited {
+        if let Err(why) = result {
             return vec![why];
         }
         let mut incomplete = Vec::new();
@@ -143,17 +148,17 @@ impl JournalCopies {
         incomplete
     }
 
-    async fn wait_for(&self, bytes: u64, whom: For) -> Result<(), String> {
+    async fn wait_for(&self, bytes: u64, hosts: For) -> Result<(), String> {
         let mut copies = self.copies.subscribe();
         let mut waits = 0;
-        self.wanted.send_modify(|wanted| {
-            wanted.waits += 1;
-            wanted.bytes = wanted.bytes.max(bytes);
-            waits = wanted.waits;
+        self.wanted.send_modify(|target| {
+            target.waits += 1;
+            target.bytes = target.bytes.max(bytes);
+            waits = target.waits;
         });
         loop {
-            if let Some(answer) = enough(&copies.borrow_and_update(), bytes, waits, whom) {
-                return answer;
+            if let Some(result) = enough(&copies.borrow_and_update(), bytes, waits, hosts) {
+                return result;
             }
             if copies.changed().await.is_err() {
                 return Err("the session record is no longer copied".to_owned());
@@ -183,28 +188,29 @@ fn enough(
     copies: &[(String, Copy)],
     bytes: u64,
     waits: u64,
-    whom: For,
+    hosts: For,
 ) -> Option<Result<(), String>> {
-    let (mut has, mut open, mut late, mut away) = (false, false, false, Vec::new());
+    let (mut any_complete, mut any_pending, mut any_to_retry, mut errors) =
+        (false, false, false, Vec::new());
     for (host, copy) in copies {
         match copy {
             Copy::TakenOver(why) => return Some(Err(why.clone())),
-            Copy::Has(there) if *there >= bytes => has = true,
-            Copy::Has(_) => open = true,
-            Copy::Away { waits: tried, .. } if *tried < waits => late = true,
-            Copy::Away { why, .. } => away.push(format!("{host}: {why}")),
+            Copy::Has(length) if *length >= bytes => any_complete = true,
+            Copy::Has(_) => any_pending = true,
+            Copy::Away { waits: tried, .. } if *tried < waits => any_to_retry = true,
+            Copy::Away { why, .. } => errors.push(format!("{host}: {why}")),
             Copy::NoPlace => {}
         }
     }
-    if open || late && (!has || whom == For::All) {
+    if any_pending || any_to_retry && (!any_complete || hosts == For::All) {
         return None;
     }
-    if has || away.is_empty() {
+    if any_complete || errors.is_empty() {
         return Some(Ok(()));
     }
     Some(Err(format!(
         "no host could store a copy of the record, so nobody could take over the session if this machine were lost: {}",
-        away.join("; ")
+        errors.join("; ")
     )))
 }
 
@@ -216,7 +222,7 @@ impl Mirror for JournalCopies {
 
     fn more(&self, head: Head) {
         self.wanted
-            .send_modify(|wanted| wanted.bytes = wanted.bytes.max(head.bytes));
+            .send_modify(|target| target.bytes = target.bytes.max(head.bytes));
     }
 
     async fn taken_over(&self) -> String {
@@ -262,18 +268,18 @@ struct Writer {
 impl Writer {
     async fn run(
         mut self,
-        mut wanted: watch::Receiver<Wanted>,
+        mut target: watch::Receiver<Wanted>,
         copies: watch::Sender<Vec<(String, Copy)>>,
-        at: usize,
+        index: usize,
     ) {
         loop {
-            let Wanted { bytes, waits } = *wanted.borrow_and_update();
-            let longest = time_for(bytes.saturating_sub(self.has.unwrap_or(0)));
-            let written = timeout(longest, self.write(bytes))
+            let Wanted { bytes, waits } = *target.borrow_and_update();
+            let time_limit = time_for(bytes.saturating_sub(self.has.unwrap_or(0)));
+            let written = timeout(time_limit, self.write(bytes))
                 .await
                 .unwrap_or_else(|_| {
                     self.has = None;
-                    Err(Behind::Away(no_answer(longest)))
+                    Err(Behind::Away(no_answer(time_limit)))
                 });
             let copy = match written {
                 Ok(()) => {
@@ -286,32 +292,32 @@ impl Writer {
                 Err(Behind::NoPlace) => Copy::NoPlace,
                 Err(Behind::TakenOver(why)) => Copy::TakenOver(why),
             };
-            let is_over = matches!(copy, Copy::TakenOver(_) | Copy::NoPlace);
+            let is_final = matches!(copy, Copy::TakenOver(_) | Copy::NoPlace);
             copies.send_modify(|copies| {
-                if let Some((_, own)) = copies.get_mut(at) {
-                    *own = copy;
+                if let Some((_, state)) = copies.get_mut(index) {
+                    *state = copy;
                 }
             });
-            if is_over || !next(&mut wanted, waits).await {
+            if is_final || !next(&mut target, waits).await {
                 return;
             }
         }
     }
 
-    /// Extends the copy to this length. If it is already complete, this is a sign of life.
+    /// Extends the copy to this length. If it is already complete, this is a heartbeat.
     async fn write(&mut self, bytes: u64) -> Result<(), Behind> {
         let path = self.place.copy(&self.mark);
         loop {
-            let has = match self.has {
-                Some(has) => has,
+            let copied = match self.has {
+                Some(copied) => copied,
                 None => self.compare().await?,
             };
-            let more = self.read(has, bytes.max(has)).await?;
+            let missing = self.read(copied, bytes.max(copied)).await?;
             // Unknown until the host confirms the write.
             self.has = None;
-            match self.place.host.append(&path, has, &more).await {
+            match self.place.host.append(&path, copied, &missing).await {
                 Ok(()) => {
-                    self.has = Some(has + more.len() as u64);
+                    self.has = Some(copied + missing.len() as u64);
                     self.was_there = true;
                     return Ok(());
                 }
@@ -323,41 +329,41 @@ impl Writer {
 
     /// Checks the lock, and returns how much of the journal the host has.
     async fn compare(&self) -> Result<u64, Behind> {
-        let (found, is_earlier) = match self.place.mark(&self.mark).await {
+        let (existing, is_earlier) = match self.place.mark(&self.mark).await {
             Marked::New if self.had => {
                 self.place.let_go(&self.mark).await?;
                 return Err(Behind::TakenOver(MARK_GONE.to_owned()));
             }
             Marked::New => return Ok(0),
-            Marked::Before(found) => (found, false),
-            Marked::Earlier(found) => (found, true),
-            Marked::Others(found) => {
-                return Err(Behind::TakenOver(stopped_by(&found.mark, &self.mark)));
+            Marked::Before(existing) => (existing, false),
+            Marked::Earlier(existing) => (existing, true),
+            Marked::Others(existing) => {
+                return Err(Behind::TakenOver(stopped_by(&existing.mark, &self.mark)));
             }
             Marked::NoPlace(_) if !self.was_there => return Err(Behind::NoPlace),
             Marked::NoPlace(why) | Marked::NotNow(why) => return Err(Behind::Away(why)),
         };
         let journal = self.read(0, u64::MAX).await?;
         // An incomplete record is ignored.
-        let whole = memchr::memrchr(b'\n', &found.copy).map_or(0, |end| end + 1);
-        let goes_on = found
+        let complete_len = memchr::memrchr(b'\n', &existing.copy).map_or(0, |end| end + 1);
+        let is_prefix = existing
             .copy
-            .get(..whole)
+            .get(..complete_len)
             .is_some_and(|copy| journal.starts_with(copy));
         if is_earlier {
-            if !goes_on {
-                return Err(Behind::TakenOver(went_on(&found)));
+            if !is_prefix {
+                return Err(Behind::TakenOver(went_on(&existing)));
             }
-            self.place.rename(&found, &self.mark).await?;
+            self.place.rename(&existing, &self.mark).await?;
         }
-        if goes_on && whole == found.copy.len() {
-            return Ok(whole as u64);
+        if is_prefix && complete_len == existing.copy.len() {
+            return Ok(complete_len as u64);
         }
-        let found = FoundMark {
+        let existing = FoundMark {
             mark: self.mark.clone(),
-            ..*found
+            ..*existing
         };
-        self.place.rewrite(&found, &journal).await?;
+        self.place.rewrite(&existing, &journal).await?;
         Ok(journal.len() as u64)
     }
 
@@ -371,14 +377,17 @@ impl Writer {
 }
 
 /// Describes that somebody continued the session on a host that did not learn of the takeover.
-fn went_on(found: &FoundMark) -> String {
+fn went_on(existing: &FoundMark) -> String {
     let FoundMark {
-        host, path, mark, ..
-    } = found;
+        host,
+        path,
+        mark: owner,
+        ..
+    } = existing;
     format!(
         "{} on {} continued this session on {host} after it was taken over, and this record does not contain what \
          was done there. Read {path}/{}/{JOURNAL}, repair what it reports, and remove {path}. Then resume",
-        mark.operator, mark.machine, mark.claim
+        owner.operator, owner.machine, owner.claim
     )
 }
 
@@ -390,15 +399,15 @@ fn part(path: &Path, from: u64, to: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Waits until there is something to write, somebody waits for the copies, or a sign of life is due. False if
+/// Waits until there is something to write, somebody waits for the copies, or a heartbeat is due. False if
 /// the copies are no longer needed.
-async fn next(wanted: &mut watch::Receiver<Wanted>, waits: u64) -> bool {
-    match timeout(SIGN_EVERY, wanted.changed()).await {
+async fn next(target: &mut watch::Receiver<Wanted>, waits: u64) -> bool {
+    match timeout(SIGN_EVERY, target.changed()).await {
         Err(_) => true,
         Ok(Err(_)) => false,
         Ok(Ok(())) => {
             tokio::select! {
-                somebody = wanted.wait_for(|wanted| wanted.waits > waits) => somebody.is_ok(),
+                waiter = target.wait_for(|target| target.waits > waits) => waiter.is_ok(),
                 () = sleep(TOGETHER) => true,
             }
         }

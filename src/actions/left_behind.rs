@@ -1,4 +1,4 @@
-//! Finds out whether somebody else changed a path from which this session had moved something away.
+//! Detects whether someone else put data where this session had renamed a file or directory.
 //!
 //! This works for any file or directory without reading its content. After each action on a host, the session
 //! saves the inode of the path. Until it has started a service that writes there, it also saves a digest of
@@ -7,7 +7,7 @@
 //! move's report is compared.
 //!
 //! An action that knows what it creates at such a path is asked first
-//! ([`Action::standing`](super::action::Action::standing)).
+//! ([`ActionImpl::data_owner`](super::action::ActionImpl::data_owner)).
 
 use std::{
     fmt::Write as _,
@@ -38,7 +38,7 @@ const NOTING_MAX: Duration = Duration::from_secs(5);
 /// Name of the directory with the notes, in a session's directory.
 const NOTES: &str = "left-in-place";
 
-/// The file at a path from which something was renamed.
+/// Who owns the data at a path from which something was renamed.
 #[derive(PartialEq)]
 pub(super) enum Standing {
     /// A file that this session left there.
@@ -72,13 +72,13 @@ struct Left {
     is_open: bool,
 }
 
-/// Tells what is at `to`, from which something was moved to `from`.
+/// Reports who owns the data at `to`, from which something was moved to `from`.
 pub(super) async fn standing(
     context: &Context<'_>,
     from: &str,
     to: &str,
-    found: Option<&Stat>,
-    left: Option<u64>,
+    stat: Option<&Stat>,
+    left_inode: Option<u64>,
 ) -> Result<Standing, ActionError> {
     if let Some(keeper) = keeper(context) {
         let standing = action_of(&keeper).standing(context, from, to).await?;
@@ -86,34 +86,34 @@ pub(super) async fn standing(
             return Ok(standing);
         }
     }
-    let Some(noted) = noted(context, from) else {
-        let is_another = found
-            .zip(left)
-            .is_some_and(|(found, left)| found.inode != left);
+    let Some(note) = noted(context, from) else {
+        let is_another = stat
+            .zip(left_inode)
+            .is_some_and(|(stat, left_inode)| stat.inode != left_inode);
         return Ok(if is_another {
             Standing::Restored(ANOTHER.to_owned())
         } else {
             Standing::Own
         });
     };
-    Ok(match others(context, &noted, found).await {
-        Some(others) if found.is_some() => Standing::Restored(others),
+    Ok(match others(context, &note, stat).await {
+        Some(change) if stat.is_some() => Standing::Restored(change),
         _ => Standing::Own,
     })
 }
 
 /// Returns what somebody else has changed at a path since this session's last action on its host.
-async fn others(context: &Context<'_>, noted: &Left, found: Option<&Stat>) -> Option<String> {
-    if noted.others.is_some() || noted.is_open {
-        return noted.others.clone();
+async fn others(context: &Context<'_>, note: &Left, stat: Option<&Stat>) -> Option<String> {
+    if note.others.is_some() || note.is_open {
+        return note.others.clone();
     }
-    match (noted.inode, found, &noted.below) {
-        (Some(inode), Some(found), _) if inode != found.inode => Some(ANOTHER.to_owned()),
+    match (note.inode, stat, &note.below) {
+        (Some(inode), Some(stat), _) if inode != stat.inode => Some(ANOTHER.to_owned()),
         // Without a digest, something that this session started may have created it.
         (None, Some(_), Some(_)) => Some(ANOTHER.to_owned()),
-        (Some(_), Some(_), Some(below)) => {
-            let now = listing(&*context.host, &noted.to).await?;
-            (now != *below)
+        (Some(_), Some(_), Some(digest)) => {
+            let current = listing(&*context.host, &note.to).await?;
+            (current != *digest)
                 .then(|| "it was changed after this session's last action there".to_owned())
         }
         _ => None,
@@ -125,12 +125,12 @@ pub(super) async fn is_all_there_is(
     context: &Context<'_>,
     from: &str,
     to: &str,
-    left: Option<u64>,
+    left_inode: Option<u64>,
 ) -> Result<bool, ActionError> {
-    let now = context.stat(to).await?.map(|now| now.inode);
+    let inode = context.stat(to).await?.map(|stat| stat.inode);
     Ok(match noted(context, from) {
-        Some(noted) => noted.inode == now,
-        None => now.is_some() && now == left,
+        Some(noted) => noted.inode == inode,
+        None => inode.is_some() && inode == left_inode,
     })
 }
 
@@ -148,33 +148,33 @@ pub(super) fn end(context: &Context<'_>, from: &str) {
 
 /// Updates the notes before an action: records changes by others, and that an action is running.
 pub(super) async fn before(context: &Context<'_>, kind: &Kind) {
-    for mut left in places(context) {
-        let seen = timeout(NOTING_MAX, async {
-            let found = context.host.stat(&left.to).await.ok()?;
-            others(context, &left, found.as_ref()).await
+    for mut state in places(context) {
+        let reading = timeout(NOTING_MAX, async {
+            let stat = context.host.stat(&state.to).await.ok()?;
+            others(context, &state, stat.as_ref()).await
         });
-        if let Ok(others) = seen.await {
-            left.others = others;
+        if let Ok(others) = reading.await {
+            state.others = others;
         }
-        left.below = left.below.filter(|_| !left.is_open);
+        state.below = state.below.filter(|_| !state.is_open);
         // Moving back compares the path with the notes, so they must remain valid.
-        left.is_open |= !matches!(kind.get(), Some(Files::MoveBack { .. }));
-        write(context, &left);
+        state.is_open |= !matches!(kind.get(), Some(Files::MoveBack { .. }));
+        write(context, &state);
     }
 }
 
 /// Updates the notes after an action, for all paths of its host from which something was moved away.
 pub(super) async fn after(context: &Context<'_>, kind: &Kind) {
-    let goes_on = kind.can_reattach() && !matches!(kind.get(), Some(Service::Stop(_)));
-    for left in places(context)
+    let may_keep_writing = kind.can_reattach() && !matches!(kind.get(), Some(Service::Stop(_)));
+    for state in places(context)
         .into_iter()
-        .filter(|left| left.others.is_none())
+        .filter(|state| state.others.is_none())
     {
         note(
             context,
-            &left.from,
-            &left.to,
-            left.below.is_some() && !goes_on,
+            &state.from,
+            &state.to,
+            state.below.is_some() && !may_keep_writing,
         )
         .await;
     }
@@ -189,29 +189,29 @@ fn places(context: &Context<'_>) -> Vec<Left> {
         .flatten();
     files
         .filter_map(|file| read(&file.path()))
-        .filter(|left| left.host == context.name.as_str())
+        .filter(|state| state.host == context.name.as_str())
         .collect()
 }
 
 /// Saves a note. If that fails, the old one is deleted, because it would attribute changes of this session to
 /// somebody else.
-async fn note(context: &Context<'_>, from: &str, to: &str, whole: bool) {
+async fn note(context: &Context<'_>, from: &str, to: &str, with_digest: bool) {
     if notes(context).is_none() {
         return;
     }
-    let seen = timeout(NOTING_MAX, async {
-        let found = context.host.stat(to).await.ok()?;
-        let below = if whole {
+    let reading = timeout(NOTING_MAX, async {
+        let stat = context.host.stat(to).await.ok()?;
+        let below = if with_digest {
             listing(&*context.host, to).await
         } else {
             None
         };
-        Some((found, below))
+        Some((stat, below))
     });
-    let Ok(Some((found, below))) = seen.await else {
+    let Ok(Some((stat, below))) = reading.await else {
         return end(context, from);
     };
-    let (host, inode) = (context.name.to_string(), found.map(|found| found.inode));
+    let (host, inode) = (context.name.to_string(), stat.map(|stat| stat.inode));
     write(
         context,
         &Left {
@@ -226,13 +226,13 @@ async fn note(context: &Context<'_>, from: &str, to: &str, whole: bool) {
     );
 }
 
-fn write(context: &Context<'_>, left: &Left) {
+fn write(context: &Context<'_>, state: &Left) {
     let Some(dir) = notes(context) else { return };
     let _ = DirBuilder::new().mode(0o700).create(&dir);
-    let file = dir.join(name(context, &left.from));
-    let written = serde_json::to_vec(left).map(|text| write_whole(&dir, &file, &text));
+    let file = dir.join(name(context, &state.from));
+    let written = serde_json::to_vec(state).map(|text| write_whole(&dir, &file, &text));
     if !matches!(written, Ok(Ok(()))) {
-        end(context, &left.from);
+        end(context, &state.from);
     }
 }
 
@@ -277,15 +277,16 @@ fn keeper(context: &Context<'_>) -> Option<Kind> {
 
 /// Explains why nothing was moved back over somebody's data, and how to do it by hand.
 pub(super) fn words(from: &str, to: &str, others: &str, was_absent: bool) -> String {
-    let left = format!("{to} was not touched, since someone else has put data there: {others}");
+    let explanation =
+        format!("{to} was not touched, since someone else has put data there: {others}");
     if was_absent {
         return format!(
-            "{left}. Nothing was there before this session. To rename it anyway: sudo mv {to} {to}.other"
+            "{explanation}. Nothing was there before this session. To rename it anyway: sudo mv {to} {to}.other"
         );
     }
     let by_hand = by_hand(from, to);
     format!(
-        "{left}. The renamed original stays at {from}. To restore it anyway, first stop what uses it, then: {by_hand}"
+        "{explanation}. The renamed original stays at {from}. To restore it anyway, first stop what uses it, then: {by_hand}"
     )
 }
 

@@ -8,36 +8,34 @@
 //! and all knowledge of steps, journals and screens belong to other crates.
 
 mod action;
-mod ahead;
-
 mod aurora;
 pub mod client;
 mod context;
 mod declare;
+mod environment;
 mod evidence;
+mod executor;
+mod http_client;
+mod inventory_values;
 mod journal_copies;
 pub mod kinds;
 mod left_behind;
-mod live;
 mod needs;
+mod predicted_host;
 mod prediction_copies;
 mod prelude;
 mod program;
 mod reach;
-mod readable;
 mod remote_check;
 mod restarts;
 mod run;
-
 mod secret_notations;
 mod secret_search;
 mod secrets;
-mod session_mark;
+mod session_lock;
 mod sink;
-mod slow;
-mod web;
+mod slow_host;
 mod wording;
-mod world;
 
 pub use self::aurora::{
     backups::{paths_in as backup_paths_in, read_and_digest, report_of as backup_report_of},
@@ -47,18 +45,18 @@ pub use self::aurora::{
     leadership::LeaderWatch,
     master::master_state,
 };
+pub use environment::World;
 pub use evidence::{Evidence, EvidenceError, Kept, Tag, write_whole};
+pub use executor::Live;
 pub use hosts::{Stop, Stopper};
+pub use inventory_values::{Unreadable, unreadable};
 pub use journal_copies::{JournalCopies, MARK_GONE};
 pub use kinds::service::block_start::{Mark, held_by};
-pub use live::Live;
 pub use prediction_copies::bring_predictions;
 pub use reach::{client_options, ensemble_access, tool};
-pub use readable::{Unreadable, unreadable};
 pub use remote_check::{answer, compared};
 pub use run::{attempt, check, predict, predict_within, reattach};
 pub use secrets::{Secrets, keep_memory_private};
-pub use session_mark::{Begun, FoundMark, MarkPlaces, SessionMark, mark_paths};
+pub use session_lock::{Begun, FoundMark, MarkPlaces, SessionMark, mark_paths};
 pub use sink::Sink;
-pub use slow::late_commands;
-pub use world::World;
+pub use slow_host::late_commands;

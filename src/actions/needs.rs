@@ -49,22 +49,22 @@ pub(super) async fn missing(
     context: &Context<'_>,
     needs: &[Need<'_>],
 ) -> Result<Vec<String>, ActionError> {
-    let open: Vec<_> = needs
+    let to_check: Vec<_> = needs
         .iter()
         .filter(|need| !is_brought(context, need))
         .collect();
-    if open.is_empty() {
+    if to_check.is_empty() {
         return Ok(Vec::new());
     }
     let mut argv = sh(SCRIPT, &["sh"]);
-    for need in open {
-        let (what, which) = match need {
+    for need in to_check {
+        let (need_type, value) = match need {
             Need::Program(name) => ("program", (*name).to_owned()),
             Need::Write(directory) => ("write", (*directory).to_owned()),
             Need::Give(uid) => ("give", uid.to_string()),
             Need::As(user) => ("as", (*user).to_owned()),
         };
-        argv.extend([what.to_owned(), which]);
+        argv.extend([need_type.to_owned(), value]);
     }
     let run = Run::new(argv, context.time_left());
     let ran = context.exec(&run, &Quiet).await.map_err(nothing_changed)?;

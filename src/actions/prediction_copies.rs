@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::{
     evidence::{EVIDENCE, Evidence},
     journal_copies::time_for,
-    session_mark::{FoundMark, LockPlace, MarkPlaces, SessionMark},
+    session_lock::{FoundMark, LockPlace, MarkPlaces, SessionMark},
 };
 use hosts::{FileKind, HostError, above};
 
@@ -34,14 +34,14 @@ pub(super) struct PredictionCopies {
 
 impl PredictionCopies {
     /// Copies the newest files of a session, unless the host has them.
-    pub(super) async fn renew(&mut self, journal: &Path, place: &LockPlace, mark: &SessionMark) {
+    pub(super) async fn renew(&mut self, journal: &Path, place: &LockPlace, owner: &SessionMark) {
         let evidence = journal.with_file_name(EVIDENCE);
-        for newest in ENDS.iter().filter_map(|ends| newest(&evidence, ends)) {
+        for newest in ENDS.iter().filter_map(|suffix| newest(&evidence, suffix)) {
             if !self.there.contains(&newest)
                 && let Ok(bytes) = fs::read(&newest)
             {
                 let name = newest.file_name().unwrap_or_default().to_string_lossy();
-                let writing = written(place, mark, &name, &bytes);
+                let writing = written(place, owner, &name, &bytes);
                 if let Ok(Ok(())) = timeout(time_for(bytes.len() as u64), writing).await {
                     self.there.insert(newest);
                 }
@@ -52,12 +52,12 @@ impl PredictionCopies {
 
 async fn written(
     place: &LockPlace,
-    mark: &SessionMark,
+    owner: &SessionMark,
     name: &str,
     bytes: &[u8],
 ) -> Result<(), HostError> {
-    let journal = place.copy(mark);
-    let like = place
+    let journal = place.copy(owner);
+    let attributes = place
         .host
         .stat(&journal)
         .await?
@@ -65,64 +65,69 @@ async fn written(
         .attributes;
     place
         .host
-        .write_atomic(&place.beside_copy(mark, name), &mut &*bytes, &like, None)
+        .write_atomic(
+            &place.beside_copy(owner, name),
+            &mut &*bytes,
+            &attributes,
+            None,
+        )
         .await
         .map(drop)
 }
 
 /// Returns the newest evidence file with this end of its name.
-fn newest(evidence: &Path, ends: &str) -> Option<PathBuf> {
+fn newest(evidence: &Path, suffix: &str) -> Option<PathBuf> {
     fs::read_dir(evidence)
         .ok()?
         .flatten()
         // This runs with every record, and a session may have many files, so the name is tested first.
-        .filter(|entry| is_plain(&entry.file_name().to_string_lossy(), ends))
+        .filter(|entry| is_plain(&entry.file_name().to_string_lossy(), suffix))
         .filter_map(|entry| {
-            let found = entry
+            let metadata = entry
                 .metadata()
                 .ok()
-                .filter(|found| found.is_file() && found.len() <= BYTES_MAX)?;
-            Some((found.modified().ok()?, entry.path()))
+                .filter(|metadata| metadata.is_file() && metadata.len() <= BYTES_MAX)?;
+            Some((metadata.modified().ok()?, entry.path()))
         })
         .max()
         .map(|(_, path)| path)
 }
 
-fn is_plain(name: &str, ends: &str) -> bool {
-    name.ends_with(ends) && !name.starts_with('.')
+fn is_plain(name: &str, suffix: &str) -> bool {
+    name.ends_with(suffix) && !name.starts_with('.')
 }
 
 /// Copies the predictions from next to a copy of the journal to the local directory of the session.
 pub async fn bring_predictions(
     places: &MarkPlaces,
-    found: &FoundMark,
+    lock: &FoundMark,
     session: &Path,
 ) -> Result<(), String> {
-    let Some(place) = places.all.iter().find(|place| place.name == found.host) else {
+    let Some(place) = places.all.iter().find(|place| place.name == lock.host) else {
         return Ok(());
     };
-    let journal = place.copy(&found.mark);
-    let beside = above(&journal);
-    let copied = bring(place, &found.mark, beside, session).await;
-    copied.map_err(|why| format!("the preview cannot be copied from {beside}: {why}"))
+    let journal = place.copy(&lock.mark);
+    let directory = above(&journal);
+    let copied = bring(place, &lock.mark, directory, session).await;
+    copied.map_err(|why| format!("the preview cannot be copied from {directory}: {why}"))
 }
 
 async fn bring(
     place: &LockPlace,
-    mark: &SessionMark,
-    beside: &str,
+    owner: &SessionMark,
+    directory: &str,
     session: &Path,
 ) -> Result<(), String> {
     let evidence = Evidence::in_session(session);
-    for entry in place.host.list(beside, NAMES_MAX).await? {
-        let is_one = entry.stat.kind == FileKind::File
-            && ENDS.iter().any(|ends| is_plain(&entry.name, ends));
-        if !is_one || session.join(EVIDENCE).join(&entry.name).exists() {
+    for entry in place.host.list(directory, NAMES_MAX).await? {
+        let is_prediction = entry.stat.kind == FileKind::File
+            && ENDS.iter().any(|suffix| is_plain(&entry.name, suffix));
+        if !is_prediction || session.join(EVIDENCE).join(&entry.name).exists() {
             continue;
         }
         let bytes = place
             .host
-            .read_file(&place.beside_copy(mark, &entry.name), BYTES_MAX)
+            .read_file(&place.beside_copy(owner, &entry.name), BYTES_MAX)
             .await?;
         evidence
             .take_in(&entry.name, &bytes)

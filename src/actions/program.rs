@@ -28,13 +28,13 @@ pub(crate) fn command_line(argv: &[String]) -> String {
 
 /// Describes how a program ended.
 pub(crate) fn ended(ran: &Ran, run: &Run) -> String {
-    let words = match ran.end {
+    let description = match ran.end {
         End::Exited(code) => format!("exit code {code}"),
         End::Signalled(signal) => format!("killed by signal {signal}"),
         End::TimedOut => format!("stopped after {}: it took too long", time_text(run.timeout)),
         End::Stopped => "stopped on request".to_owned(),
     };
-    words
+    description
         + &text_if(
             ran.held,
             "; a process that it started still keeps its output open",

@@ -64,10 +64,10 @@ pub fn ensemble_access(
 
 /// Reads the inventory's credentials for ZooKeeper.
 pub(super) fn digest_of(inventory: &Inventory) -> Result<Option<Secret>, EnsembleError> {
-    let Some(place) = &inventory.zookeeper_auth else {
+    let Some(source) = &inventory.zookeeper_auth else {
         return Ok(None);
     };
-    let why = match read_secret(place) {
+    let why = match read_secret(source) {
         Ok(digest) if digest.expose().contains(':') => return Ok(Some(digest)),
         Ok(_) => "the file or variable in cluster.zookeeper_auth does not contain user:password"
             .to_owned(),

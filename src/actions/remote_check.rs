@@ -130,55 +130,55 @@ pub(super) async fn check(context: &Context<'_>, probe: FileProbe) -> Report {
 /// Does the same as [`check`], but saves nothing.
 pub(super) async fn read(context: &Context<'_>, probe: FileProbe) -> FileReport {
     let fallback_note = match ask_helper(context, &probe).await {
-        Ok(Some(found)) => return found,
+        Ok(Some(result)) => return result,
         Ok(None) => None,
         Err(why) => Some(format!(
             "read over the network, because the host cannot read it itself: {why}"
         )),
     };
-    let mut found = check_here(context, &probe).await;
-    found.report.details.extend(fallback_note);
-    found
+    let mut result = check_here(context, &probe).await;
+    result.report.details.extend(fallback_note);
+    result
 }
 
 /// Reads a replica outside a session, with digests of its values to compare several replicas.
 pub async fn compared(
-    world: &World,
+    env: &World,
     name: &HostName,
     replica: Replica,
-    within: Duration,
+    timeout: Duration,
 ) -> (Report, Option<Vec<u8>>) {
-    let known = EarlierOutputs::default();
-    let context = match world.host(name) {
-        Ok(host) => Context::new(world, name, host, &known, within),
+    let earlier_outputs = EarlierOutputs::default();
+    let context = match env.host(name) {
+        Ok(host) => Context::new(env, name, host, &earlier_outputs, timeout),
         Err(why) => return (Report::unknown(why), None),
     };
     let reading = read(&context, FileProbe::Compared(replica));
-    let Ok(found) = timeout_at(context.deadline, reading).await else {
-        let why = format!("it could not be read within {} s", within.as_secs());
+    let Ok(result) = timeout_at(context.deadline, reading).await else {
+        let why = format!("it could not be read within {} s", timeout.as_secs());
         return (Report::unknown(why), None);
     };
-    (found.report, found.values)
+    (result.report, result.values)
 }
 
 /// Runs the check on the host of the context.
 async fn check_here(context: &Context<'_>, probe: &FileProbe) -> FileReport {
-    let found = match probe {
+    let result = match probe {
         FileProbe::Replica(replica) => replica::check_here(context, replica).await,
         FileProbe::LogLines(lines) => log_lines::check_here(context, lines)
             .await
             .map(FileReport::from),
-        FileProbe::Backups(found) => backups::check_here(context, found)
+        FileProbe::Backups(kind) => backups::check_here(context, kind)
             .await
             .map(FileReport::from),
-        FileProbe::Backup(found) => backup::check_here(context, found)
+        FileProbe::Backup(kind) => backup::check_here(context, kind)
             .await
             .map(FileReport::from),
         FileProbe::HeldTasks { path } => unknown_tasks::held_here(context, path).await,
         FileProbe::Readable { path } => rebuilt_log::readable_here(context, path).await,
         FileProbe::Compared(replica) => replica::compared_here(context, replica).await,
     };
-    found.unwrap_or_else(|why| Report::unknown(why).into())
+    result.unwrap_or_else(|why| Report::unknown(why).into())
 }
 
 /// Asks the program on the host; `None` if there is none.
@@ -190,7 +190,7 @@ async fn ask_helper(
     if matches!(probe, FileProbe::Replica(replica) if replica.owner.is_some()) {
         return Ok(None);
     }
-    let about = About::Look {
+    let task = About::Look {
         host: context.name.clone(),
         zone: log_source::zone_name(&context.world.inventory, context.name),
         timeout_ms: context.time_left().as_millis() as u64,
@@ -200,8 +200,8 @@ async fn ask_helper(
         sink: &context.sink,
         rest: Mutex::default(),
     };
-    let within = context.time_left();
-    match ask(&*context.host, about, within, &notes, &context.stop).await? {
+    let timeout = context.time_left();
+    match ask(&*context.host, task, timeout, &notes, &context.stop).await? {
         Some((Answer::Seen { mut report, values }, rest)) => {
             // This text comes from the host, so control characters are removed.
             report.seen = clean::line(&report.seen);
@@ -219,10 +219,10 @@ async fn ask_helper(
 
 /// Reads a backup with the program on its host; `None` if it must be transferred instead.
 pub(super) async fn backup_report(host: &dyn Host, path: &str) -> Option<BackupReport> {
-    let about = About::Backup {
+    let task = About::Backup {
         path: path.to_owned(),
     };
-    match ask(host, about, BACKUP_MAX, &Quiet, &Stop::never()).await {
+    match ask(host, task, BACKUP_MAX, &Quiet, &Stop::never()).await {
         Ok(Some((Answer::Backup(report), _))) => Some(*report),
         _ => None,
     }
@@ -230,17 +230,17 @@ pub(super) async fn backup_report(host: &dyn Host, path: &str) -> Option<BackupR
 
 async fn ask(
     host: &dyn Host,
-    about: About,
-    within: Duration,
+    task: About,
+    timeout: Duration,
     output: &dyn Output,
     stop: &Stop,
 ) -> Result<Option<(Answer, Vec<u8>)>, String> {
-    let question = Question {
+    let request = Question {
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        about,
+        about: task,
     };
-    let question = serde_json::to_vec(&question).map_err(error_text)?;
-    let answer = host.ask_helper(&question, within, output, stop).await?;
+    let request = serde_json::to_vec(&request).map_err(error_text)?;
+    let answer = host.ask_helper(&request, timeout, output, stop).await?;
     let Some(mut line) = answer else {
         return Ok(None);
     };
@@ -251,8 +251,8 @@ async fn ask(
 }
 
 /// Answers a request from another machine by checking this one. Progress messages go to `notes`.
-pub async fn answer(question: &[u8], notes: Option<File>) -> Vec<u8> {
-    let (answer, values) = answered(question, notes)
+pub async fn answer(request: &[u8], notes: Option<File>) -> Vec<u8> {
+    let (answer, values) = answered(request, notes)
         .await
         .unwrap_or_else(|why| (Answer::Cannot(why), None));
     let mut bytes = serde_json::to_vec(&answer).unwrap_or_default();
@@ -262,22 +262,22 @@ pub async fn answer(question: &[u8], notes: Option<File>) -> Vec<u8> {
 }
 
 async fn answered(
-    question: &[u8],
+    request: &[u8],
     notes: Option<File>,
 ) -> Result<(Answer, Option<Vec<u8>>), String> {
-    let own = env!("CARGO_PKG_VERSION");
-    let text: Value = serde_json::from_slice(question).map_err(error_text)?;
+    let own_version = env!("CARGO_PKG_VERSION");
+    let text: Value = serde_json::from_slice(request).map_err(error_text)?;
     let version = text
         .get("version")
         .and_then(Value::as_str)
         .unwrap_or("of unknown version");
-    if version != own {
+    if version != own_version {
         return Err(format!(
-            "the program there is Firstlight {own}, but this one is {version}"
+            "the program there is Firstlight {own_version}, but this one is {version}"
         ));
     }
-    let Question { about, .. } = serde_json::from_value(text).map_err(error_text)?;
-    let (name, zone, timeout_ms, kind) = match about {
+    let Question { about: task, .. } = serde_json::from_value(text).map_err(error_text)?;
+    let (name, zone, timeout_ms, kind) = match task {
         About::Look {
             host,
             zone,
@@ -329,22 +329,22 @@ async fn look_at_this_machine(
         hosts: vec![host],
     };
     let groups = [(GroupName::from("hosts"), group)].into();
-    let world = World::new(
+    let env = World::new(
         Arc::new(Inventory {
             groups,
             ..Inventory::default()
         }),
         Secrets::default(),
     );
-    let Some(host) = world.hosts.get(name) else {
+    let Some(host) = env.hosts.get(name) else {
         return Report::unknown("the host has no name").into();
     };
-    let known = EarlierOutputs::default();
+    let earlier_outputs = EarlierOutputs::default();
     let mut context = Context::new(
-        &world,
+        &env,
         name,
         host,
-        &known,
+        &earlier_outputs,
         Duration::from_millis(timeout_ms),
     );
     context.sink = Sink::new(

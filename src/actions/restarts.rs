@@ -6,7 +6,7 @@ use crate::{kinds::process::processes_of, prelude::*};
 /// Number of comparisons before the result is unknown.
 const MOST: usize = 5;
 
-/// Compares until the service has the same processes before and after. The error says that it never had.
+/// Compares until the service has the same processes before and after. Returns an error if it restarts every time.
 pub(super) async fn without_restart<T, F: Future<Output = T>>(
     context: &Context<'_>,
     service: &Text,
@@ -14,9 +14,9 @@ pub(super) async fn without_restart<T, F: Future<Output = T>>(
 ) -> Result<T, String> {
     for _ in 0..MOST {
         let before = process_ids(context, service).await;
-        let found = compare().await;
+        let result = compare().await;
         if process_ids(context, service).await == before {
-            return Ok(found);
+            return Ok(result);
         }
     }
     Err(format!(
@@ -25,6 +25,6 @@ pub(super) async fn without_restart<T, F: Future<Output = T>>(
 }
 
 async fn process_ids(context: &Context<'_>, service: &Text) -> Option<Vec<i32>> {
-    let found = processes_of(context, context.name, service).await.ok()?;
-    Some(found.alive.iter().map(|process| process.pid).collect())
+    let processes = processes_of(context, context.name, service).await.ok()?;
+    Some(processes.alive.iter().map(|process| process.pid).collect())
 }

@@ -6,7 +6,8 @@ use futures_util::future::pending;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    Secrets, Sink, Tag, World, ahead::Before, context::Programs, left_behind, slow::late_commands,
+    Secrets, Sink, Tag, World, context::Programs, left_behind, predicted_host::Before,
+    slow_host::late_commands,
 };
 use crate::{
     kinds::{action_of, check_once},
@@ -28,44 +29,43 @@ const ENDING: Duration = Duration::from_secs(8);
 
 /// Runs an action once, after its safety checks. Takes at most the given time and the time to end its child
 /// processes.
-pub async fn attempt(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
-    finished(world, sink, guarded(world, order, sink, stop).await)
+pub async fn attempt(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
+    finished(env, sink, guarded(env, request, sink, stop).await)
 }
 
 /// Takes over an action that an earlier process may have started. Follows the same steps as [`attempt`], but
 /// only finds the programs on the host and never starts one that changes something. So the outcome is the same
 /// as without the interruption. Safety checks are not repeated, because the action has already happened or
 /// never will. Only for kinds that support this.
-pub async fn reattach(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
-    let Some(host) = world
+pub async fn reattach(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop) -> Outcome {
+    let Some(host) = env
         .hosts
-        .get(&order.host)
-        .filter(|_| order.kind.can_reattach())
+        .get(&request.host)
+        .filter(|_| request.kind.can_reattach())
     else {
-        return finished(world, sink, in_doubt("nothing recorded its result"));
+        return finished(env, sink, in_doubt("nothing recorded its result"));
     };
     sink.note("started by a process that has ended. This is the output that its host has kept, from the first line");
-    let result = act_on(world, order, host, Programs::begun_before(), sink, stop).await;
-    finished(world, sink, result)
+    let result = act_on(env, request, host, Programs::begun_before(), sink, stop).await;
+    finished(env, sink, result)
 }
 
-fn finished(world: &World, sink: &Sink, result: ActionResult) -> Outcome {
+fn finished(env: &World, sink: &Sink, result: ActionResult) -> Outcome {
     if let Err(error) = &result {
         sink.note(&String::from(error.clone()));
     }
     sink.flush();
-    world
-        .secrets
+    env.secrets
         .redact_outcome(result.map_or_else(Outcome::from, Outcome::Done))
 }
 
-async fn guarded(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop) -> ActionResult {
-    check_secrets(&order.kind).map_err(ActionError::Failed)?;
-    let host = world.host(&order.host).map_err(ActionError::Failed)?;
-    let within = Duration::from_millis(order.timeout_ms).min(GUARD_MAX);
+async fn guarded(env: &World, request: &ActionRequest, sink: &Sink, stop: &Stop) -> ActionResult {
+    check_secrets(&request.kind).map_err(ActionError::Failed)?;
+    let host = env.host(&request.host).map_err(ActionError::Failed)?;
+    let timeout = Duration::from_millis(request.timeout_ms).min(GUARD_MAX);
     let mut preconditions = Vec::new();
-    for guard in &order.guards {
-        let mut context = Context::new(world, &order.host, host.clone(), &order.known, within);
+    for guard in &request.guards {
+        let mut context = Context::new(env, &request.host, host.clone(), &request.known, timeout);
         context.stop = stop.clone();
         context.cancel_if_stopped(NOT_STARTED)?;
         let report = check_within(&context, guard).await;
@@ -86,30 +86,30 @@ async fn guarded(world: &World, order: &ActionRequest, sink: &Sink, stop: &Stop)
     if stop.is_stopped() {
         return Err(ActionError::Cancelled(NOT_STARTED.to_owned()));
     }
-    if let Some(record) = world.record.as_ref().filter(|_| !order.kind.looks())
-        && let Err(error) = record.check()
+    if let Some(journal) = env.record.as_ref().filter(|_| !request.kind.looks())
+        && let Err(error) = journal.check()
     {
         return refused(error.to_string());
     }
     let host = host.guarded(preconditions).unwrap_or(host);
-    act_on(world, order, host, Programs::default(), sink, stop).await
+    act_on(env, request, host, Programs::default(), sink, stop).await
 }
 
 async fn act_on(
-    world: &World,
-    order: &ActionRequest,
+    env: &World,
+    request: &ActionRequest,
     host: Arc<dyn Host>,
     programs: Programs,
     sink: &Sink,
     stop: &Stop,
 ) -> ActionResult {
-    let (kind, within) = (&order.kind, Duration::from_millis(order.timeout_ms));
+    let (kind, timeout) = (&request.kind, Duration::from_millis(request.timeout_ms));
     let context = Context {
         sink: sink.clone(),
         stop: stop.clone(),
-        tag: Some(Tag::Attempt(order.attempt.to_string())),
+        tag: Some(Tag::Attempt(request.attempt.to_string())),
         programs,
-        ..Context::new(world, &order.host, host, &order.known, within)
+        ..Context::new(env, &request.host, host, &request.known, timeout)
     };
     if kind.looks() {
         return from_look(&context, kind).await;
@@ -125,7 +125,7 @@ async fn act_on(
         Ok(result) => result,
         Err(_) => in_doubt(format!(
             "no result within {}; it may have happened",
-            time_text(within)
+            time_text(timeout)
         )),
     }
 }
@@ -149,13 +149,13 @@ async fn from_look(context: &Context<'_>, kind: &Kind) -> ActionResult {
 }
 
 /// Checks once. If the time is over, the result is unknown.
-pub async fn check(world: &World, request: &CheckRequest) -> Report {
-    let host = match world.host(&request.host) {
+pub async fn check(env: &World, request: &CheckRequest) -> Report {
+    let host = match env.host(&request.host) {
         Ok(host) => host,
         Err(why) => return Report::unknown(why),
     };
-    let within = Duration::from_millis(request.timeout_ms);
-    let mut context = Context::new(world, &request.host, host, &request.known, within);
+    let timeout = Duration::from_millis(request.timeout_ms);
+    let mut context = Context::new(env, &request.host, host, &request.known, timeout);
     // Only the checks of steps save evidence; the others just ask whether something is true.
     if let Purpose::Gate {
         step, host, gate, ..
@@ -163,8 +163,7 @@ pub async fn check(world: &World, request: &CheckRequest) -> Report {
     {
         context.tag = Some(Tag::Check(format!("{step}-{host}-g{gate}")));
     }
-    world
-        .secrets
+    env.secrets
         .redact_report(check_within(&context, &request.kind).await)
 }
 
@@ -176,51 +175,51 @@ async fn check_within(context: &Context<'_>, kind: &Kind) -> Report {
     if let Err(why) = check_secrets(kind) {
         return Report::unknown(why);
     }
-    let longest = time_text(context.time_left());
-    // A check that takes long may only wait for a slow host. This is measured while it runs, and costs no more time.
-    let mut late = None;
+    let time_limit = time_text(context.time_left());
+    // A slow host may be the only reason for a timeout. Its delay is measured while the check runs, at no extra cost.
+    let mut slow_note = None;
     let measure = async {
         sleep(context.time_left() / 2).await;
-        late = late_commands(&*context.host).await;
+        slow_note = late_commands(&*context.host).await;
         pending().await
     };
-    let looked = tokio::select! {
-        looked = timeout_at(context.deadline, check_once(context, kind)) => looked,
+    let result = tokio::select! {
+        result = timeout_at(context.deadline, check_once(context, kind)) => result,
         never = measure => never,
     };
-    let late = phrase(". ", late, "");
-    looked.unwrap_or_else(|_| Report::unknown(format!("no answer within {longest}{late}")))
+    let slow_note = phrase(". ", slow_note, "");
+    result.unwrap_or_else(|_| Report::unknown(format!("no answer within {time_limit}{slow_note}")))
 }
 
 /// Predicts what an action would do after the earlier ones, each given with its host. Only reads.
 pub async fn predict(
-    world: &World,
+    env: &World,
     host: &HostName,
     kind: &Kind,
-    known: &EarlierOutputs,
+    earlier_outputs: &EarlierOutputs,
     before: &[(HostName, Kind)],
 ) -> Prediction {
-    predict_within(world, host, kind, known, before, PREDICT_MAX).await
+    predict_within(env, host, kind, earlier_outputs, before, PREDICT_MAX).await
 }
 
 /// Predicts with a given time limit, because a check needs as much time as in the session.
 pub async fn predict_within(
-    world: &World,
+    env: &World,
     host: &HostName,
     kind: &Kind,
-    known: &EarlierOutputs,
+    earlier_outputs: &EarlierOutputs,
     before: &[(HostName, Kind)],
-    within: Duration,
+    timeout: Duration,
 ) -> Prediction {
-    let before = Before::new(&world.hosts, before.to_vec());
+    let before = Before::new(&env.hosts, before.to_vec());
     let mut context = match before.host(host) {
-        Ok(found) => Context::new(world, host, found, known, within),
+        Ok(predicted_host) => Context::new(env, host, predicted_host, earlier_outputs, timeout),
         Err(why) => return Prediction::new(Finding::Fails, why),
     };
     context.before = Some(&before);
     let mut prediction = prediction_of(&context, kind).await;
-    prediction.would = world.secrets.redact(&prediction.would);
-    world.secrets.redact_lines(&mut prediction.details);
+    prediction.would = env.secrets.redact(&prediction.would);
+    env.secrets.redact_lines(&mut prediction.details);
     prediction
 }
 

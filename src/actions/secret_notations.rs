@@ -1,7 +1,7 @@
 //! Decodes the notations in which programs write a character: plain, in URLs, in HTML, and with backslashes.
 //! Also skips what they put between two characters.
 
-/// The kind of character at a position of a text.
+/// The result of decoding at a position of a text.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Part<T> {
     /// A value, and where it ends.
@@ -28,51 +28,51 @@ impl<T> Part<T> {
     }
 }
 
-/// Calls `is` with the end of every notation of a wanted character at this position. Returns whether the text
+/// Calls `on_match` with the end of every notation of an accepted character at this position. Returns whether the text
 /// ends too early to decide.
 pub(super) fn written(
     text: &[u8],
     at: usize,
-    wanted: &dyn Fn(char) -> bool,
-    is: &mut dyn FnMut(usize),
+    accepts: &dyn Fn(char) -> bool,
+    on_match: &mut dyn FnMut(usize),
 ) -> bool {
     let Some(first) = text.get(at).copied() else {
         return true;
     };
-    let mut is_open = false;
-    let mut take = |part: Part<char>| match part {
-        Part::Is(char, end) if wanted(char) => is(end),
+    let mut is_incomplete = false;
+    let mut emit = |part: Part<char>| match part {
+        Part::Is(char, end) if accepts(char) => on_match(end),
         Part::Is(..) | Part::Other => {}
-        Part::Open => is_open = true,
+        Part::Open => is_incomplete = true,
     };
     if first.is_ascii() {
-        take(Part::Is(char::from(first), at + 1));
+        emit(Part::Is(char::from(first), at + 1));
     } else {
-        take(char_of(at, &|at| byte(text, at)));
+        emit(char_of(at, &|at| byte(text, at)));
     }
     // A line may be wrapped at a space, and the next one may be indented.
     if let Part::Is(true, end) = passed_over(text, at) {
-        take(Part::Is(' ', end));
-        take(Part::Is('\n', end));
+        emit(Part::Is(' ', end));
+        emit(Part::Is('\n', end));
     }
     match first {
-        b'+' => take(Part::Is(' ', at + 1)),
-        b'%' => (0..3).for_each(|depth| take(char_of(at, &|at| percent(text, at, depth)))),
-        b'&' => take(entity(text, at)),
-        b'\\' => backslashed(text, at, &mut take),
-        b'\'' | b'"' | b'$' if wanted(char::from(first)) => {
+        b'+' => emit(Part::Is(' ', at + 1)),
+        b'%' => (0..3).for_each(|depth| emit(char_of(at, &|at| percent(text, at, depth)))),
+        b'&' => emit(entity(text, at)),
+        b'\\' => backslashed(text, at, &mut emit),
+        b'\'' | b'"' | b'$' if accepts(char::from(first)) => {
             // Quotes within a shell's single quotes, in SQL, YAML and CSV, and in Compose files.
             for quoted in [
                 &[b'\'', b'\\', b'\'', b'\''][..],
                 b"'\"'\"'",
                 &[first, first],
             ] {
-                take(same(text, at, quoted, char::from(first)));
+                emit(same(text, at, quoted, char::from(first)));
             }
         }
         _ => {}
     }
-    is_open
+    is_incomplete
 }
 
 /// Matches a character that is written as these bytes.
@@ -117,11 +117,15 @@ fn byte(text: &[u8], at: usize) -> Part<u8> {
 /// Parses a number with exactly this many digits.
 fn number(text: &[u8], at: usize, digits: usize, radix: u32) -> Part<u32> {
     let rest = text.get(at..).unwrap_or_default();
-    let found = rest.get(..digits).unwrap_or(rest);
-    match std::str::from_utf8(found) {
-        Ok(text) if found.iter().all(|byte| char::from(*byte).is_digit(radix)) => {
+    let candidate = rest.get(..digits).unwrap_or(rest);
+    match std::str::from_utf8(candidate) {
+        Ok(text)
+            if candidate
+                .iter()
+                .all(|byte| char::from(*byte).is_digit(radix)) =>
+        {
             match u32::from_str_radix(text, radix) {
-                Ok(number) if found.len() == digits => Part::Is(number, at + digits),
+                Ok(number) if candidate.len() == digits => Part::Is(number, at + digits),
                 _ => Part::Open,
             }
         }
@@ -177,7 +181,7 @@ fn entity(text: &[u8], at: usize) -> Part<char> {
 
 /// Decodes a character after backslashes, as in JSON, shells and programming languages. Nested texts have
 /// several backslashes.
-fn backslashed(text: &[u8], at: usize, take: &mut dyn FnMut(Part<char>)) {
+fn backslashed(text: &[u8], at: usize, emit: &mut dyn FnMut(Part<char>)) {
     let count = text
         .get(at..)
         .unwrap_or_default()
@@ -186,14 +190,14 @@ fn backslashed(text: &[u8], at: usize, take: &mut dyn FnMut(Part<char>)) {
         .count();
     for length in [2, 4] {
         if count >= length {
-            take(Part::Is('\\', at + length));
+            emit(Part::Is('\\', at + length));
         }
     }
-    let behind = at + count;
-    let Some(letter) = text.get(behind).copied() else {
-        return take(Part::Open);
+    let after = at + count;
+    let Some(letter) = text.get(after).copied() else {
+        return emit(Part::Open);
     };
-    let slashes = text.get(at..behind).unwrap_or_default();
+    let slashes = text.get(at..after).unwrap_or_default();
     let control = match letter {
         b'n' => Some('\n'),
         b'r' => Some('\r'),
@@ -202,13 +206,13 @@ fn backslashed(text: &[u8], at: usize, take: &mut dyn FnMut(Part<char>)) {
         _ => None,
     };
     match letter {
-        b'u' => take(unicode(text, behind + 1, slashes)),
-        b'x' => take(decode_numbers(text, at, &[slashes, b"x"].concat(), 2, 16)),
-        b'0'..=b'7' => take(decode_numbers(text, at, slashes, 3, 8)),
+        b'u' => emit(unicode(text, after + 1, slashes)),
+        b'x' => emit(decode_numbers(text, at, &[slashes, b"x"].concat(), 2, 16)),
+        b'0'..=b'7' => emit(decode_numbers(text, at, slashes, 3, 8)),
         b' '..=b'~' if !letter.is_ascii_alphanumeric() => {
-            take(Part::Is(char::from(letter), behind + 1));
+            emit(Part::Is(char::from(letter), after + 1));
         }
-        _ => take(Part::of(control, behind + 1)),
+        _ => emit(Part::of(control, after + 1)),
     }
 }
 
@@ -251,8 +255,8 @@ fn decode_numbers(text: &[u8], at: usize, prefix: &[u8], digits: usize, radix: u
 
 /// Returns the end of the indentation after a line break.
 fn skip_indent(text: &[u8], end: usize) -> Part<bool> {
-    let behind = text.get(end..).unwrap_or_default();
-    let indent = behind
+    let after = text.get(end..).unwrap_or_default();
+    let indent = after
         .iter()
         .take_while(|byte| matches!(byte, b' ' | b'\t'))
         .count();

@@ -10,7 +10,7 @@ use super::secret_notations::{Part, passed_over, written};
 
 /// Replacement for a secret.
 pub(super) const HIDDEN: &str = "***";
-/// Shorter secrets are not removed: they would match everywhere and make the record useless.
+/// Shorter secrets are not removed: they would match everywhere and make the journal useless.
 const CHARS_MIN: usize = 3;
 /// Shorter secrets are only removed if they are separate words.
 const ANYWHERE_CHARS_MIN: usize = 4;
@@ -40,9 +40,9 @@ enum Unit {
 impl Unit {
     fn is(self, char: char) -> bool {
         match self {
-            Self::Char(wanted) => char == wanted,
+            Self::Char(expected) => char == expected,
             Self::Base64 { mask, bits } => {
-                base64_bits(char).is_some_and(|found| found & mask == bits)
+                base64_bits(char).is_some_and(|value| value & mask == bits)
             }
         }
     }
@@ -116,9 +116,9 @@ impl Spellings {
         }
         self.pairs.resize(1 << 16, false);
         for first in (0..=u8::MAX).filter(|first| may_begin(pattern.units.first(), *first)) {
-            let is_whole = first.is_ascii() && !is_special(first);
+            let is_plain = first.is_ascii() && !is_special(first);
             for second in
-                (0..=u8::MAX).filter(|second| !is_whole || may_begin(pattern.units.get(1), *second))
+                (0..=u8::MAX).filter(|second| !is_plain || may_begin(pattern.units.get(1), *second))
             {
                 if let Some(may_begin) = self.pairs.get_mut(pair(first, second)) {
                     *may_begin = true;
@@ -128,24 +128,24 @@ impl Spellings {
         self.patterns.push(pattern);
     }
 
-    /// Removes secrets from a text. Unless the text `ends` here, a possible beginning of a secret is left for
+    /// Removes secrets from a text. Unless the text `is_last`, a possible beginning of a secret is left for
     /// the next call.
-    pub fn cleaned<'a>(&self, text: &'a [u8], in_line: bool, ends: bool) -> Cleaned<'a> {
+    pub fn cleaned<'a>(&self, text: &'a [u8], in_line: bool, is_last: bool) -> Cleaned<'a> {
         let mut out: Option<Vec<u8>> = None;
         let (mut from, mut at) = (0, 0);
-        let mut open = text.len();
+        let mut pending_from = text.len();
         while at < text.len() && !self.patterns.is_empty() {
             let begins_line = at
                 .checked_sub(1)
                 .map_or(!in_line, |before| text.get(before) == Some(&b'\n'));
-            let found = if begins_line || self.may_begin(text, at) {
+            let result = if begins_line || self.may_begin(text, at) {
                 self.at(text, at, begins_line)
             } else {
                 NOTHING
             };
-            match found {
-                Found { is_open: true, .. } if !ends => {
-                    open = at;
+            match result {
+                Found { is_open: true, .. } if !is_last => {
+                    pending_from = at;
                     break;
                 }
                 Found { end: Some(end), .. } => {
@@ -157,7 +157,7 @@ impl Spellings {
                 Found { end: None, .. } => at += 1,
             }
         }
-        let rest = text.get(from..open).unwrap_or_default();
+        let rest = text.get(from..pending_from).unwrap_or_default();
         let text = match out {
             Some(mut out) => {
                 out.extend_from_slice(rest);
@@ -165,7 +165,10 @@ impl Spellings {
             }
             None => Cow::Borrowed(rest),
         };
-        Cleaned { text, open }
+        Cleaned {
+            text,
+            open: pending_from,
+        }
     }
 
     fn may_begin(&self, text: &[u8], at: usize) -> bool {
@@ -180,20 +183,20 @@ impl Spellings {
     }
 
     fn at(&self, text: &[u8], at: usize, begins_line: bool) -> Found {
-        let mut found = NOTHING;
+        let mut result = NOTHING;
         for pattern in &self.patterns {
-            let one = pattern.find(text, at);
+            let full = pattern.find(text, at);
             let rest = if begins_line {
                 pattern.rest_at(text, at)
             } else {
                 NOTHING
             };
-            found = Found {
-                end: found.end.max(one.end).max(rest.end),
-                is_open: found.is_open || one.is_open || rest.is_open,
+            result = Found {
+                end: result.end.max(full.end).max(rest.end),
+                is_open: result.is_open || full.is_open || rest.is_open,
             };
         }
-        found
+        result
     }
 
     /// Returns where the text continues after a secret whose beginning was cut off.
@@ -267,9 +270,9 @@ const NOTHING: Found = Found {
 /// A position in a text, and the number of the pattern's character at the last skipped line break.
 type Position = (usize, Option<usize>);
 
-fn add(places: &mut Vec<Position>, one: Position) {
-    if !places.iter().any(|(known, _)| *known == one.0) {
-        places.push(one);
+fn add(positions: &mut Vec<Position>, position: Position) {
+    if !positions.iter().any(|(known, _)| *known == position.0) {
+        positions.push(position);
     }
 }
 
@@ -287,43 +290,43 @@ impl Pattern {
 
     /// Compares the pattern without its first `skipped` characters at a position.
     fn at(&self, text: &[u8], start: usize, skipped: usize) -> Found {
-        let mut found = NOTHING;
-        let mut places: Vec<Position> = vec![(start, None)];
+        let mut result = NOTHING;
+        let mut positions: Vec<Position> = vec![(start, None)];
         for (number, unit) in self.units.iter().enumerate().skip(skipped) {
             let mut next = Vec::new();
             let may_break = self.may_break() && number - skipped >= BREAKS_AFTER;
             let mut at = 0;
-            while let Some((place, broken)) = places.get(at).copied() {
+            while let Some((position, broken)) = positions.get(at).copied() {
                 at += 1;
-                found.is_open |= written(text, place, &|char| unit.is(char), &mut |end| {
+                result.is_open |= written(text, position, &|char| unit.is(char), &mut |end| {
                     add(&mut next, (end, broken));
                 });
-                match passed_over(text, place) {
+                match passed_over(text, position) {
                     _ if number == skipped => {}
-                    Part::Is(false, end) => add(&mut places, (end, broken)),
+                    Part::Is(false, end) => add(&mut positions, (end, broken)),
                     Part::Is(true, end)
                         if may_break && broken.is_none_or(|last| number - last >= BREAK_EVERY) =>
                     {
-                        add(&mut places, (end, Some(number)));
+                        add(&mut positions, (end, Some(number)));
                     }
-                    Part::Open => found.is_open = true,
+                    Part::Open => result.is_open = true,
                     Part::Is(true, _) | Part::Other => {}
                 }
             }
             if next.is_empty() {
-                return found;
+                return result;
             }
-            places = next;
+            positions = next;
         }
-        found.end = places.into_iter().map(|(end, _)| end).max();
-        found
+        result.end = positions.into_iter().map(|(end, _)| end).max();
+        result
     }
 
     /// Compares the whole pattern at a position.
     fn find(&self, text: &[u8], start: usize) -> Found {
-        let found = self.at(text, start, 0);
+        let result = self.at(text, start, 0);
         if !self.own_word {
-            return found;
+            return result;
         }
         if start
             .checked_sub(1)
@@ -331,10 +334,10 @@ impl Pattern {
         {
             return NOTHING;
         }
-        let is_open = found.is_open || found.end == Some(text.len());
+        let is_incomplete = result.is_open || result.end == Some(text.len());
         Found {
-            end: found.end.filter(|end| !is_letter(text, *end)),
-            is_open,
+            end: result.end.filter(|end| !is_letter(text, *end)),
+            is_open: is_incomplete,
         }
     }
 

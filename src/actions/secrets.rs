@@ -112,9 +112,12 @@ impl Secrets {
         if !is_cut {
             return self.redact_owned(bytes.to_vec());
         }
-        let Cleaned { text, open } = self.redact_part(bytes, false);
+        let Cleaned {
+            text,
+            open: pending_from,
+        } = self.redact_part(bytes, false);
         let mut text = text.into_owned();
-        if open < bytes.len() {
+        if pending_from < bytes.len() {
             text.extend_from_slice(HIDDEN.as_bytes());
         }
         text
@@ -123,12 +126,12 @@ impl Secrets {
     /// Removes secrets from a program's output before it is shown. Outputs for later steps are read from the
     /// original and redacted with the report.
     pub(super) fn redact_ran(&self, ran: &Ran) -> Ran {
-        let begun = if ran.stderr.len() < STDERR_KEPT_BYTES {
+        let start = if ran.stderr.len() < STDERR_KEPT_BYTES {
             0
         } else {
             self.known().spellings.begun_before(&ran.stderr)
         };
-        let stderr = ran.stderr.get(begun..).unwrap_or_default();
+        let stderr = ran.stderr.get(start..).unwrap_or_default();
         let stdout = self.redact_beginning(&ran.stdout, ran.stdout_cut);
         Ran {
             stdout,
@@ -139,9 +142,9 @@ impl Secrets {
 
     /// Removes secrets from lines, including secrets that span two lines.
     pub(super) fn redact_lines(&self, lines: &mut Vec<String>) {
-        let whole = lines.join("\n");
-        let redacted = self.redact(&whole);
-        if redacted != whole {
+        let joined = lines.join("\n");
+        let redacted = self.redact(&joined);
+        if redacted != joined {
             *lines = redacted.split('\n').map(str::to_owned).collect();
         }
     }

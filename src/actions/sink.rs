@@ -88,8 +88,11 @@ impl Sink {
         let Some(inner) = &self.inner else { return };
         let mut pending = lock(&inner.pending);
         for stream in [Stream::Out, Stream::Err] {
-            let Unwritten { mut line, open } = std::mem::take(pending.of(stream));
-            line.extend(inner.secrets.redact_owned(open));
+            let Unwritten {
+                mut line,
+                open: held_back,
+            } = std::mem::take(pending.of(stream));
+            line.extend(inner.secrets.redact_owned(held_back));
             inner.lines(&mut pending, stream, &line);
         }
     }
@@ -105,23 +108,29 @@ impl Output for Sink {
             inner.lines(&mut pending, stream, &redacted);
             return;
         }
-        let Unwritten { mut line, mut open } = std::mem::take(pending.of(stream));
-        open.extend_from_slice(bytes);
-        let part = inner.secrets.redact_part(&open, !line.is_empty());
+        let Unwritten {
+            mut line,
+            open: mut held_back,
+        } = std::mem::take(pending.of(stream));
+        held_back.extend_from_slice(bytes);
+        let part = inner.secrets.redact_part(&held_back, !line.is_empty());
         line.extend_from_slice(&part.text);
-        let mut open = open.get(part.open..).unwrap_or_default().to_vec();
-        if open.len() > LINE_BYTES_MAX {
+        let mut held_back = held_back.get(part.open..).unwrap_or_default().to_vec();
+        if held_back.len() > LINE_BYTES_MAX {
             // No secret is this long.
-            line.extend(inner.secrets.redact_owned(open));
-            open = Vec::new();
+            line.extend(inner.secrets.redact_owned(held_back));
+            held_back = Vec::new();
         }
-        let ended = memchr::memrchr(b'\n', &line).map_or(0, |end| end + 1);
-        let mut rest = line.split_off(ended);
+        let complete_len = memchr::memrchr(b'\n', &line).map_or(0, |end| end + 1);
+        let mut rest = line.split_off(complete_len);
         inner.lines(&mut pending, stream, &line);
         if rest.len() > LINE_BYTES_MAX {
             inner.lines(&mut pending, stream, &std::mem::take(&mut rest));
         }
-        *pending.of(stream) = Unwritten { line: rest, open };
+        *pending.of(stream) = Unwritten {
+            line: rest,
+            open: held_back,
+        };
     }
 }
 
@@ -156,13 +165,13 @@ impl Pending {
 impl Inner {
     /// Writes and shows each line of a text.
     fn lines(&self, pending: &mut Pending, stream: Stream, text: &[u8]) {
-        let lead: &[u8] = if stream == Stream::Note { b"# " } else { b"" };
+        let prefix: &[u8] = if stream == Stream::Note { b"# " } else { b"" };
         for line in text.split_inclusive(|byte| *byte == b'\n') {
-            let whole = [lead, line.strip_suffix(b"\n").unwrap_or(line), b"\n"].concat();
-            let trouble = pending.write(&whole);
+            let file_line = [prefix, line.strip_suffix(b"\n").unwrap_or(line), b"\n"].concat();
+            let error = pending.write(&file_line);
             self.show(stream, clean::line(line));
-            if let Some(trouble) = trouble {
-                self.show(Stream::Note, trouble);
+            if let Some(error) = error {
+                self.show(Stream::Note, error);
             }
         }
     }

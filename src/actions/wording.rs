@@ -50,17 +50,17 @@ pub(crate) fn parse_number<T: FromStr>(text: &str, what: &str) -> Result<T, Stri
 
 /// Joins the items of an iterator to one text.
 pub(crate) trait Joined: Iterator<Item: Display> + Sized {
-    fn joined(self, between: &str) -> String {
-        self.joined_or(between, "")
+    fn joined(self, separator: &str) -> String {
+        self.joined_or(separator, "")
     }
 
     /// Returns `empty` if there are no items.
-    fn joined_or(self, between: &str, empty: &str) -> String {
+    fn joined_or(self, separator: &str, empty: &str) -> String {
         let items: Vec<String> = self.map(|item| item.to_string()).collect();
         if items.is_empty() {
             empty.to_owned()
         } else {
-            items.join(between)
+            items.join(separator)
         }
     }
 }

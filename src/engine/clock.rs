@@ -28,6 +28,6 @@ const JUMP_MS: i64 = 5_000;
 pub(super) fn jump(before: Stamp, after: Stamp) -> Option<i64> {
     let wall = after.utc_ms.saturating_sub(before.utc_ms);
     let mono = i64::try_from(after.mono_ms.saturating_sub(before.mono_ms)).unwrap_or(i64::MAX);
-    let by = wall.saturating_sub(mono);
-    (by.abs() >= JUMP_MS).then_some(by)
+    let difference = wall.saturating_sub(mono);
+    (difference.abs() >= JUMP_MS).then_some(difference)
 }

@@ -11,7 +11,6 @@ use text::units::Stamp;
 /// Whether the session can change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Health {
-    /// It can.
     Writing,
     /// It can only be watched, for this reason: another process drives it, or its journal cannot be written.
     ReadOnly(String),
@@ -21,7 +20,6 @@ pub enum Health {
 #[derive(Debug, Clone)]
 pub struct Snapshot {
     pub state: Arc<State>,
-    /// Whether it can change.
     pub health: Health,
 }
 
@@ -41,7 +39,7 @@ pub type Numbered = Arc<(u64, Stamp, Event)>;
 pub struct Handle {
     /// The newest state; changes with every event.
     pub snapshots: watch::Receiver<Snapshot>,
-    /// Takes commands. If this channel is full, the engine is waiting for its disk.
+    /// Sends commands. If this channel is full, the engine is waiting for its disk.
     pub asks: mpsc::Sender<Ask>,
     /// New events. A slow view may miss some; the journal has all of them.
     pub events: broadcast::Sender<Numbered>,

@@ -21,13 +21,12 @@ pub enum LeaderTone {
 /// The known facts about the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaderSeen {
-    /// In words, without control characters.
+    /// A description without control characters.
     pub words: String,
-    /// Whether one leads.
     pub tone: LeaderTone,
     /// Since when.
     pub since: Stamp,
-    /// True if that was already so at the first check: then the real start is earlier.
+    /// True if this was the state at the first check, so that it began before `since`.
     pub longer: bool,
     /// When it was last checked.
     pub confirmed: Stamp,
@@ -35,7 +34,7 @@ pub struct LeaderSeen {
     pub before: Option<String>,
     /// How often the leader has changed since the start.
     pub elections: u32,
-    /// The number of running members, in words.
+    /// The number of running members, as text.
     pub beside: Option<String>,
 }
 
@@ -47,21 +46,21 @@ pub struct LeaderBoard {
 
 impl LeaderBoard {
     /// Replaces the leader.
-    pub fn put(&self, seen: LeaderSeen) {
-        self.lock().0 = Some(seen);
+    pub fn put(&self, status: LeaderSeen) {
+        self.lock().0 = Some(status);
     }
 
     /// Replaces the number of running members.
-    pub fn put_beside(&self, words: String) {
-        self.lock().1 = Some(words);
+    pub fn put_beside(&self, description: String) {
+        self.lock().1 = Some(description);
     }
 
     /// Returns the known facts; `None` if the leader is not watched.
     pub fn get(&self) -> Option<LeaderSeen> {
         let board = self.lock();
-        board.0.clone().map(|seen| LeaderSeen {
+        board.0.clone().map(|status| LeaderSeen {
             beside: board.1.clone(),
-            ..seen
+            ..status
         })
     }
 

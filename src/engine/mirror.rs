@@ -8,8 +8,8 @@ use crate::journal::Head;
 /// when both places have its event.
 #[async_trait]
 pub trait Mirror: Send + Sync + 'static {
-    /// Returns when everything up to this record is there, or with an error after a time limit. The error says why no
-    /// action may start.
+    /// Waits until the copy has everything up to this record. After a time limit, it returns an error that
+    /// says why no action may start.
     async fn holds(&self, head: Head) -> Result<(), String>;
 
     /// Reports that there are new records, without waiting.

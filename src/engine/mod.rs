@@ -11,18 +11,18 @@
 //! journal cannot be written, or if another person has taken the session over, it starts nothing new and says so.
 
 mod clock;
+mod executor;
 mod handle;
 pub mod journal;
 mod leader;
 mod mirror;
 mod observe;
-mod perform;
 mod run;
 
 pub use clock::{Clock, system_clock};
+pub use executor::Perform;
 pub use handle::{Ask, Handle, Health, Numbered, Snapshot};
 pub use leader::{LeaderBoard, LeaderSeen, LeaderTone};
 pub use mirror::Mirror;
 pub use observe::{Observer, Reread};
-pub use perform::Perform;
 pub use run::Engine;

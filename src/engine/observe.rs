@@ -24,7 +24,7 @@ pub struct Observer {
 impl Observer {
     /// An observer, and the connection for its views. `why` says why they can only watch.
     pub fn new(state: State, why: String, reread: Reread) -> (Self, Handle) {
-        let (asks_in, asks) = mpsc::channel(16);
+        let (sender, requests) = mpsc::channel(16);
         let snapshot = Snapshot {
             state: Arc::new(state),
             health: Health::ReadOnly(why.clone()),
@@ -32,7 +32,7 @@ impl Observer {
         let (published, snapshots) = watch::channel(snapshot);
         let handle = Handle {
             snapshots,
-            asks: asks_in,
+            asks: sender,
             events: broadcast::Sender::new(1),
             output: OutputStore::default(),
             leader: LeaderBoard::default(),
@@ -40,7 +40,7 @@ impl Observer {
         (
             Self {
                 published,
-                asks,
+                asks: requests,
                 reread,
                 why,
             },
@@ -50,21 +50,21 @@ impl Observer {
 
     /// Follows the session until a view leaves.
     pub async fn run(mut self) {
-        let mut every = tokio::time::interval(READ_EVERY);
+        let mut ticks = tokio::time::interval(READ_EVERY);
         loop {
             tokio::select! {
-                ask = self.asks.recv() => {
-                    let Some(ask) = ask else { return };
-                    let left = matches!(ask.command, Command::Leave { .. });
-                    if let Some(reply) = ask.reply {
+                request = self.asks.recv() => {
+                    let Some(request) = request else { return };
+                    let has_left = matches!(request.command, Command::Leave { .. });
+                    if let Some(reply) = request.reply {
                         // The view may be gone.
                         drop(reply.send(Err(Refusal::NotYet(self.why.clone()))));
                     }
-                    if left {
+                    if has_left {
                         return;
                     }
                 }
-                _ = every.tick() => {
+                _ = ticks.tick() => {
                     if let Some(state) = (self.reread)() {
                         let health = Health::ReadOnly(self.why.clone());
                         self.published.send_replace(Snapshot { state: Arc::new(state), health });

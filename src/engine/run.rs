@@ -19,16 +19,16 @@ use session::{
     Report, State, decide,
 };
 
-/// Commands that can wait for the engine.
+/// Maximum number of commands that wait for the engine.
 const ASKS_MAX: usize = 64;
 
-/// Most results that are written with one sync.
+/// Maximum number of results that are written with one sync.
 const TOGETHER_MAX: usize = 256;
 
 /// How many events a view may lag behind.
 const EVENTS_MAX: usize = 4096;
 
-/// Most checks that run at the same time.
+/// Maximum number of checks that run at the same time.
 const LOOKS_MAX: usize = 64;
 
 /// How often the two clocks are compared.
@@ -60,12 +60,12 @@ impl Engine {
     pub fn new(
         state: State,
         journal: Journal,
-        performer: Arc<dyn Perform>,
+        executor: Arc<dyn Perform>,
         clock: Clock,
     ) -> (Self, Handle) {
-        let (asks_in, asks) = mpsc::channel(ASKS_MAX);
+        let (sender, requests) = mpsc::channel(ASKS_MAX);
         // No limit is needed: every action and check returns once.
-        let (report, results) = mpsc::unbounded_channel();
+        let (result_sender, results) = mpsc::unbounded_channel();
         let snapshot = Snapshot {
             state: Arc::new(state.clone()),
             health: Health::Writing,
@@ -75,7 +75,7 @@ impl Engine {
         let events = broadcast::Sender::new(EVENTS_MAX);
         let handle = Handle {
             snapshots,
-            asks: asks_in,
+            asks: sender,
             events: events.clone(),
             output: output.clone(),
             leader: LeaderBoard::default(),
@@ -84,13 +84,13 @@ impl Engine {
             state,
             journal,
             mirror: None,
-            performer,
+            performer: executor,
             clock,
             health: Health::Writing,
             published,
-            asks,
+            asks: requests,
             results,
-            report,
+            report: result_sender,
             events,
             output,
             looks: Arc::new(Semaphore::new(LOOKS_MAX)),
@@ -113,7 +113,7 @@ impl Engine {
     pub async fn run(mut self) -> State {
         let mut clocks = interval(CLOCKS_EVERY);
         clocks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut seen = (self.clock)();
+        let mut previous = (self.clock)();
         let mirror = self.mirror.clone();
         let mut taken_over = std::pin::pin!(taken_over(mirror.as_deref()));
         while !self.left {
@@ -122,39 +122,39 @@ impl Engine {
                 // Before results, because one of them may say that an action could not start for this reason.
                 why = &mut taken_over, if self.health == Health::Writing => self.stop_writing(why),
                 Some(command) = self.results.recv() => {
-                    let mut together = vec![command];
-                    while together.len() < TOGETHER_MAX && let Ok(more) = self.results.try_recv() {
-                        together.push(more);
+                    let mut batch = vec![command];
+                    while batch.len() < TOGETHER_MAX && let Ok(more) = self.results.try_recv() {
+                        batch.push(more);
                     }
-                    self.record_results(&together);
+                    self.record_results(&batch);
                 }
-                ask = self.asks.recv() => match ask {
-                    Some(ask) => self.ask(ask),
+                request = self.asks.recv() => match request {
+                    Some(request) => self.ask(request),
                     None => break,
                 },
                 _ = clocks.tick() => {
                     self.look_at_record();
                     let now = (self.clock)();
-                    if let Some(by_ms) = jump(seen, now) {
+                    if let Some(by_ms) = jump(previous, now) {
                         self.record_results(&[Command::ClockJumped { by_ms }]);
                     }
-                    seen = now;
+                    previous = now;
                 }
             }
         }
         self.state
     }
 
-    fn ask(&mut self, ask: Ask) {
+    fn ask(&mut self, request: Ask) {
         let answer = match &self.health {
-            Health::Writing => self.carry_out(std::slice::from_ref(&ask.command)),
+            Health::Writing => self.carry_out(std::slice::from_ref(&request.command)),
             Health::ReadOnly(why) => Err(Refusal::NotYet(why.clone())),
         };
-        if matches!(ask.command, Command::Leave { .. }) {
+        if matches!(request.command, Command::Leave { .. }) {
             // The engineer can always leave, even if that cannot be recorded.
             self.left = true;
         }
-        if let Some(reply) = ask.reply {
+        if let Some(reply) = request.reply {
             // The view may be gone.
             drop(reply.send(answer));
         }
@@ -174,10 +174,10 @@ impl Engine {
     fn carry_out(&mut self, commands: &[Command]) -> Result<u64, Refusal> {
         let now = (self.clock)();
         let (mut durable, mut effects) = (Vec::new(), Vec::new());
-        let mut decided = None;
+        let mut next_state = None;
         let mut refused = None;
         for command in commands {
-            match decide(decided.as_ref().unwrap_or(&self.state), now, command) {
+            match decide(next_state.as_ref().unwrap_or(&self.state), now, command) {
                 Ok(Decision {
                     events,
                     effects: more,
@@ -185,7 +185,7 @@ impl Engine {
                 }) => {
                     durable.extend(events.into_iter().filter(Event::is_durable));
                     effects.extend(more);
-                    decided = Some(next);
+                    next_state = Some(next);
                 }
                 Err(refusal) => {
                     refused = Some(refusal);
@@ -204,7 +204,7 @@ impl Engine {
             }
         }
         let first = self.state.seq + 1;
-        if let Some(next) = decided {
+        if let Some(next) = next_state {
             self.state = next;
             self.publish();
         }
@@ -241,33 +241,33 @@ impl Engine {
     }
 
     fn hand_out(&self, effect: Effect) {
-        let (performer, output) = (Arc::clone(&self.performer), self.output.clone());
+        let (executor, output) = (Arc::clone(&self.performer), self.output.clone());
         match effect {
-            Effect::Attempt(order) => {
-                let mirror = self.mirror.clone().filter(|_| !order.kind.looks());
-                self.attempt(order.attempt, order.timeout_ms, mirror, async move {
-                    performer.attempt(order, output).await
+            Effect::Attempt(request) => {
+                let mirror = self.mirror.clone().filter(|_| !request.kind.looks());
+                self.attempt(request.attempt, request.timeout_ms, mirror, async move {
+                    executor.attempt(request, output).await
                 });
             }
             // The mirror already has this attempt.
-            Effect::Reattach(order) => {
-                self.attempt(order.attempt, order.timeout_ms, None, async move {
-                    performer.reattach(order, output).await
+            Effect::Reattach(request) => {
+                self.attempt(request.attempt, request.timeout_ms, None, async move {
+                    executor.reattach(request, output).await
                 });
             }
-            Effect::Check(request) => self.check(request),
+            Effect::Check(check) => self.check(check),
         }
     }
 
-    /// Runs an action to its end and reports the result. With a mirror, it waits until that has the whole journal.
+    /// Runs an action to its end and reports the result. It starts only when the mirror has its record.
     fn attempt(
         &self,
         attempt: AttemptId,
         timeout_ms: u64,
         mirror: Option<Arc<dyn Mirror>>,
-        runs: impl Future<Output = Outcome> + Send + 'static,
+        action: impl Future<Output = Outcome> + Send + 'static,
     ) {
-        let longest = Duration::from_millis(timeout_ms).saturating_add(PAST_TIME);
+        let time_limit = Duration::from_millis(timeout_ms).saturating_add(PAST_TIME);
         let head = self.journal.head();
         let task = tokio::spawn(async move {
             if let Some(mirror) = mirror
@@ -276,28 +276,28 @@ impl Engine {
                 return Outcome::Refused { why };
             }
             let why = "it did not end in time, and could not be stopped".to_owned();
-            timeout(longest, runs)
+            timeout(time_limit, action)
                 .await
                 .unwrap_or(Outcome::InDoubt { why })
         });
-        let report = self.report.clone();
+        let sender = self.report.clone();
         tokio::spawn(async move {
             let outcome = task.await.unwrap_or_else(|error| Outcome::InDoubt {
                 why: format!("a defect of firstlight interrupted it: {error}"),
             });
-            drop(report.send(Command::Finished { attempt, outcome }));
+            drop(sender.send(Command::Finished { attempt, outcome }));
         });
     }
 
     /// Runs a check and reports the result.
     fn check(&self, request: CheckRequest) {
         let (sender, purpose) = (self.report.clone(), request.purpose.clone());
-        let (performer, looks) = (Arc::clone(&self.performer), Arc::clone(&self.looks));
-        let longest = Duration::from_millis(request.timeout_ms).saturating_add(PAST_TIME);
+        let (executor, check_slots) = (Arc::clone(&self.performer), Arc::clone(&self.looks));
+        let time_limit = Duration::from_millis(request.timeout_ms).saturating_add(PAST_TIME);
         let task = tokio::spawn(async move {
             sleep(Duration::from_millis(request.after_ms)).await;
-            let _turn = looks.acquire().await;
-            timeout(longest, performer.check(request))
+            let _permit = check_slots.acquire().await;
+            timeout(time_limit, executor.check(request))
                 .await
                 .unwrap_or_else(|_| Report::unknown("the check did not end in time"))
         });

@@ -17,20 +17,22 @@ impl Action for Command {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let run = prepare(context, self)?;
         let ran = context.exec(&run, &context.sink).await?;
-        let shown = context.world.secrets.redact_ran(&ran);
-        let words = ended_saying(&shown, &run);
+        let redacted = context.world.secrets.redact_ran(&ran);
+        let description = ended_saying(&redacted, &run);
         let report = match ran.end {
             End::Exited(code) if ok(self, code) => match outputs(self, &ran) {
-                Ok(outputs) => Report::holds(seen(&outputs).unwrap_or(words)).with_outputs(outputs),
+                Ok(outputs) => {
+                    Report::holds(seen(&outputs).unwrap_or(description)).with_outputs(outputs)
+                }
                 Err(why) => return Ok(Report::unknown(format!("it ran, but {why}"))),
             },
             End::Exited(code) if !NOT_RUN.contains(&code) => {
-                let said = outputs(self, &ran).ok().as_ref().and_then(seen);
-                Report::fails(said.unwrap_or(words))
+                let summary = outputs(self, &ran).ok().as_ref().and_then(seen);
+                Report::fails(summary.unwrap_or(description))
             }
-            _ => Report::unknown(words),
+            _ => Report::unknown(description),
         };
-        Ok(report.with_details(output_lines(&shown)))
+        Ok(report.with_details(output_lines(&redacted)))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -46,8 +48,8 @@ impl Action for Command {
             );
             (ran.stdout, ran.stderr) = (Vec::new(), Vec::new());
         }
-        let shown = context.world.secrets.redact_ran(&ran);
-        let why = ended_saying(&shown, &run);
+        let redacted = context.world.secrets.redact_ran(&ran);
+        let why = ended_saying(&redacted, &run);
         match ran.end {
             End::Exited(code) if ok(self, code) && hidden && self.capture != Capture::Nothing => {
                 failed(
@@ -59,7 +61,7 @@ impl Action for Command {
                     .map_err(|why| ActionError::Failed(format!("it ran, but {why}")))?;
                 Ok(
                     Report::holds(seen(&outputs).unwrap_or_else(|| ended(&ran, &run)))
-                        .with_details(output_lines(&shown))
+                        .with_details(output_lines(&redacted))
                         .with_outputs(outputs),
                 )
             }

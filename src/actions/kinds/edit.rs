@@ -85,7 +85,7 @@ impl Spec for Edit {
         let (file, lines) = self.parts();
         let lines = lines
             .iter()
-            .map(|(begins, rest)| format!("`{begins}{rest}`"))
+            .map(|(prefix, rest)| format!("`{prefix}{rest}`"))
             .joined(", ");
         match self {
             Self::Set { .. } => format!("edit {file}: {lines}"),
@@ -105,10 +105,10 @@ impl Spec for Edit {
         if lines.is_empty() {
             checker.error(path, "there is no line: add one to `lines`");
         }
-        for begins in lines.keys().filter(|begins| begins.trim().is_empty()) {
+        for prefix in lines.keys().filter(|prefix| prefix.trim().is_empty()) {
             checker.error(
                 path,
-                format!("{begins:?} matches every line: write how the line begins"),
+                format!("{prefix:?} matches every line: write how the line begins"),
             );
         }
     }
@@ -125,18 +125,18 @@ impl Action for Edit {
         let Self::Has { file, lines } = self else {
             return not_a_check();
         };
-        let [found] = read_files(context, [file.as_str()]).await?;
-        let Some(found) = found else {
+        let [content] = read_files(context, [file.as_str()]).await?;
+        let Some(content) = content else {
             return Ok(Report::fails(format!("{file} does not exist")));
         };
-        let text = text_of(file, &found)?;
-        let has = edited(text, lines).is_ok_and(|made| made == text);
-        let words = if has {
+        let text = text_of(file, &content)?;
+        let has_lines = edited(text, lines).is_ok_and(|new_text| new_text == text);
+        let summary = if has_lines {
             "has the required lines"
         } else {
             "does not have the required lines"
         };
-        Ok(passes_if(has, format!("{file} {words}")))
+        Ok(passes_if(has_lines, format!("{file} {summary}")))
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -168,49 +168,53 @@ impl Action for Edit {
 
 /// Returns the text with the new lines. Each replaces the line with the same beginning, or is added at the end.
 fn edited(text: &str, lines: &Lines) -> Result<String, String> {
-    let mut all: Vec<String> = text.split_inclusive('\n').map(str::to_owned).collect();
-    for (begins, rest) in lines {
-        let mut own = all
+    let mut file_lines: Vec<String> = text.split_inclusive('\n').map(str::to_owned).collect();
+    for (prefix, rest) in lines {
+        let mut matching = file_lines
             .iter_mut()
-            .filter(|line| line.trim_start().starts_with(begins.trim_start()));
-        match (own.next(), own.next()) {
-            (Some(_), Some(_)) => return Err(format!("more than one line begins with {begins:?}")),
+            .filter(|line| line.trim_start().starts_with(prefix.trim_start()));
+        match (matching.next(), matching.next()) {
+            (Some(_), Some(_)) => return Err(format!("more than one line begins with {prefix:?}")),
             (Some(line), None) => {
-                let before: String = line
+                let indent: String = line
                     .chars()
                     .take_while(|char| matches!(char, ' ' | '\t'))
                     .collect();
                 let end = if line.ends_with('\n') { "\n" } else { "" };
-                *line = format!("{before}{}{rest}{end}", begins.trim_start());
+                *line = format!("{indent}{}{rest}{end}", prefix.trim_start());
             }
             (None, _) => {
-                if let Some(last) = all.last_mut().filter(|last| !last.ends_with('\n')) {
+                if let Some(last) = file_lines.last_mut().filter(|last| !last.ends_with('\n')) {
                     last.push('\n');
                 }
-                let (at, before) = place_of_a_new_line(&all, begins);
-                all.insert(at, format!("{before}{begins}{rest}\n"));
+                let (index, indent) = place_of_a_new_line(&file_lines, prefix);
+                file_lines.insert(index, format!("{indent}{prefix}{rest}\n"));
             }
         }
     }
-    Ok(all.concat())
+    Ok(file_lines.concat())
 }
 
 /// Returns the place and the indentation of a new line. An item of a YAML list goes after the last similar one.
-fn place_of_a_new_line(all: &[String], begins: &str) -> (usize, String) {
-    let dashes = begins.len() - begins.trim_start_matches(['-', ' ']).len();
-    let is_like_it =
-        |line: &str| begins.starts_with("- ") && line.trim_start().starts_with(&begins[..dashes]);
-    match all.iter().enumerate().rfind(|(_, line)| is_like_it(line)) {
-        Some((at, line)) => (
-            at + 1,
+fn place_of_a_new_line(file_lines: &[String], prefix: &str) -> (usize, String) {
+    let dashes = prefix.len() - prefix.trim_start_matches(['-', ' ']).len();
+    let is_similar =
+        |line: &str| prefix.starts_with("- ") && line.trim_start().starts_with(&prefix[..dashes]);
+    match file_lines
+        .iter()
+        .enumerate()
+        .rfind(|(_, line)| is_similar(line))
+    {
+        Some((index, line)) => (
+            index + 1,
             line.chars().take_while(|char| *char == ' ').collect(),
         ),
-        None => (all.len(), String::new()),
+        None => (file_lines.len(), String::new()),
     }
 }
 
-fn text_of<'a>(file: &Text, found: &'a FileContent) -> Result<&'a str, String> {
-    std::str::from_utf8(&found.bytes).map_err(|_| format!("{file} is not UTF-8 text"))
+fn text_of<'a>(file: &Text, content: &'a FileContent) -> Result<&'a str, String> {
+    std::str::from_utf8(&content.bytes).map_err(|_| format!("{file} is not UTF-8 text"))
 }
 
 /// Returns the file, the edited text and the diff.
@@ -219,25 +223,26 @@ async fn prepare(
     file: &Text,
     lines: &Lines,
 ) -> Result<(FileContent, String, Vec<String>), ActionError> {
-    let [found] = read_files(context, [file.as_str()]).await?;
-    let found = found.ok_or_else(|| ActionError::Refused(format!("{file} does not exist")))?;
-    let text = text_of(file, &found).map_err(ActionError::Refused)?;
-    let made = edited(text, lines).map_err(|why| ActionError::Refused(format!("{file}: {why}")))?;
-    let diff = diff_lines(text, &made);
-    Ok((found, made, diff))
+    let [content] = read_files(context, [file.as_str()]).await?;
+    let content = content.ok_or_else(|| ActionError::Refused(format!("{file} does not exist")))?;
+    let text = text_of(file, &content).map_err(ActionError::Refused)?;
+    let new_text =
+        edited(text, lines).map_err(|why| ActionError::Refused(format!("{file}: {why}")))?;
+    let diff = diff_lines(text, &new_text);
+    Ok((content, new_text, diff))
 }
 
-fn diff_lines(one: &str, other: &str) -> Vec<String> {
-    diff(one, other)
+fn diff_lines(old: &str, new: &str) -> Vec<String> {
+    diff(old, new)
         .lines()
         .take(DIFF_LINES)
         .map(clean::line)
         .collect()
 }
 
-async fn set(context: &Context<'_>, file: &Text, lines: &Lines, keep: &str) -> ActionResult {
-    let (found, made, diff) = prepare(context, file, lines).await?;
-    if made.as_bytes() == found.bytes {
+async fn set(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str) -> ActionResult {
+    let (content, new_text, diff) = prepare(context, file, lines).await?;
+    if new_text.as_bytes() == content.bytes {
         return Ok(Report::holds(format!(
             "{file} already has the required lines"
         )));
@@ -245,41 +250,41 @@ async fn set(context: &Context<'_>, file: &Text, lines: &Lines, keep: &str) -> A
     context.sink.note(&diff.join("\n"));
     context.cancel_if_stopped("stopped before anything was changed")?;
     let change = Replacement {
-        seen: Some(&found.bytes),
-        with: made.as_bytes(),
-        like: &found.stat.attributes,
-        keep: Some(keep),
+        seen: Some(&content.bytes),
+        with: new_text.as_bytes(),
+        like: &content.stat.attributes,
+        keep: Some(backup),
     };
     context.host.replace(file.as_str(), &change).await?;
-    Ok(Report::holds(format!("edited {file}; the original is at {keep}")).with_details(diff))
+    Ok(Report::holds(format!("edited {file}; the original is at {backup}")).with_details(diff))
 }
 
-async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, keep: &str) -> ActionResult {
-    let [current, kept] = read_files(context, [file.as_str(), keep]).await?;
-    let Some(kept) = kept else {
+async fn restore(context: &Context<'_>, file: &Text, lines: &Lines, backup: &str) -> ActionResult {
+    let [current, saved] = read_files(context, [file.as_str(), backup]).await?;
+    let Some(saved) = saved else {
         return Ok(Report::holds(format!(
-            "{file} was not edited: {keep} does not exist"
+            "{file} was not edited: {backup} does not exist"
         )));
     };
-    let original = text_of(file, &kept).map_err(ActionError::Failed)?;
+    let original = text_of(file, &saved).map_err(ActionError::Failed)?;
     let current = current.map(|current| current.bytes).unwrap_or_default();
-    if current != kept.bytes {
-        let ours = edited(original, lines).map_err(ActionError::Failed)?;
-        if current != ours.as_bytes() {
-            let since = diff_lines(&ours, &String::from_utf8_lossy(&current)).join("\n");
+    if current != saved.bytes {
+        let expected = edited(original, lines).map_err(ActionError::Failed)?;
+        if current != expected.as_bytes() {
+            let changes = diff_lines(&expected, &String::from_utf8_lossy(&current)).join("\n");
             return refused(format!(
-                "someone has changed {file} since. It was not touched; the original is at {keep}\n{since}"
+                "someone has changed {file} since. It was not touched; the original is at {backup}\n{changes}"
             ));
         }
         let change = Replacement {
             seen: Some(&current),
-            with: &kept.bytes,
-            like: &kept.stat.attributes,
+            with: &saved.bytes,
+            like: &saved.stat.attributes,
             keep: None,
         };
         context.host.replace(file.as_str(), &change).await?;
     }
-    context.host.remove(keep).await?;
+    context.host.remove(backup).await?;
     Ok(Report::holds(format!("restored the original {file}")))
 }
 
@@ -289,13 +294,13 @@ mod tests {
 
     #[test]
     fn a_line_is_changed_where_it_stands_and_added_where_there_is_none() {
-        let edit = |text: &str, begins: &str, rest: &str| {
+        let edit = |text: &str, prefix: &str, rest: &str| {
             edited(
                 text,
-                &BTreeMap::from([(begins.to_owned(), Text::from(rest))]),
+                &BTreeMap::from([(prefix.to_owned(), Text::from(rest))]),
             )
         };
-        for (text, begins, rest, wanted) in [
+        for (text, prefix, rest, wanted) in [
             ("A=1\nB=2\n", "B=", "3", "A=1\nB=3\n"),
             ("A=1\n", "B=", "3", "A=1\nB=3\n"),
             ("A=1", "B=", "3", "A=1\nB=3\n"),
@@ -314,7 +319,7 @@ mod tests {
                 "x:\n  - --a=1\n  - --b=2\n  - --c=3\ny:\n- z\n",
             ),
         ] {
-            assert_eq!(edit(text, begins, rest).as_deref(), Ok(wanted), "{text:?}");
+            assert_eq!(edit(text, prefix, rest).as_deref(), Ok(wanted), "{text:?}");
         }
         assert!(edit("B=1\nB=2\n", "B=", "3").is_err());
     }

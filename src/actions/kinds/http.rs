@@ -8,9 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    http_client::{self, BODY_BYTES_MAX, HttpError, Response},
     kinds::command::captured,
     prelude::*,
-    web::{self, BODY_BYTES_MAX, HttpError, Response},
 };
 use hosts::Output as _;
 use runbook::{
@@ -121,10 +121,10 @@ impl Spec for Http {
                 );
             }
         }
-        for (at, status) in self.status.iter().enumerate() {
+        for (index, status) in self.status.iter().enumerate() {
             if !(100..600).contains(status) {
                 checker.error(
-                    &path.key("status").index(at),
+                    &path.key("status").index(index),
                     format!("{status} is not an HTTP status"),
                 );
             }
@@ -182,7 +182,7 @@ impl Action for Http {
 }
 
 async fn send(context: &Context<'_>, http: &Http) -> Result<Response, HttpError> {
-    web::send(build_request(context, http).map_err(HttpError::NotSent)?).await
+    http_client::send(build_request(context, http).map_err(HttpError::NotSent)?).await
 }
 
 fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestBuilder, String> {
@@ -199,7 +199,7 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
     let client = if url.starts_with("https://") {
         let [ca, cert, key] =
             [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
-        web::tls_client(ca, cert.zip(key))?
+        http_client::tls_client(ca, cert.zip(key))?
     } else if url.starts_with("http://") {
         context.world.http.clone()?
     } else {
@@ -219,43 +219,45 @@ fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestB
 
 fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
     let line = http.request_line();
-    let shown = context
+    let redacted = context
         .world
         .secrets
         .redact_beginning(&response.body, response.cut);
-    let details = clean::lines(&shown, DETAIL_LINES);
+    let details = clean::lines(&redacted, DETAIL_LINES);
     let to = phrase(" to ", &response.location, "");
-    let expected = if http.status.is_empty() {
+    let status_ok = if http.status.is_empty() {
         response.status == 200
     } else {
         http.status.contains(&response.status)
     };
-    let words = format!("{line}: {}{to}", response.status);
-    if !expected {
+    let summary = format!("{line}: {}{to}", response.status);
+    if !status_ok {
         let first = details.iter().find(|line| !line.trim().is_empty());
-        return Report::fails(words + &phrase(": ", first, "")).with_details(details);
+        return Report::fails(summary + &phrase(": ", first, "")).with_details(details);
     }
-    if let Some(Text(wanted)) = &http.contains
-        && !String::from_utf8_lossy(&response.body).contains(wanted)
+    if let Some(Text(needle)) = &http.contains
+        && !String::from_utf8_lossy(&response.body).contains(needle)
     {
         let report = if response.cut {
             Report::unknown(format!(
-                "{words}; {wanted:?} is not in the first {BODY_BYTES_MAX} bytes"
+                "{summary}; {needle:?} is not in the first {BODY_BYTES_MAX} bytes"
             ))
         } else {
-            Report::fails(format!("{words}, but the body does not contain {wanted:?}"))
+            Report::fails(format!(
+                "{summary}, but the body does not contain {needle:?}"
+            ))
         };
         return report.with_details(details);
     }
     if http.capture != Capture::Nothing && response.cut {
         return Report::unknown(format!(
-            "{words}, but the body has more than {BODY_BYTES_MAX} bytes"
+            "{summary}, but the body has more than {BODY_BYTES_MAX} bytes"
         ));
     }
     match captured(http.capture, &response.body) {
-        Ok(outputs) => Report::holds(words)
+        Ok(outputs) => Report::holds(summary)
             .with_details(details)
             .with_outputs(outputs),
-        Err(why) => Report::fails(format!("{words}, but {why}")).with_details(details),
+        Err(why) => Report::fails(format!("{summary}, but {why}")).with_details(details),
     }
 }

@@ -2,7 +2,7 @@
 //! [`crate::aurora`].
 //!
 //! A kind's file has its fields (`fields!`), its outputs (`outputs!`), its description (`Spec`) and its implementation
-//! (`Probe` for a check, `Action` for a change). The runbook and the session know a kind only by its description.
+//! (`Probe` for a check, `ActionImpl` for a change). The runbook and the session know a kind only by its description.
 //! `command`, `possible` and `undo` are part of the runbook language, so their fields are in `runbook::kind`.
 
 pub(crate) mod command;
@@ -111,7 +111,7 @@ kinds! {
     }
 }
 
-/// Runs a check once. If nothing could be seen, the result is unknown.
+/// Runs a check once. An error becomes an unknown result.
 pub(crate) async fn check_once(context: &Context<'_>, kind: &Kind) -> Report {
     action_of(kind)
         .check(context)

@@ -36,8 +36,8 @@ impl Spec for OneOf {
         if self.looks.len() < 2 {
             checker.error(&path, "it needs at least two checks");
         }
-        for (at, check) in self.looks.iter().enumerate() {
-            let path = path.index(at);
+        for (index, check) in self.looks.iter().enumerate() {
+            let path = path.index(index);
             if !check.looks() {
                 checker.error(
                     &path,
@@ -51,9 +51,9 @@ impl Spec for OneOf {
         }
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         for check in &self.looks {
-            check.references(&mut |_, reference| give(&["looks"], reference));
+            check.references(&mut |_, reference| visit(&["looks"], reference));
         }
     }
 
@@ -68,19 +68,19 @@ impl Spec for OneOf {
 #[async_trait]
 impl Probe for OneOf {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let (mut seen, mut finding) = (Vec::new(), Finding::Fails);
-        for (at, check) in self.looks.iter().enumerate() {
+        let (mut summaries, mut finding) = (Vec::new(), Finding::Fails);
+        for (index, check) in self.looks.iter().enumerate() {
             let report = check_once(context, check).await;
             if report.finding == Finding::Holds {
                 let mut outputs = report.outputs.as_object().cloned().unwrap_or_default();
-                outputs.insert("which".to_owned(), json!((at + 1).to_string()));
+                outputs.insert("which".to_owned(), json!((index + 1).to_string()));
                 return Ok(report.with_outputs(Value::Object(outputs)));
             }
             if report.finding == Finding::Unknown {
                 finding = Finding::Unknown;
             }
-            seen.push(report.seen);
+            summaries.push(report.seen);
         }
-        Ok(Report::new(finding, seen.join("; nor: ")))
+        Ok(Report::new(finding, summaries.join("; nor: ")))
     }
 }

@@ -133,11 +133,11 @@ fn within(context: &Context<'_>) -> Duration {
     context.at_most(CONNECT_MAX).mul_f32(0.9)
 }
 
-async fn from_here(context: &Context<'_>, text: &Text, wanted_open: bool) -> CheckResult {
+async fn from_here(context: &Context<'_>, text: &Text, should_be_open: bool) -> CheckResult {
     let at = parsed(text)?;
     Ok(match context.host.connect(&at, within(context)).await {
-        Answer::Open => passes_if(wanted_open, format!("{at} accepts connections")),
-        Answer::Refused => passes_if(!wanted_open, format!("{at} refuses connections")),
+        Answer::Open => passes_if(should_be_open, format!("{at} accepts connections")),
+        Answer::Refused => passes_if(!should_be_open, format!("{at} refuses connections")),
         Answer::Silent(why) | Answer::Untried(why) => Report::unknown(format!(
             "{at} neither accepts nor refuses connections: {why}"
         )),
@@ -148,9 +148,9 @@ async fn from_here(context: &Context<'_>, text: &Text, wanted_open: bool) -> Che
 fn machines(context: &Context<'_>, from: &Text) -> Result<Vec<HostName>, String> {
     let inventory = &context.world.inventory;
     let (name, host) = (from.as_str(), HostName::from(from.as_str()));
-    let of_group = context.hosts_of(name);
-    if !of_group.is_empty() {
-        return Ok(of_group);
+    let group_hosts = context.hosts_of(name);
+    if !group_hosts.is_empty() {
+        return Ok(group_hosts);
     }
     if name == LOCAL || inventory.host(&host).is_some() {
         return Ok(vec![host]);
@@ -166,12 +166,12 @@ async fn from_each(
     machines: &[HostName],
     at: &str,
 ) -> (Vec<Answer>, Vec<String>) {
-    let within = within(context);
+    let timeout = within(context);
     let answers = join_all(
         machines
             .iter()
             .map(async |name| match context.world.hosts.get(name) {
-                Some(host) => host.connect(at, within).await,
+                Some(host) => host.connect(at, timeout).await,
                 None => Answer::Untried("the inventory has no such host".to_owned()),
             }),
     )
@@ -190,10 +190,10 @@ async fn from_each(
 }
 
 /// Passes if every answer is the wanted one, and fails if one is the opposite.
-fn all_are(answers: &[Answer], wanted: Answer, opposite: Answer) -> Finding {
+fn all_are(answers: &[Answer], expected: Answer, opposite: Answer) -> Finding {
     if answers.contains(&opposite) {
         Finding::Fails
-    } else if answers.iter().all(|answer| *answer == wanted) {
+    } else if answers.iter().all(|answer| *answer == expected) {
         Finding::Holds
     } else {
         Finding::Unknown
@@ -234,15 +234,15 @@ async fn shut_from(
     let untried = outside
         .iter()
         .any(|answer| matches!(answer, Answer::Untried(_)));
-    let found = if inside.is_empty() || outside.contains(&Answer::Open) {
+    let result = if inside.is_empty() || outside.contains(&Answer::Open) {
         all_are(&outside, Answer::Refused, Answer::Open)
     } else if !untried && inside.iter().all(|answer| *answer == Answer::Open) {
         Finding::Holds
     } else {
         Finding::Unknown
     };
-    let mut report = report(found, [lines, inside_lines].concat());
-    if found == Finding::Unknown && !untried {
+    let mut report = report(result, [lines, inside_lines].concat());
+    if result == Finding::Unknown && !untried {
         report.seen += "; it is unknown whether the firewall causes this";
     }
     Ok(report)
@@ -265,7 +265,7 @@ async fn behind(
     context: &Context<'_>,
     address: &MasterAddress,
 ) -> Result<(Vec<Answer>, Vec<String>), String> {
-    let asked: Vec<String> = match address {
+    let addresses: Vec<String> = match address {
         MasterAddress::ZooKeeper { hosts, .. } => hosts.iter().map(ToString::to_string).collect(),
         MasterAddress::Direct(host) => vec![host.to_string()],
         MasterAddress::File(file) => {
@@ -274,15 +274,18 @@ async fn behind(
             ));
         }
     };
-    let within = within(context);
-    let answers = join_all(asked.iter().map(|at| context.host.connect(at, within))).await;
-    let lines = asked.iter().zip(&answers).map(|(at, answer)| match answer {
-        Answer::Open => format!("something answers at {at}"),
-        Answer::Refused => format!("nothing answers at {at}"),
-        Answer::Silent(why) | Answer::Untried(why) => {
-            format!("it is unknown whether anything answers at {at}: {why}")
-        }
-    });
+    let timeout = within(context);
+    let answers = join_all(addresses.iter().map(|at| context.host.connect(at, timeout))).await;
+    let lines = addresses
+        .iter()
+        .zip(&answers)
+        .map(|(at, answer)| match answer {
+            Answer::Open => format!("something answers at {at}"),
+            Answer::Refused => format!("nothing answers at {at}"),
+            Answer::Silent(why) | Answer::Untried(why) => {
+                format!("it is unknown whether anything answers at {at}: {why}")
+            }
+        });
     let lines = lines.collect();
     Ok((answers, lines))
 }
@@ -306,16 +309,16 @@ async fn master_at(context: &Context<'_>, address: &MasterAddress) -> CheckResul
         return Ok(report(Finding::Holds, lines));
     };
     // A loopback address of another host means a different ZooKeeper here.
-    let far = context
+    let is_remote = context
         .world
         .inventory
         .host(context.name)
         .is_some_and(|(_, _, host)| matches!(host.reach, Reach::Ssh(_)));
-    let own = hosts
+    let is_loopback = hosts
         .iter()
         .any(|at| ["localhost", "127.0.0.1", "::1"].contains(&at.host.as_str()));
     let connect = hosts.iter().joined(",");
-    let nodes = if far && own {
+    let nodes = if is_remote && is_loopback {
         Err("this address is only valid on that host".to_owned())
     } else {
         zookeeper::replicas(context, &connect, path).await
@@ -375,8 +378,8 @@ mod tests {
             ("host:70000", None),
             ("", None),
         ];
-        for (text, wanted) in cases {
-            assert_eq!(address(text).as_deref(), wanted, "{text}");
+        for (text, expected) in cases {
+            assert_eq!(address(text).as_deref(), expected, "{text}");
         }
     }
 }

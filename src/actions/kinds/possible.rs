@@ -10,10 +10,10 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use crate::{
-    ahead::Before,
     context::worse,
     kinds::{Flags, Port, Typed, check_once, service::signs, typed},
     needs,
+    predicted_host::Before,
     prelude::*,
     run::prediction_of,
 };
@@ -27,18 +27,18 @@ const PROGRAMS_MAX: Duration = Duration::from_secs(5);
 #[async_trait]
 impl Probe for Possible {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let asked = self
+        let predicted = self
             .actions
             .iter()
             .enumerate()
             .filter(|(_, action)| !action.unasked);
-        let looks =
-            asked.map(|(at, action)| predict(context, action, self.actions.iter().take(at)));
+        let futures = predicted
+            .map(|(index, action)| predict(context, action, self.actions.iter().take(index)));
         let (predictions, missing, contradictions, unmet) = tokio::join!(
-            join_all(looks),
+            join_all(futures),
             missing_programs(context, &self.programs),
             signs::contradictions(context, &self.checks),
-            join_all(self.checks.iter().map(|one| now(context, one)))
+            join_all(self.checks.iter().map(|check| now(context, check)))
         );
         if self.steps.is_empty() {
             let missing = missing.join("; ");
@@ -50,43 +50,43 @@ impl Probe for Possible {
                 ))
             });
         }
-        let wrong: Vec<(String, Finding, String)> = contradictions
+        let check_problems: Vec<(String, Finding, String)> = contradictions
             .into_iter()
             .chain(unmet.into_iter().flatten())
             .collect();
-        let asked = self.actions.iter().filter(|action| !action.unasked);
-        let all: Vec<_> = asked.zip(&predictions).collect();
-        let mut refused = reasons(&wrong, &all, Finding::Fails);
+        let predicted = self.actions.iter().filter(|action| !action.unasked);
+        let results: Vec<_> = predicted.zip(&predictions).collect();
+        let mut refused = reasons(&check_problems, &results, Finding::Fails);
         refused.extend(missing);
-        let unseen = reasons(&wrong, &all, Finding::Unknown);
-        let details = all
+        let unknown = reasons(&check_problems, &results, Finding::Unknown);
+        let details = results
             .iter()
             .flat_map(|(action, prediction)| lines(action, prediction.as_ref()))
             .collect();
-        let (mut finding, mut said) = (Finding::Holds, Vec::new());
-        for (found, words, reasons) in [
+        let (mut finding, mut parts) = (Finding::Holds, Vec::new());
+        for (result, label, reasons) in [
             (Finding::Fails, "not possible", refused),
-            (Finding::Unknown, "unknown", unseen),
+            (Finding::Unknown, "unknown", unknown),
         ] {
             if !reasons.is_empty() {
-                finding = worse(finding, found);
-                said.push(format!("{words}: {}", reasons.join("; ")));
+                finding = worse(finding, result);
+                parts.push(format!("{label}: {}", reasons.join("; ")));
             }
         }
         if finding == Finding::Holds {
-            said.push("the later steps are possible".to_owned());
+            parts.push("the later steps are possible".to_owned());
         }
-        let later = predictions
+        let unchecked = predictions
             .iter()
             .filter(|prediction| prediction.is_none())
             .count();
-        if later > 0 {
-            said.push(format!(
-                "{later} of {} actions cannot be checked yet",
-                all.len()
+        if unchecked > 0 {
+            parts.push(format!(
+                "{unchecked} of {} actions cannot be checked yet",
+                results.len()
             ));
         }
-        Ok(Report::new(finding, said.join("; ")).with_details(details))
+        Ok(Report::new(finding, parts.join("; ")).with_details(details))
     }
 }
 
@@ -105,41 +105,41 @@ async fn predict<'a>(
     let host = before
         .host(context.name)
         .unwrap_or_else(|_| context.host.clone());
-    let mut ahead = context.on(context.name, host);
-    ahead.before = Some(&before);
-    Some(prediction_of(&ahead, kind).await)
+    let mut predicted_context = context.on(context.name, host);
+    predicted_context.before = Some(&before);
+    Some(prediction_of(&predicted_context, kind).await)
 }
 
 /// Returns the missing programs, each with the first step that needs it. A host that does not answer in time
 /// reports nothing.
 async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Vec<String> {
     let hosts: BTreeSet<&HostName> = needed.iter().map(|needed| &needed.host).collect();
-    let looks = hosts.into_iter().map(|name| async move {
-        let own: Vec<&NeededProgram> = needed
+    let futures = hosts.into_iter().map(|name| async move {
+        let on_host: Vec<&NeededProgram> = needed
             .iter()
             .filter(|needed| &needed.host == name)
             .collect();
-        let there = context.on(name, context.host_named(name).ok()?);
-        let needs = needs::programs(own.iter().map(|needed| &needed.program));
+        let host_context = context.on(name, context.host_named(name).ok()?);
+        let needs = needs::programs(on_host.iter().map(|needed| &needed.program));
         let missing = timeout(
             context.at_most(PROGRAMS_MAX),
-            needs::missing(&there, &needs),
+            needs::missing(&host_context, &needs),
         )
         .await
         .ok()?
         .ok()?;
-        let own = own
+        let on_host = on_host
             .into_iter()
             .filter(|needed| missing.contains(&needs::no_program(&needed.program)));
-        let says = own.map(|needed| {
+        let messages = on_host.map(|needed| {
             format!(
                 "\u{201c}{}\u{201d} needs {}, which is not installed on {}",
                 needed.step, needed.program, needed.host
             )
         });
-        Some(says.collect::<Vec<_>>())
+        Some(messages.collect::<Vec<_>>())
     });
-    join_all(looks)
+    join_all(futures)
         .await
         .into_iter()
         .flatten()
@@ -150,7 +150,7 @@ async fn missing_programs(context: &Context<'_>, needed: &[NeededProgram]) -> Ve
 /// Runs a check whose result does not depend on earlier steps: if it fails or is unknown now, it would be the
 /// same later.
 async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Finding, String)> {
-    let has_to_hold = match typed(&check.kind) {
+    let must_pass = match typed(&check.kind) {
         // An earlier step may still write the flags that such a check requires.
         Typed::Flags(flags @ Flags::File { .. }) if flags.wanted().only_compares() => true,
         Typed::Port(Port::NoMasterAt(_)) => true,
@@ -159,25 +159,27 @@ async fn now(context: &Context<'_>, check: &LaterCheck) -> Option<(String, Findi
     };
     let report = check_once(context, &check.kind).await;
     let counts =
-        report.finding == Finding::Unknown || has_to_hold && report.finding == Finding::Fails;
+        report.finding == Finding::Unknown || must_pass && report.finding == Finding::Fails;
     counts.then(|| (check.step.clone(), report.finding, report.seen))
 }
 
 /// Returns the reasons of all predictions with this result, each after the title of its step.
 fn reasons(
-    wrong: &[(String, Finding, String)],
-    all: &[(&LaterAction, &Option<Prediction>)],
+    check_problems: &[(String, Finding, String)],
+    results: &[(&LaterAction, &Option<Prediction>)],
     finding: Finding,
 ) -> Vec<String> {
-    let known = wrong.iter().filter(|(_, found, _)| *found == finding);
-    let known = known.map(|(step, _, why)| format!("\u{201c}{step}\u{201d}: {why}"));
-    let these = all.iter().filter_map(|(action, prediction)| {
+    let from_checks = check_problems
+        .iter()
+        .filter(|(_, result, _)| *result == finding);
+    let from_checks = from_checks.map(|(step, _, why)| format!("\u{201c}{step}\u{201d}: {why}"));
+    let from_predictions = results.iter().filter_map(|(action, prediction)| {
         let prediction = prediction
             .as_ref()
             .filter(|prediction| prediction.possible == finding)?;
         Some(format!("{}: {}", titled(action), prediction.would))
     });
-    let mut reasons: Vec<String> = known.chain(these).collect();
+    let mut reasons: Vec<String> = from_checks.chain(from_predictions).collect();
     // Two actions of a step can have the same reason.
     reasons.dedup();
     reasons
@@ -193,17 +195,17 @@ fn lines(action: &LaterAction, prediction: Option<&Prediction>) -> Vec<String> {
     match (&action.known, prediction) {
         (Foreknown::NotYet(why), _) => vec![format!("{title}: not checked, {why}")],
         (_, Some(prediction)) => {
-            let word = match prediction.possible {
+            let label = match prediction.possible {
                 Finding::Holds => "",
                 Finding::Fails => "not possible: ",
                 Finding::Unknown => "unknown: ",
             };
-            let more = prediction
+            let details = prediction
                 .details
                 .iter()
                 .filter(|line| !prediction.would.contains(line.as_str()));
-            std::iter::once(format!("{title}: {word}{}", prediction.would))
-                .chain(more.map(|line| format!("    {line}")))
+            std::iter::once(format!("{title}: {label}{}", prediction.would))
+                .chain(details.map(|line| format!("    {line}")))
                 .collect()
         }
         (_, None) => Vec::new(),

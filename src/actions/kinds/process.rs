@@ -46,17 +46,17 @@ impl Spec for Process {
         }
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         match self {
             Self::Present(service) | Self::Absent(service) => {
-                give(&[], Reference::Service(service));
+                visit(&[], Reference::Service(service));
             }
             Self::AbsentEverywhere { service, group } => {
-                give(
+                visit(
                     &["absent_everywhere", "service"],
                     Reference::Service(service),
                 );
-                give(&["absent_everywhere", "group"], Reference::Group(group));
+                visit(&["absent_everywhere", "group"], Reference::Group(group));
             }
         }
     }
@@ -77,8 +77,8 @@ impl Probe for Process {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match self {
             Process::Present(name) | Process::Absent(name) => {
-                let found = processes_of(context, context.name, name).await?;
-                Ok(found.report(matches!(self, Process::Present(_)), name))
+                let processes = processes_of(context, context.name, name).await?;
+                Ok(processes.report(matches!(self, Process::Present(_)), name))
             }
             Process::AbsentEverywhere { service, group } => {
                 everywhere(context, service, group).await
@@ -104,21 +104,21 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
     if hosts.is_empty() {
         return Err(format!("the inventory has no hosts in {group}"));
     }
-    if let Some(back) = returned(context, service, group).await {
-        return Ok(Report::fails(back));
+    if let Some(message) = returned(context, service, group).await {
+        return Ok(Report::fails(message));
     }
     let mut worst = Finding::Holds;
     let mut lines = Vec::new();
     let mut reports = Vec::with_capacity(hosts.len());
-    for some in hosts.chunks(AT_ONCE) {
-        let looks =
-            some.iter().map(
+    for batch in hosts.chunks(AT_ONCE) {
+        let checks =
+            batch.iter().map(
                 async |host| match processes_of(context, host, service).await {
                     Ok(processes) => processes.report(false, service),
                     Err(why) => Report::unknown(why),
                 },
             );
-        reports.extend(join_all(looks).await);
+        reports.extend(join_all(checks).await);
     }
     for (host, report) in hosts.iter().zip(reports) {
         worst = worse(worst, report.finding);
@@ -129,7 +129,7 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
             lines.insert(0, line);
         }
     }
-    let words = if worst == Finding::Holds {
+    let summary = if worst == Finding::Holds {
         format!(
             "no process of {service} on any of {} hosts{}",
             hosts.len(),
@@ -138,27 +138,27 @@ async fn everywhere(context: &Context<'_>, service: &Text, group: &str) -> Check
     } else {
         lines.first().cloned().unwrap_or_default()
     };
-    Ok(Report::new(worst, words).with_details(lines))
+    Ok(Report::new(worst, summary).with_details(lines))
 }
 
 /// Returns an excluded host whose service is running again: nobody has checked its data, but it influences the
 /// others.
 pub(crate) async fn returned(context: &Context<'_>, service: &Text, group: &str) -> Option<String> {
-    let mut out = context.all_hosts_of(group);
-    out.retain(|host| context.is_left_out(host));
-    out.sort();
-    let looks = out.iter().map(async |host| {
-        let found =
+    let mut excluded = context.all_hosts_of(group);
+    excluded.retain(|host| context.is_left_out(host));
+    excluded.sort();
+    let checks = excluded.iter().map(async |host| {
+        let result =
             tokio::time::timeout(ANSWERS_WITHIN, processes_of(context, host, service)).await;
-        found.is_ok_and(|found| found.is_ok_and(|found| !found.alive.is_empty()))
+        result.is_ok_and(|search| search.is_ok_and(|processes| !processes.alive.is_empty()))
     });
-    let back = join_all(looks)
+    let running_host = join_all(checks)
         .await
         .into_iter()
-        .zip(&out)
+        .zip(&excluded)
         .find_map(|(runs, host)| runs.then_some(host))?;
     Some(format!(
-        "{back} was excluded as dead, but its {service} is running again with a log that nobody has checked: stop it \
+        "{running_host} was excluded as dead, but its {service} is running again with a log that nobody has checked: stop it \
          there, then run this again (R)"
     ))
 }
@@ -169,9 +169,9 @@ fn no_process(context: &Context<'_>, service: &Text) -> Vec<Precondition> {
     let Ok(templates) = context.world.service(service) else {
         return Vec::new();
     };
-    let known =
+    let rendered =
         [&templates.matches, &templates.pid_file].map(|text| context.render(text.as_ref()?).ok());
-    match known {
+    match rendered {
         [Some(text), _] => vec![Precondition::NoProcessWith(text)],
         [None, Some(file)] => vec![Precondition::Ended(file)],
         [None, None] => Vec::new(),
@@ -186,16 +186,16 @@ pub(crate) struct ServiceProcesses {
 }
 
 impl ServiceProcesses {
-    fn report(self, wanted: bool, name: &Text) -> Report {
+    fn report(self, should_run: bool, name: &Text) -> Report {
         let Some(first) = self.alive.first() else {
-            return passes_if(!wanted, format!("no process of {name} ({})", self.note));
+            return passes_if(!should_run, format!("no process of {name} ({})", self.note));
         };
         let more = text_if(
             self.alive.len() > 1,
             format!(" and {} more", self.alive.len() - 1),
         );
-        let words = format!("{name} is process {}{more}", first.pid);
-        passes_if(wanted, words).with_details(self.alive.iter().map(shown).collect())
+        let summary = format!("{name} is process {}{more}", first.pid);
+        passes_if(should_run, summary).with_details(self.alive.iter().map(shown).collect())
     }
 }
 
@@ -223,11 +223,11 @@ pub(crate) async fn processes_of(
     });
     let (pid_file, matches) = (pid_file?, matches?);
     let all = host.processes().await?;
-    let (mut found, mut undecided) = (Vec::new(), None);
+    let (mut alive, mut undecided) = (Vec::new(), None);
     if let Some(text) = &matches {
         for process in all.iter().filter(|process| !process.zombie) {
             match process.has(text) {
-                Some(true) => found.push(process.clone()),
+                Some(true) => alive.push(process.clone()),
                 Some(false) => {}
                 // The host shows only a part of the command line.
                 None => undecided = undecided.or(Some(process)),
@@ -236,11 +236,11 @@ pub(crate) async fn processes_of(
     }
     let note = match (&pid_file, &matches) {
         (Some(path), _) => {
-            let (own, note) = by_file(&*host, path, &all, matches.as_deref()).await?;
-            if let Some(own) = own
-                && !found.iter().any(|process| process.pid == own.pid)
+            let (from_pid_file, note) = by_file(&*host, path, &all, matches.as_deref()).await?;
+            if let Some(from_pid_file) = from_pid_file
+                && !alive.iter().any(|process| process.pid == from_pid_file.pid)
             {
-                found.insert(0, own);
+                alive.insert(0, from_pid_file);
             }
             note
         }
@@ -251,7 +251,7 @@ pub(crate) async fn processes_of(
             ));
         }
     };
-    if found.is_empty()
+    if alive.is_empty()
         && let Some(other) = undecided
     {
         return Err(format!(
@@ -260,7 +260,7 @@ pub(crate) async fn processes_of(
             shown(other)
         ));
     }
-    Ok(ServiceProcesses { alive: found, note })
+    Ok(ServiceProcesses { alive, note })
 }
 
 async fn by_file(
@@ -298,8 +298,8 @@ async fn by_file(
         );
         return Ok((None, note));
     }
-    let written = host.stat(path).await?.map_or(0, |stat| stat.modified_ms);
-    if process.started_ms > written + STARTED_AFTER_MS {
+    let modified_ms = host.stat(path).await?.map_or(0, |stat| stat.modified_ms);
+    if process.started_ms > modified_ms + STARTED_AFTER_MS {
         return Err(format!(
             "process {pid} was started after {path} was written, so it may be another program: {}",
             shown(process)

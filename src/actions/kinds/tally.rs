@@ -50,16 +50,20 @@ impl Spec for Tally {
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        for (name, wanted) in &self.count {
+        for (name, expected) in &self.count {
             let path = path.key("count").key(name);
             checker.id(name, &path);
-            if ALWAYS.iter().chain(&WITH_MOST).any(|taken| taken == name) {
+            if ALWAYS
+                .iter()
+                .chain(&WITH_MOST)
+                .any(|reserved| reserved == name)
+            {
                 checker.error(
                     &path,
                     format!("`{name}` is already the name of an output of `tally`"),
                 );
             }
-            if wanted.is_empty() {
+            if expected.is_empty() {
                 checker.error(
                     &path,
                     "there is nothing to count: add an output and its value",
@@ -76,35 +80,35 @@ impl Spec for Tally {
 #[async_trait]
 impl Probe for Tally {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let Some(known) = context.register(&self.found) else {
+        let Some(by_host) = context.register(&self.found) else {
             return Err(format!("{} has no result yet", self.found));
         };
         let hosts = context.hosts_around(&self.found);
-        let found: Vec<_> = hosts.iter().map(|host| (host, known.get(host))).collect();
-        let silent = found
+        let results: Vec<_> = hosts.iter().map(|host| (host, by_host.get(host))).collect();
+        let silent = results
             .iter()
             .filter(|(_, outputs)| outputs.is_none())
             .count();
         let mut outputs = Map::new();
-        let mut words = Vec::new();
-        for (name, wanted) in &self.count {
-            let on = found
-                .iter()
-                .filter(|(_, outputs)| outputs.is_some_and(|outputs| has_values(outputs, wanted)));
-            let on: Vec<&str> = on.map(|(host, _)| host.as_str()).collect();
-            let who = text_if(!on.is_empty(), format!(" ({})", on.join(", ")));
-            words.push(format!(
-                "{} of {} {}{who}",
-                on.len(),
+        let mut parts = Vec::new();
+        for (name, expected) in &self.count {
+            let matching = results.iter().filter(|(_, outputs)| {
+                outputs.is_some_and(|outputs| has_values(outputs, expected))
+            });
+            let matching: Vec<&str> = matching.map(|(host, _)| host.as_str()).collect();
+            let names = text_if(!matching.is_empty(), format!(" ({})", matching.join(", ")));
+            parts.push(format!(
+                "{} of {} {}{names}",
+                matching.len(),
                 hosts.len(),
                 name.replace('_', " ")
             ));
-            outputs.insert(name.clone(), on.len().into());
-            outputs.insert(format!("{name}_on"), on.join(", ").into());
+            outputs.insert(name.clone(), matching.len().into());
+            outputs.insert(format!("{name}_on"), matching.join(", ").into());
         }
         if let Some(member) = &self.most {
-            let best = best(&found, member);
-            words.extend(
+            let best = best(&results, member);
+            parts.extend(
                 (best.host != NOBODY)
                     .then(|| format!("{} has the highest {member}: {}", best.host, best.most)),
             );
@@ -113,9 +117,9 @@ impl Probe for Tally {
             outputs.insert("tied".to_owned(), yes_no(best.tied).into());
         }
         if silent > 0 {
-            words.push(format!("{silent} gave no result"));
+            parts.push(format!("{silent} gave no result"));
         }
-        let rows: Vec<Value> = found
+        let rows: Vec<Value> = results
             .iter()
             .map(|(host, outputs)| row(host, *outputs))
             .collect();
@@ -123,10 +127,10 @@ impl Probe for Tally {
         outputs.insert("majority".to_owned(), (hosts.len() / 2 + 1).into());
         outputs.insert("silent".to_owned(), silent.into());
         outputs.insert("rows".to_owned(), rows.into());
-        if words.is_empty() {
-            words.push(format!("{} hosts", hosts.len()));
+        if parts.is_empty() {
+            parts.push(format!("{} hosts", hosts.len()));
         }
-        Ok(Report::holds(clean::line(words.join("; "))).with_outputs(Value::Object(outputs)))
+        Ok(Report::holds(clean::line(parts.join("; "))).with_outputs(Value::Object(outputs)))
     }
 }
 
@@ -141,13 +145,13 @@ struct Best {
 
 /// Returns the host with the highest value of an output. Values without an order, such as `unknown`, are
 /// skipped.
-fn best(found: &[(&HostName, Option<&Value>)], member: &str) -> Best {
+fn best(results: &[(&HostName, Option<&Value>)], member: &str) -> Best {
     let mut best = Best {
         host: NOBODY.to_owned(),
         most: NOBODY.to_owned(),
         tied: false,
     };
-    for (host, outputs) in found {
+    for (host, outputs) in results {
         let Some(value) = outputs.and_then(|outputs| text_of(outputs, member)) else {
             continue;
         };
@@ -175,9 +179,9 @@ fn best(found: &[(&HostName, Option<&Value>)], member: &str) -> Best {
     best
 }
 
-fn has_values(outputs: &Value, wanted: &BTreeMap<String, Text>) -> bool {
-    wanted.iter().all(|(member, value)| {
-        text_of(outputs, member).is_some_and(|found| meaning::is_same(&found, value.as_str()))
+fn has_values(outputs: &Value, expected: &BTreeMap<String, Text>) -> bool {
+    expected.iter().all(|(member, value)| {
+        text_of(outputs, member).is_some_and(|actual| meaning::is_same(&actual, value.as_str()))
     })
 }
 

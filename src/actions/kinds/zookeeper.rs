@@ -59,11 +59,11 @@ impl Probe for Zookeeper {
                 format!("{path} does not exist"),
             ));
         };
-        let words = format!(
+        let summary = format!(
             "{path} exists, with {} bytes and {children} children",
             data.len()
         );
-        let report = passes_if(self.exists != Some(false), words);
+        let report = passes_if(self.exists != Some(false), summary);
         Ok(report.with_details(clean::lines(&data, DATA_LINES)))
     }
 }
@@ -77,8 +77,8 @@ pub(crate) fn access(context: &Context<'_>, connect: &str) -> Result<EnsembleAcc
 }
 
 async fn open(context: &Context<'_>, access: &EnsembleAccess) -> Result<EnsembleReader, String> {
-    let within = context.at_most(LOOK_MAX).mul_f32(0.9);
-    Ok(EnsembleReader::open(access, within).await?)
+    let timeout = context.at_most(LOOK_MAX).mul_f32(0.9);
+    Ok(EnsembleReader::open(access, timeout).await?)
 }
 
 /// Returns the candidates and members below a path; `None` if it does not exist.

@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     Head, Holder, Journal, JournalError, SessionDir, Sessions, lock,
-    place::JournalFile,
+    lost_file::JournalFile,
     read,
     store::{doing, private, save_numbered, sync_dir},
 };
@@ -23,7 +23,7 @@ pub const TAKEN_OVER: &str = "taken over from ";
 pub struct Elsewhere<'a> {
     /// The copy of its journal.
     pub copy: &'a [u8],
-    /// The place of the copy, for messages.
+    /// The path of the copy, for messages.
     pub from: &'a Path,
     /// The name by which the hosts will know this driver.
     pub claim: &'a str,
@@ -67,12 +67,12 @@ impl SessionDir {
         replace(self, &self.went_on_file(), why.as_bytes())
     }
 
-    /// Returns the person who continued it elsewhere.
+    /// Returns who continued the session elsewhere, if anyone did.
     pub fn went_on(&self) -> Option<String> {
         fs::read_to_string(self.went_on_file()).ok()
     }
 
-    /// The session continues here again.
+    /// Deletes that note, because the session continues here again.
     pub fn forget_went_on(&self) -> Result<(), JournalError> {
         remove_if_exists(&self.went_on_file())
     }
@@ -83,36 +83,36 @@ impl Sessions {
     /// is replaced by the copy, and different records are saved in a file. If this is interrupted, it can be repeated.
     pub fn adopt(
         &self,
-        it: &Elsewhere<'_>,
+        remote: &Elsewhere<'_>,
         holder: &Holder,
         at: Stamp,
     ) -> Result<String, JournalError> {
-        let (records, torn) = read::read(it.copy, it.from)?;
+        let (records, torn) = read::read(remote.copy, remote.from)?;
         let (Some(Event::Opened(opened)), Some(last)) =
             (records.first().map(|first| &first.event), records.last())
         else {
-            return Err(JournalError::Empty(it.from.to_owned()));
+            return Err(JournalError::Empty(remote.from.to_owned()));
         };
-        let whole = it
+        let complete = remote
             .copy
-            .get(..torn.map_or(it.copy.len(), |torn| torn.offset as usize))
+            .get(..torn.map_or(remote.copy.len(), |torn| torn.offset as usize))
             .unwrap_or_default();
         let dir = self.dir(&opened.session)?;
         let is_new = !dir.path().exists();
-        let place = if is_new {
+        let work_dir = if is_new {
             self.fresh(&opened.session)?
         } else {
             dir.clone()
         };
-        let lock = lock::take(&place, &opened.session, holder)?;
+        let lock = lock::take(&work_dir, &opened.session, holder)?;
         if !is_new {
-            set_other_aside(&place, whole)?;
+            set_other_aside(&work_dir, complete)?;
         }
         // If the process is killed after this line, the session can still be resumed.
-        place.keep_claim(it.claim)?;
-        place.forget_went_on()?;
-        let path = place.journal();
-        replace(&place, &path, whole)?;
+        work_dir.keep_claim(remote.claim)?;
+        work_dir.forget_went_on()?;
+        let path = work_dir.journal();
+        replace(&work_dir, &path, complete)?;
         let file = OpenOptions::new()
             .append(true)
             .open(&path)
@@ -120,18 +120,18 @@ impl Sessions {
         let head = Head {
             seq: last.seq,
             hash: last.hash,
-            bytes: whole.len() as u64,
+            bytes: complete.len() as u64,
         };
-        let own = JournalFile::of(&place, &path, holder)?;
-        let mut journal = Journal::in_dir(file, head, own, lock);
+        let journal_file = JournalFile::of(&work_dir, &path, holder)?;
+        let mut journal = Journal::in_dir(file, head, journal_file, lock);
         journal.append(
             at,
             &[Event::Noted {
-                text: it.why.to_owned(),
+                text: remote.why.to_owned(),
             }],
         )?;
         if is_new {
-            self.name(&place, &dir)?;
+            self.name(&work_dir, &dir)?;
         }
         Ok(opened.session.clone())
     }
@@ -140,15 +140,15 @@ impl Sessions {
 /// Saves a journal that differs from the copy.
 fn set_other_aside(dir: &SessionDir, copy: &[u8]) -> Result<(), JournalError> {
     let path = dir.journal();
-    let own = match fs::read(&path) {
-        Ok(own) => own,
+    let local = match fs::read(&path) {
+        Ok(local) => local,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(source) => return Err(doing("reading", &path)(source)),
     };
-    if copy.starts_with(&own) {
+    if copy.starts_with(&local) {
         return Ok(());
     }
-    save_numbered(dir, "journal.other", "journals", &own)
+    save_numbered(dir, "journal.other", "journals", &local)
 }
 
 fn remove_if_exists(path: &Path) -> Result<(), JournalError> {
@@ -162,9 +162,9 @@ fn remove_if_exists(path: &Path) -> Result<(), JournalError> {
 
 /// Replaces a file of a session completely or not at all.
 pub(super) fn replace(dir: &SessionDir, path: &Path, bytes: &[u8]) -> Result<(), JournalError> {
-    let draft = path.with_extension("new");
-    write_synced(&draft, bytes)
-        .and_then(|()| fs::rename(&draft, path))
+    let temporary = path.with_extension("new");
+    write_synced(&temporary, bytes)
+        .and_then(|()| fs::rename(&temporary, path))
         .map_err(doing("writing", path))?;
     sync_dir(dir.path())
 }

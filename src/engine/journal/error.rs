@@ -63,23 +63,18 @@ pub enum JournalError {
          Keep the directory as evidence; `firstlight journal show` prints the lines before the damage"
     )]
     Damaged {
-        /// The file.
         path: PathBuf,
         /// Number of the line, counted from 1.
         line: u64,
         /// Start of the line in bytes.
         offset: u64,
-        /// The problem.
         what: Damage,
     },
     /// There is no complete record.
     #[error("journal {0} has no complete record: the session did nothing yet, so start a new one")]
     Empty(PathBuf),
     #[error("journal {path} is longer than {bytes_max} bytes: Firstlight does not read it", bytes_max = super::FILE_BYTES_MAX)]
-    TooLarge {
-        /// The file.
-        path: PathBuf,
-    },
+    TooLarge { path: PathBuf },
     /// Another process writes it.
     #[error("session {session} is driven by {by}; you can only watch it")]
     Locked {
@@ -115,7 +110,6 @@ pub enum JournalError {
         doing: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// The cause.
         source: io::Error,
     },
     /// An event cannot be written.
@@ -123,7 +117,6 @@ pub enum JournalError {
     Refused {
         /// Its number.
         seq: u64,
-        /// The cause.
         why: String,
     },
     /// Writing to the disk failed, so it is unknown whether the record is there.
@@ -135,13 +128,11 @@ pub enum JournalError {
         doing: &'static str,
         /// Number of the first record.
         seq: u64,
-        /// The cause.
         source: io::Error,
     },
     /// Someone removed or replaced the file during the session.
     #[error("someone removed or replaced the journal {path} during the session; {then}")]
     Vanished {
-        /// The file.
         path: PathBuf,
         /// The next thing to do.
         then: &'static str,

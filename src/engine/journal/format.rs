@@ -125,7 +125,7 @@ pub fn encode(seq: u64, at: Stamp, prev: LineHash, event: &Event) -> Result<Vec<
         ));
     }
     match decode(&line, seq, prev) {
-        Ok(back) if &back.event == event && back.at == at => Ok(line),
+        Ok(decoded) if &decoded.event == event && decoded.at == at => Ok(line),
         Ok(_) => Err("an event would read back as another".to_owned()),
         Err(damage) => Err(format!("an event would not read back: {damage}")),
     }

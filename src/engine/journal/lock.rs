@@ -27,13 +27,11 @@ const TEXT_BYTES_MAX: u64 = 4096;
 /// The process that drives a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Holder {
-    /// Its id.
     pub pid: u32,
     /// The person who started it.
     pub operator: String,
-    /// On which machine.
     pub machine: String,
-    /// When, in words.
+    /// When it took the lock, in UTC.
     pub since: String,
 }
 

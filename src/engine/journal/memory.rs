@@ -78,16 +78,16 @@ impl Disk for MemoryDisk {
             return Err(io::Error::other("the disk is gone"));
         }
         inner.appends += 1;
-        let taken = match inner.fault {
+        let accepted = match inner.fault {
             Fault::FullAfter(limit) => bytes.len().min(limit.saturating_sub(inner.bytes.len())),
             Fault::ShortWrites(limit) => bytes.len().min(limit),
             Fault::None | Fault::SyncFails(_) | Fault::FreezeAtSync(_) => bytes.len(),
         };
-        if taken == 0 && !bytes.is_empty() {
+        if accepted == 0 && !bytes.is_empty() {
             return Err(io::Error::from(io::ErrorKind::StorageFull));
         }
-        inner.bytes.extend(bytes.iter().take(taken));
-        Ok(taken)
+        inner.bytes.extend(bytes.iter().take(accepted));
+        Ok(accepted)
     }
 
     fn sync(&mut self) -> io::Result<()> {

@@ -18,7 +18,7 @@ pub const FILE_BYTES_MAX: u64 = 1 << 30;
 /// The last records are almost always within this many bytes.
 const END_BYTES: u64 = 16 << 10;
 
-/// The end of a journal if it is not a complete record, after an interrupted write. The action behind it did not start.
+/// The end of a journal if it is not a complete record, after an interrupted write. Its action did not start.
 /// Users are told anyway, because a disk could also have damaged a complete record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Torn {
@@ -102,12 +102,12 @@ pub(super) struct Ended {
 pub(super) fn ended(path: &Path) -> Option<Ended> {
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();
-    let mut want = END_BYTES;
+    let mut tail_bytes = END_BYTES;
     loop {
-        let from = length.saturating_sub(want);
+        let from = length.saturating_sub(tail_bytes);
         file.seek(SeekFrom::Start(from)).ok()?;
         let mut end = Vec::new();
-        (&mut file).take(want).read_to_end(&mut end).ok()?;
+        (&mut file).take(tail_bytes).read_to_end(&mut end).ok()?;
         // The first line may be incomplete.
         let lines: Vec<&[u8]> = end
             .split_inclusive(|byte| *byte == b'\n')
@@ -132,7 +132,7 @@ pub(super) fn ended(path: &Path) -> Option<Ended> {
         if from == 0 {
             return None;
         }
-        want = want.saturating_mul(8);
+        tail_bytes = tail_bytes.saturating_mul(8);
     }
 }
 
@@ -140,7 +140,7 @@ pub(super) fn ended(path: &Path) -> Option<Ended> {
 pub(super) fn scan(
     input: impl Read,
     path: &Path,
-    give: &mut dyn FnMut(Record),
+    on_record: &mut dyn FnMut(Record),
 ) -> Result<Option<Torn>, JournalError> {
     let mut input = BufReader::with_capacity(1 << 16, input.take(FILE_BYTES_MAX + 1));
     let (mut line, mut seq, mut offset, mut prev) = (Vec::new(), 0, 0_u64, LineHash::NONE);
@@ -168,24 +168,24 @@ pub(super) fn scan(
                 seq += 1;
                 offset += line.len() as u64;
                 prev = record.hash;
-                give(record);
+                on_record(record);
             }
-            Err(what)
-                if what.may_be_torn()
+            Err(damage)
+                if damage.may_be_torn()
                     && input.fill_buf().map_err(doing("reading", path))?.is_empty() =>
             {
                 return Ok(Some(Torn {
                     offset,
                     bytes: line,
-                    what,
+                    what: damage,
                 }));
             }
-            Err(what) => {
+            Err(damage) => {
                 return Err(JournalError::Damaged {
                     path: path.to_owned(),
                     line: seq + 1,
                     offset,
-                    what,
+                    what: damage,
                 });
             }
         }

@@ -10,7 +10,7 @@ use std::{
 
 use super::{
     Head, Holder, Journal, JournalError, Record, Torn, check_id, lock,
-    place::JournalFile,
+    lost_file::JournalFile,
     read::{self, scan},
 };
 use runbook::Mode;
@@ -86,13 +86,11 @@ impl SessionDir {
 /// The start of a session, for lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heading {
-    /// The cluster's name.
     pub cluster: String,
     /// True for a practice cluster.
     pub practice: bool,
     /// The name of the directory with the inventory, if it is known.
     pub directory: Option<String>,
-    /// The runbook's name.
     pub runbook: String,
     /// Recovery or training.
     pub mode: Mode,
@@ -102,7 +100,7 @@ pub struct Heading {
     pub started: Stamp,
 }
 
-/// Whether a session can continue.
+/// Whether a stored session can continue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Standing {
     /// It is over.
@@ -110,10 +108,7 @@ pub enum Standing {
     /// It can be resumed.
     Unfinished,
     /// Its journal is damaged.
-    Damaged {
-        /// The damage.
-        why: String,
-    },
+    Damaged { why: String },
 }
 
 /// A session in a list.
@@ -126,7 +121,6 @@ pub struct Listing {
     pub last: Option<Stamp>,
     /// Number of readable records.
     pub records: u64,
-    /// Whether it can continue.
     pub standing: Standing,
     /// The process that drives it now.
     pub held_by: Option<Holder>,
@@ -148,7 +142,6 @@ impl Sessions {
         Self { root: root.into() }
     }
 
-    /// The directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -171,19 +164,19 @@ impl Sessions {
         if dir.path.exists() {
             return Err(JournalError::Exists(opened.session.clone()));
         }
-        let fresh = self.fresh(&opened.session)?;
+        let staging = self.fresh(&opened.session)?;
         let holder = Holder::this_process(&opened.operator, &opened.machine, at);
-        let lock = lock::take(&fresh, &opened.session, &holder)?;
-        let path = fresh.journal();
+        let lock = lock::take(&staging, &opened.session, &holder)?;
+        let path = staging.journal();
         let file = private()
             .append(true)
             .create_new(true)
             .open(&path)
             .map_err(doing("making", &path))?;
-        let place = JournalFile::of(&dir, &path, &holder)?;
-        let mut journal = Journal::in_dir(file, Head::EMPTY, place, lock);
+        let journal_file = JournalFile::of(&dir, &path, &holder)?;
+        let mut journal = Journal::in_dir(file, Head::EMPTY, journal_file, lock);
         journal.append(at, &[Event::Opened(Box::new(opened.clone()))])?;
-        self.name(&fresh, &dir)?;
+        self.name(&staging, &dir)?;
         Ok(journal)
     }
 
@@ -191,8 +184,8 @@ impl Sessions {
     pub(super) fn fresh(&self, id: &str) -> Result<SessionDir, JournalError> {
         make_dirs(&self.root)?;
         // This is no valid id, so no other function takes it for a session.
-        let fresh = self.unchecked_dir(&format!(".{id}.new"));
-        for dir in [&fresh.path, &fresh.path.join(OUTPUT), &fresh.kept()] {
+        let staging = self.unchecked_dir(&format!(".{id}.new"));
+        for dir in [&staging.path, &staging.path.join(OUTPUT), &staging.kept()] {
             match make_dir(dir) {
                 // Left by a killed process.
                 Err(JournalError::Io { source, .. })
@@ -200,13 +193,13 @@ impl Sessions {
                 other => other?,
             }
         }
-        Ok(fresh)
+        Ok(staging)
     }
 
     /// Gives the directory its name. Its contents must be on the disk.
-    pub(super) fn name(&self, fresh: &SessionDir, dir: &SessionDir) -> Result<(), JournalError> {
-        sync_dir(&fresh.path)?;
-        fs::rename(&fresh.path, &dir.path).map_err(doing("naming", &dir.path))?;
+    pub(super) fn name(&self, staging: &SessionDir, dir: &SessionDir) -> Result<(), JournalError> {
+        sync_dir(&staging.path)?;
+        fs::rename(&staging.path, &dir.path).map_err(doing("naming", &dir.path))?;
         sync_dir(&self.root)
     }
 
@@ -250,13 +243,17 @@ impl Sessions {
             bytes,
         };
         // Someone may have removed them with their contents.
-        for below in [dir.path.join(OUTPUT), dir.kept()] {
-            if !below.is_dir() {
-                make_dir(&below)?;
+        for subdir in [dir.path.join(OUTPUT), dir.kept()] {
+            if !subdir.is_dir() {
+                make_dir(&subdir)?;
             }
         }
-        let place = JournalFile::of(&dir, &path, holder)?;
-        Ok((Journal::in_dir(file, head, place, lock), records, torn))
+        let journal_file = JournalFile::of(&dir, &path, holder)?;
+        Ok((
+            Journal::in_dir(file, head, journal_file, lock),
+            records,
+            torn,
+        ))
     }
 
     /// True if the journal has more than the first event.
@@ -268,14 +265,14 @@ impl Sessions {
     }
 
     /// Like [`Self::resolve`], for reading: `last` is the newest session with contents.
-    pub fn resolve_to_read(&self, word: &str) -> Result<String, JournalError> {
-        if word == "last" {
+    pub fn resolve_to_read(&self, query: &str) -> Result<String, JournalError> {
+        if query == "last" {
             let mut ids = self.ids().unwrap_or_default().into_iter();
             if let Some(id) = ids.rfind(|id| self.holds_something(id)) {
                 return Ok(id);
             }
         }
-        self.resolve(word)
+        self.resolve(query)
     }
 
     /// Reads a session, even if another process writes it.
@@ -310,21 +307,22 @@ impl Sessions {
     }
 
     /// The session with this id, the only one whose id starts or ends like this, or `last`.
-    pub fn resolve(&self, word: &str) -> Result<String, JournalError> {
+    pub fn resolve(&self, query: &str) -> Result<String, JournalError> {
         let mut ids = self.ids()?;
-        if word == "last" {
+        if query == "last" {
             ids.drain(..ids.len().saturating_sub(1));
-        } else if ids.iter().any(|id| id == word) {
-            return Ok(word.to_owned());
+        } else if ids.iter().any(|id| id == query) {
+            return Ok(query.to_owned());
         } else {
-            ids.retain(|id| !word.is_empty() && (id.starts_with(word) || id.ends_with(word)));
+            ids.retain(|id| !query.is_empty() && (id.starts_with(query) || id.ends_with(query)));
         }
-        let word = word.to_owned();
+        let query = query.to_owned();
         if ids.len() > 1 {
-            return Err(JournalError::Ambiguous { word, ids });
+            return Err(JournalError::Ambiguous { word: query, ids });
         }
         let root = self.root.clone();
-        ids.pop().ok_or(JournalError::NoSuchSession { word, root })
+        ids.pop()
+            .ok_or(JournalError::NoSuchSession { word: query, root })
     }
 
     /// All ids, oldest first.

@@ -19,9 +19,9 @@ pub struct Unfinished {
 
 impl Sessions {
     /// Like [`Self::resolve`], for a resume: `last` is the newest unfinished session, if there is one.
-    pub fn resolve_to_resume(&self, word: &str) -> Result<String, JournalError> {
-        if word != "last" {
-            return self.resolve(word);
+    pub fn resolve_to_resume(&self, query: &str) -> Result<String, JournalError> {
+        if query != "last" {
+            return self.resolve(query);
         }
         let mut open = self.ids()?;
         open.retain(|id| self.is_open(id));
@@ -30,7 +30,7 @@ impl Sessions {
             .iter()
             .rfind(|id| self.holds_something(id))
             .or_else(|| open.last());
-        newest.map_or_else(|| self.resolve(word), |id| Ok(id.clone()))
+        newest.map_or_else(|| self.resolve(query), |id| Ok(id.clone()))
     }
 
     /// True if a session has not ended and did not continue elsewhere.
@@ -39,13 +39,13 @@ impl Sessions {
             .is_ok_and(|dir| ended(&dir.journal()).is_none() && dir.went_on().is_none())
     }
 
-    /// The unfinished sessions among the newest `most`, newest first, without those that continued elsewhere. This
+    /// The unfinished sessions among the newest `limit`, newest first, without those that continued elsewhere. This
     /// reads only the first and last records; a resume checks the rest.
     pub fn unfinished(
         &self,
-        most: usize,
+        limit: usize,
     ) -> Result<impl Iterator<Item = Unfinished>, JournalError> {
-        let newest = self.ids()?.into_iter().rev().take(most);
+        let newest = self.ids()?.into_iter().rev().take(limit);
         Ok(newest.filter_map(|id| {
             if !self.is_open(&id) {
                 return None;

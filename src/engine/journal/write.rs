@@ -4,7 +4,7 @@ use std::{fs::File, sync::Arc};
 
 use super::{
     Disk, FILE_BYTES_MAX, FileDisk, JournalError, LineHash, SessionDir, encode, lock::Lock,
-    place::JournalFile,
+    lost_file::JournalFile,
 };
 use session::Event;
 use text::units::Stamp;
@@ -51,16 +51,16 @@ impl Journal {
         }
     }
 
-    pub(super) fn in_dir(file: File, head: Head, place: JournalFile, lock: Lock) -> Self {
+    pub(super) fn in_dir(file: File, head: Head, journal_file: JournalFile, lock: Lock) -> Self {
         Self {
-            place: Some(Arc::new(place)),
+            place: Some(Arc::new(journal_file)),
             _lock: Some(lock),
             ..Self::on(Box::new(FileDisk(file)), head)
         }
     }
 
-    /// Writes the events of a decision with one write and one sync. Afterwards they are on the disk. After an error
-    /// that is unknown, and the journal accepts no more events.
+    /// Writes the events of a decision with one write and one sync. Afterwards they are on the disk. After an
+    /// error, it is unknown whether they are, and the journal accepts no more events.
     pub fn append(&mut self, at: Stamp, events: &[Event]) -> Result<(), JournalError> {
         if let Some(why) = &self.closed {
             return Err(JournalError::Poisoned(why.clone()));
@@ -79,12 +79,12 @@ impl Journal {
         self.closed.as_deref()
     }
 
-    /// The directory of the session; `None` after [`Journal::on`].
+    /// The directory of the session; `None` after [`Journal::new`].
     pub fn dir(&self) -> Option<&SessionDir> {
-        self.place.as_ref().map(|place| place.dir())
+        self.place.as_ref().map(|journal_file| journal_file.dir())
     }
 
-    /// The place of the journal, for checks whether it is still there; `None` after [`Journal::on`].
+    /// The open file, to check whether it is still at its path; `None` after [`Journal::new`].
     pub fn place(&self) -> Option<Arc<JournalFile>> {
         self.place.clone()
     }
@@ -122,8 +122,8 @@ impl Journal {
             source,
         })?;
         // The directory gets its name after the first record.
-        if let Some(place) = self.place.as_ref().filter(|_| first > 1) {
-            place.check()?;
+        if let Some(journal_file) = self.place.as_ref().filter(|_| first > 1) {
+            journal_file.check()?;
         }
         self.head = head;
         Ok(())
@@ -134,7 +134,7 @@ impl Journal {
             // If the disk is full, the first write is short and the next one fails.
             match self.disk.append(bytes)? {
                 0 => return Err(std::io::ErrorKind::WriteZero.into()),
-                taken => bytes = bytes.get(taken..).unwrap_or_default(),
+                written => bytes = bytes.get(written..).unwrap_or_default(),
             }
         }
         Ok(())

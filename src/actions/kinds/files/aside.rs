@@ -41,13 +41,13 @@ async fn survey(
     context: &Context<'_>,
     path: &str,
     to: &str,
-    digested: u64,
+    digest_limit: u64,
 ) -> Result<(Site, String), ActionError> {
     check_path(path, None)?;
     check_path(to, None)?;
     let mut site = context
         .host
-        .survey(path, to, ENTRIES_MAX, digested)
+        .survey(path, to, ENTRIES_MAX, digest_limit)
         .await
         .map_err(nothing_changed)?;
     let mut to = to.to_owned();
@@ -81,18 +81,18 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
     if site.target.is_some() {
         return refused(format!("{to} already exists; nothing was renamed"));
     }
-    let Some(found) = site.found else {
+    let Some(stat) = site.found else {
         return note_absence(context, path, &to).await;
     };
     context.cancel_if_stopped("stopped before anything was renamed")?;
-    let (manifest, text) = (manifest_of(&to), manifest(path, &to, &found, &entries));
+    let (manifest, text) = (manifest_of(&to), manifest(path, &to, &stat, &entries));
     host.set_aside(
         path,
         &Aside {
             to: &to,
             manifest: &manifest,
             text: &text,
-            like: &found.attributes,
+            like: &stat.attributes,
         },
     )
     .await?;
@@ -102,15 +102,15 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
         "; too large for checksums in the manifest",
     );
     let what = text_if(site.is_mount_point, "the contents of ");
-    let words = format!(
+    let summary = format!(
         "renamed {what}{path} ({}) to {to}{undigested}",
         amount(&entries)
     );
     // Without the inode of what replaced the moved path, only the contents tell who created it.
-    let left = host.stat(path).await.ok().flatten().map(|left| left.inode);
+    let left_inode = host.stat(path).await.ok().flatten().map(|stat| stat.inode);
     left_behind::begin(context, &to, path).await;
-    let outputs = json!({ "to": to, "manifest": manifest, "left": left });
-    Ok(Report::holds(words)
+    let outputs = json!({ "to": to, "manifest": manifest, "left": left_inode });
+    Ok(Report::holds(summary)
         .with_details(file_lines(&entries))
         .with_outputs(outputs))
 }
@@ -120,43 +120,41 @@ pub(super) async fn move_aside(context: &Context<'_>, path: &str, to: &str) -> A
 async fn note_absence(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let host = &*context.host;
     let parent = parent_of(context, path).await?.attributes;
-    let like = with_mode(parent, parent.mode);
+    let attributes = with_mode(parent, parent.mode);
     let manifest = manifest_of(to);
     let text = json!({ "moved": path, "to": to, (ABSENT): true }).to_string() + "\n";
 
     host.write_atomic(
         &manifest,
         &mut text.as_bytes(),
-        &with_mode(like, 0o600),
+        &with_mode(attributes, 0o600),
         None,
     )
     .await?;
     // The empty directory is created last, because it proves that this step is complete.
-    host.make_dir(to, &like)
+    host.make_dir(to, &attributes)
         .await
         .map_err(|error| partly_done(error, &format!("{manifest} was written")))?;
     left_behind::begin(context, to, path).await;
-    let words = format!(
+    let summary = format!(
         "{path} does not exist, so nothing was renamed. If you undo this step, whatever is there by then is renamed"
     );
-    Ok(
-        Report::holds(words)
-            .with_outputs(json!({ "to": to, "manifest": manifest, (ABSENT): true })),
-    )
+    Ok(Report::holds(summary)
+        .with_outputs(json!({ "to": to, "manifest": manifest, (ABSENT): true })))
 }
 
-/// Finds what was moved from `path` to `to`; `None` if it is in neither place. With `parts`, an interrupted
+/// Finds what was moved from `path` to `to`; `None` if it is in neither place. With `include_partial`, an interrupted
 /// move also counts.
 async fn place(
     context: &Context<'_>,
     path: &str,
     to: &str,
-    parts: bool,
+    include_partial: bool,
 ) -> Result<Option<String>, ActionError> {
     let within = aside_within(path, to);
-    let part = format!("{}/.{}.part", above(&within), file_name(&within));
-    for (check, place) in [(to, to), (&within, &within), (&part, &within)] {
-        if (parts || check != part) && context.stat(check).await?.is_some() {
+    let partial = format!("{}/.{}.part", above(&within), file_name(&within));
+    for (candidate, place) in [(to, to), (&within, &within), (&partial, &within)] {
+        if (include_partial || candidate != partial) && context.stat(candidate).await?.is_some() {
             return Ok(Some(place.to_owned()));
         }
     }
@@ -182,13 +180,13 @@ pub(super) async fn move_back(
     context: &Context<'_>,
     from: &str,
     to: &str,
-    left: Option<u64>,
+    left_inode: Option<u64>,
 ) -> ActionResult {
     let host = &*context.host;
     check_path(from, None)?;
     let Some(place) = place(context, to, from, true).await? else {
         return Ok(
-            if left_behind::is_all_there_is(context, from, to, left).await? {
+            if left_behind::is_all_there_is(context, from, to, left_inode).await? {
                 Report::fails(format!(
                     "{from} IS GONE, someone has removed it: {to} stays as this session left it"
                 ))
@@ -203,33 +201,36 @@ pub(super) async fn move_back(
         host.read_file(&manifest, MANIFEST_BYTES_MAX)
     );
     let Site {
-        found,
+        found: original,
         entries,
         target,
-        beside,
+        beside: siblings,
         ..
     } = site.map_err(nothing_changed)?;
-    check_path(from, found.as_ref())?;
+    check_path(from, original.as_ref())?;
     check_path(to, target.as_ref())?;
     let was_absent = text.as_ref().is_ok_and(|text| says_absent(text));
-    let standing = left_behind::standing(context, from, to, target.as_ref(), left).await?;
-    if let Standing::Restored(others) = &standing {
+    let status = left_behind::standing(context, from, to, target.as_ref(), left_inode).await?;
+    if let Standing::Restored(description) = &status {
         return Ok(Report::fails(left_behind::words(
-            from, to, others, was_absent,
+            from,
+            to,
+            description,
+            was_absent,
         )));
     }
     let numbered = (2..100).map(|count| format!("{from}.replaced-{count}"));
-    let aside = std::iter::once(format!("{from}.replaced"))
+    let replaced_path = std::iter::once(format!("{from}.replaced"))
         .chain(numbered)
-        .find(|aside| {
-            !beside
+        .find(|path| {
+            !siblings
                 .iter()
-                .any(|entry| aside.ends_with(&format!("/{}", entry.name)))
+                .any(|entry| path.ends_with(&format!("/{}", entry.name)))
         });
-    let Some(aside) = aside else {
+    let Some(replaced_path) = replaced_path else {
         return failed(format!("too many replaced copies next to {from} already"));
     };
-    if let Standing::RestoredBeside(others) = &standing {
+    if let Standing::RestoredBeside(description) = &status {
         // A log that this session left there would vote without the restored data.
         if target.is_none()
             || !host
@@ -238,30 +239,34 @@ pub(super) async fn move_back(
                 .map_err(nothing_changed)?
                 .is_empty()
         {
-            move_aside(context, to, &aside).await?;
+            move_aside(context, to, &replaced_path).await?;
         }
-        return Ok(Report::fails(left_behind::words_beside(from, to, others)));
+        return Ok(Report::fails(left_behind::words_beside(
+            from,
+            to,
+            description,
+        )));
     }
     if was_absent {
-        let report = vacate(host, from, to, target.as_ref(), &aside).await?;
+        let report = vacate(host, from, to, target.as_ref(), &replaced_path).await?;
         left_behind::end(context, from);
         return Ok(report);
     }
     // Only complete directories are compared with their manifest.
     let differences = match text {
-        Ok(text) if found.is_some() => against_manifest(&text, &entries),
+        Ok(text) if original.is_some() => against_manifest(&text, &entries),
         _ => Vec::new(),
     };
     let replaced = match host
-        .put_back(from, to, &aside, &manifest)
+        .put_back(from, to, &replaced_path, &manifest)
         .await
         .map_err(ActionError::from)
     {
         Err(ActionError::InDoubt(why)) if target.is_some() => {
-            return in_doubt(format!("{why}; what was at {to} may be at {aside}"));
+            return in_doubt(format!("{why}; what was at {to} may be at {replaced_path}"));
         }
         Err(ActionError::Failed(why)) => return failed(format!("{why}; {from} was not touched")),
-        replaced => text_if(replaced?, format!("; {KEPT_AT}{aside}")),
+        replaced => text_if(replaced?, format!("; {KEPT_AT}{replaced_path}")),
     };
     left_behind::end(context, from);
     let changed = text_if(
@@ -279,12 +284,12 @@ async fn vacate(
     host: &dyn Host,
     from: &str,
     to: &str,
-    found: Option<&Stat>,
-    aside: &str,
+    stat: Option<&Stat>,
+    replaced_path: &str,
 ) -> ActionResult {
-    let mut words = format!("{to} did not exist before, and does not exist now");
-    if let Some(found) = found {
-        let is_directory = found.kind == FileKind::Directory;
+    let mut summary = format!("{to} did not exist before, and does not exist now");
+    if let Some(stat) = stat {
+        let is_directory = stat.kind == FileKind::Directory;
         if is_directory
             && host
                 .lock_holder(&format!("{to}/LOCK"))
@@ -299,17 +304,17 @@ async fn vacate(
         if is_directory && host.list(to, 1).await.is_ok_and(|names| names.is_empty()) {
             host.remove(to).await?;
         } else {
-            host.rename(to, aside).await?;
-            let _ = write!(words, "; {KEPT_AT}{aside}");
+            host.rename(to, replaced_path).await?;
+            let _ = write!(summary, "; {KEPT_AT}{replaced_path}");
         }
     }
     // The move back is not complete while the manifest exists.
     for path in [&manifest_of(from), from] {
         host.remove(path)
             .await
-            .map_err(|error| partly_done(error, &words))?;
+            .map_err(|error| partly_done(error, &summary))?;
     }
-    Ok(Report::holds(words))
+    Ok(Report::holds(summary))
 }
 
 /// Returns whether a manifest says that the path did not exist.
@@ -323,19 +328,19 @@ fn says_absent(manifest: &[u8]) -> bool {
 
 /// Removes the misleading manifests of this session's moves that were interrupted before anything was moved. If
 /// that fails, it does no harm.
-async fn forget_moves_that_never_came(host: &dyn Host, to: &str, beside: &[Entry]) {
+async fn forget_moves_that_never_came(host: &dyn Host, to: &str, siblings: &[Entry]) {
     let Some((dir, name)) = to.rsplit_once('/') else {
         return;
     };
     let Some((session, _)) = name.rsplit_once("-a") else {
         return;
     };
-    for entry in beside {
+    for entry in siblings {
         // The name of an incomplete manifest begins with a dot and has a random end.
         let Some((aside, _)) = entry.name.trim_start_matches('.').split_once(".manifest") else {
             continue;
         };
-        let is_moved = beside.iter().any(|entry| entry.name == aside);
+        let is_moved = siblings.iter().any(|entry| entry.name == aside);
         if aside.starts_with(session) && aside != name && !is_moved {
             let _ = host.remove(&manifest_of(&format!("{dir}/{aside}"))).await;
         }
@@ -373,9 +378,9 @@ fn against_manifest(text: &[u8], entries: &[Entry]) -> Vec<String> {
 }
 
 /// Returns a manifest: JSON with one entry per line, for `less` and `diff`.
-fn manifest(path: &str, to: &str, found: &Stat, entries: &[Entry]) -> String {
+fn manifest(path: &str, to: &str, stat: &Stat, entries: &[Entry]) -> String {
     let mut text = json!({
-        "moved": path, "to": to, "owner": found.owner, "mode": format!("{:04o}", found.attributes.mode),
+        "moved": path, "to": to, "owner": stat.owner, "mode": format!("{:04o}", stat.attributes.mode),
         "entries": entries.len(), "bytes": bytes_of(entries),
     })
     .to_string();
@@ -403,7 +408,7 @@ fn manifest(path: &str, to: &str, found: &Stat, entries: &[Entry]) -> String {
 pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -> PredictResult {
     let (site, to) = survey(context, path, to, 0).await?;
     let (entries, is_emptied) = (site.entries, site.is_mount_point);
-    let Some(found) = site.found else {
+    let Some(stat) = site.found else {
         parent_of(context, path).await?;
         return Ok(feasible(format!(
             "{path} does not exist: nothing to rename"
@@ -413,16 +418,16 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
         return failed(format!("{to} already exists"));
     }
     let (amount, lines) = (amount(&entries), file_lines(&entries));
-    if is_emptied && found.kind != FileKind::Directory {
+    if is_emptied && stat.kind != FileKind::Directory {
         return failed(format!(
             "{path} is a mount point, but not a directory that could be emptied"
         ));
     }
     if !is_emptied {
-        let mine = context
+        let parent_stat = context
             .stat(&format!("{}/", above(path).trim_end_matches('/')))
             .await?;
-        if mine.is_some_and(|above| above.device != found.device) {
+        if parent_stat.is_some_and(|above| above.device != stat.device) {
             return failed(format!(
                 "{path} is on another file system than its parent directory"
             ));
@@ -431,10 +436,10 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
     let parent = if is_emptied { path } else { above(path) };
     needs::met(
         context,
-        &[Need::Write(parent), Need::Give(found.attributes.uid)],
+        &[Need::Write(parent), Need::Give(stat.attributes.uid)],
     )
     .await?;
-    if found.kind == FileKind::Directory {
+    if stat.kind == FileKind::Directory {
         let free = context
             .host
             .free_bytes(path)
@@ -447,12 +452,12 @@ pub(super) async fn predict_aside(context: &Context<'_>, path: &str, to: &str) -
             ));
         }
     }
-    let words = if is_emptied {
+    let summary = if is_emptied {
         format!("would move the contents of {path} ({amount}) to {to}, because it is a mount point")
     } else {
         format!("would rename {path} ({amount}) to {to}")
     };
-    Ok(feasible(words).with(lines))
+    Ok(feasible(summary).with(lines))
 }
 
 /// Predicts `move_back`.
@@ -460,7 +465,7 @@ pub(super) async fn predict_back(
     context: &Context<'_>,
     from: &str,
     to: &str,
-    left: Option<u64>,
+    left_inode: Option<u64>,
 ) -> PredictResult {
     let host = &*context.host;
     let Some(place) = place(context, to, from, true).await? else {
@@ -468,18 +473,18 @@ pub(super) async fn predict_back(
             "{from} does not exist: nothing to restore"
         )));
     };
-    let (found, target) = (context.stat(&place).await?, context.stat(to).await?);
-    check_path(&place, found.as_ref())?;
+    let (original, target) = (context.stat(&place).await?, context.stat(to).await?);
+    check_path(&place, original.as_ref())?;
     let manifest = host
         .read_file(&manifest_of(&place), MANIFEST_BYTES_MAX)
         .await;
     let was_absent = manifest.is_ok_and(|text| says_absent(&text));
-    match left_behind::standing(context, &place, to, target.as_ref(), left).await? {
-        Standing::Restored(others) => {
-            return failed(left_behind::words(&place, to, &others, was_absent));
+    match left_behind::standing(context, &place, to, target.as_ref(), left_inode).await? {
+        Standing::Restored(description) => {
+            return failed(left_behind::words(&place, to, &description, was_absent));
         }
-        Standing::RestoredBeside(others) => {
-            return failed(left_behind::words_beside(&place, to, &others));
+        Standing::RestoredBeside(description) => {
+            return failed(left_behind::words_beside(&place, to, &description));
         }
         Standing::Own | Standing::Unknown => {}
     }
@@ -488,7 +493,7 @@ pub(super) async fn predict_back(
             "would rename {to}, which did not exist before"
         )));
     }
-    let entries = if found.is_some() {
+    let entries = if original.is_some() {
         host.tree(&place, ENTRIES_MAX, 0)
             .await
             .map_err(nothing_changed)?

@@ -54,7 +54,7 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    pub async fn file(&self, wanted: Option<&Text>) -> ActionResult {
+    pub async fn file(&self, expected: Option<&Text>) -> ActionResult {
         let Self {
             context,
             from,
@@ -66,30 +66,32 @@ impl<'a> Transfer<'a> {
             .host_named(from_host)
             .map_err(ActionError::Refused)?;
         let directory = above(to);
-        let (here, there) = tokio::join!(
+        let (source_site, target_site) = tokio::join!(
             source.survey(from, from, ENTRIES_MAX, u64::MAX),
             context.host.survey(to, directory, ENTRIES_MAX, u64::MAX)
         );
-        let here = here.map_err(nothing_changed)?;
-        let there = there.map_err(nothing_changed)?;
-        let Some(original) = here.found else {
+        let source_site = source_site.map_err(nothing_changed)?;
+        let target_site = target_site.map_err(nothing_changed)?;
+        let Some(original) = source_site.found else {
             return refused(format!("{from} does not exist on {from_host}"));
         };
-        let digest = match own_digest(&original, &here.entries) {
+        let digest = match own_digest(&original, &source_site.entries) {
             Some(digest) => digest.to_owned(),
             // Links are followed.
             None => source.sha256(from).await.map_err(nothing_changed)?,
         };
-        if let Some(wanted) = wanted.filter(|wanted| !wanted.0.eq_ignore_ascii_case(&digest)) {
+        if let Some(expected) =
+            expected.filter(|expected| !expected.0.eq_ignore_ascii_case(&digest))
+        {
             return refused(format!(
-                "{from} on {from_host} has SHA-256 {digest}, not {wanted}: it was not copied"
+                "{from} on {from_host} has SHA-256 {digest}, not {expected}: it was not copied"
             ));
         }
-        let copied = yes_no(there.found.is_none());
+        let copied = yes_no(target_site.found.is_none());
         let outputs =
             json!({ "to": to, "sha256": digest, "bytes": original.len, "copied": copied });
-        if let Some(found) = &there.found {
-            if own_digest(found, &there.entries) != Some(&digest) {
+        if let Some(existing) = &target_site.found {
+            if own_digest(existing, &target_site.entries) != Some(&digest) {
                 return refused(format!(
                     "{to} already exists with other content: it was not replaced"
                 ));
@@ -99,7 +101,7 @@ impl<'a> Transfer<'a> {
                     .with_outputs(outputs),
             );
         }
-        let like = like_the_directory(directory, there.target, &original)?;
+        let attributes = like_the_directory(directory, target_site.target, &original)?;
         let inner = source.reader(from).await.map_err(nothing_changed)?;
         let mut reader = Stoppable {
             inner,
@@ -107,21 +109,21 @@ impl<'a> Transfer<'a> {
         };
         let written = context
             .host
-            .write_atomic(to, &mut reader, &like, Some(&digest))
+            .write_atomic(to, &mut reader, &attributes, Some(&digest))
             .await
             .map_err(ActionError::from);
         if matches!(written, Err(ActionError::Failed(_))) {
             context.cancel_if_stopped("stopped before the copy was complete")?;
         }
         let written = written?;
-        let words = format!(
+        let summary = format!(
             "copied {from} from {from_host} to {to} ({} bytes, SHA-256 {})",
             written.len, written.sha256
         );
-        Ok(Report::holds(words).with_outputs(outputs))
+        Ok(Report::holds(summary).with_outputs(outputs))
     }
 
-    pub async fn predict_file(&self, wanted: Option<&Text>) -> PredictResult {
+    pub async fn predict_file(&self, expected: Option<&Text>) -> PredictResult {
         let Self {
             context,
             from,
@@ -131,23 +133,23 @@ impl<'a> Transfer<'a> {
         check_path(to, None)?;
         let source = context.host_named(from_host).map_err(ActionError::Failed)?;
         let directory = above(to);
-        let (original, there, free) = tokio::join!(
+        let (original, target_site, free) = tokio::join!(
             source.stat(from),
             context.host.survey(to, directory, ENTRIES_MAX, 0),
             context.host.free_bytes(directory)
         );
         let original = original.map_err(nothing_changed)?;
-        let there = there.map_err(nothing_changed)?;
+        let target_site = target_site.map_err(nothing_changed)?;
         let Some(original) = original else {
             return failed(format!("{from} does not exist on {from_host}"));
         };
         let digest = source.sha256(from).await.map_err(nothing_changed)?;
-        if wanted.is_some_and(|wanted| !wanted.0.eq_ignore_ascii_case(&digest)) {
+        if expected.is_some_and(|expected| !expected.0.eq_ignore_ascii_case(&digest)) {
             return failed(format!(
                 "{from} on {from_host} has SHA-256 {digest}, not the expected one"
             ));
         }
-        if there.found.is_some() {
+        if target_site.found.is_some() {
             if context.host.sha256(to).await.map_err(nothing_changed)? != digest {
                 return failed(format!("{to} already exists with other content"));
             }
@@ -155,8 +157,12 @@ impl<'a> Transfer<'a> {
                 "{to} already exists with the same content"
             )));
         }
-        let like = like_the_directory(directory, there.target, &original)?;
-        needs::met(context, &[Need::Write(directory), Need::Give(like.uid)]).await?;
+        let attributes = like_the_directory(directory, target_site.target, &original)?;
+        needs::met(
+            context,
+            &[Need::Write(directory), Need::Give(attributes.uid)],
+        )
+        .await?;
         let (free, size) = (free.map_err(nothing_changed)?, original.len);
         self.check_space(size, free, directory)?;
         Ok(feasible(format!(
@@ -187,51 +193,51 @@ impl<'a> Transfer<'a> {
         if from_host == context.name && from == to {
             return not_copied(format!("{from} cannot be copied into itself"));
         }
-        let (here, there) = tokio::join!(
+        let (source_site, existing) = tokio::join!(
             source.survey(from, from, ENTRIES_MAX, u64::MAX),
             context.host.survey(to, to, ENTRIES_MAX, u64::MAX)
         );
-        let here = here.map_err(nothing_changed)?;
-        let there = there.map_err(nothing_changed)?;
-        if here
+        let source_site = source_site.map_err(nothing_changed)?;
+        let existing = existing.map_err(nothing_changed)?;
+        if source_site
             .found
-            .is_none_or(|found| found.kind != FileKind::Directory)
+            .is_none_or(|stat| stat.kind != FileKind::Directory)
         {
             return not_copied(format!("{from} is not a directory on {from_host}"));
         }
-        let is_there = there.found.is_some();
-        let target = if is_there {
-            there.found
+        let target_exists = existing.found.is_some();
+        let target = if target_exists {
+            existing.found
         } else {
             context.stat(above(to)).await?
         };
         let Some(target) = target.filter(|target| target.kind == FileKind::Directory) else {
             return not_copied(format!("{to} is not a directory"));
         };
-        let (entries, there) = (here.entries, there.entries);
-        if let Some(odd) = entries
+        let (entries, existing) = (source_site.entries, existing.entries);
+        if let Some(special) = entries
             .iter()
             .find(|entry| !matches!(entry.stat.kind, FileKind::File | FileKind::Directory))
         {
             return not_copied(format!(
                 "{from}/{} is neither a file nor a directory",
-                odd.name
+                special.name
             ));
         }
-        if let Some(other) = there
+        if let Some(foreign) = existing
             .iter()
             .find(|entry| entry.stat.kind != FileKind::Directory && !has_same(&entries, entry))
         {
             return not_copied(format!(
                 "{to} already has other contents ({})",
-                clean::line(&other.name)
+                clean::line(&foreign.name)
             ));
         }
         Ok(Directories {
             source,
             entries,
-            there,
-            is_there,
+            there: existing,
+            is_there: target_exists,
             like: target.attributes,
         })
     }
@@ -246,37 +252,38 @@ impl<'a> Transfer<'a> {
         let Directories {
             source,
             entries,
-            there,
-            is_there,
-            like,
+            there: existing,
+            is_there: target_exists,
+            like: attributes,
         } = self.directories().await?;
         let host = &context.host;
-        if !is_there {
-            host.make_dir(to, &with_mode(like, like.mode)).await?;
+        if !target_exists {
+            host.make_dir(to, &with_mode(attributes, attributes.mode))
+                .await?;
         }
-        let left = format!("{to} has only a part of {from}");
-        let partly = |error| partly_done(error, &left);
-        for entry in entries.iter().filter(|entry| !has_same(&there, entry)) {
+        let done = format!("{to} has only a part of {from}");
+        let partly = |error| partly_done(error, &done);
+        for entry in entries.iter().filter(|entry| !has_same(&existing, entry)) {
             context.cancel_if_stopped(&format!("stopped before {from} was copied completely"))?;
             let target = format!("{to}/{}", entry.name);
-            let like = with_mode(like, entry.stat.attributes.mode);
+            let attributes = with_mode(attributes, entry.stat.attributes.mode);
             if entry.stat.kind == FileKind::Directory {
-                host.make_dir(&target, &like).await.map_err(partly)?;
+                host.make_dir(&target, &attributes).await.map_err(partly)?;
                 continue;
             }
             let mut reader = source
                 .reader(&format!("{from}/{}", entry.name))
                 .await
                 .map_err(partly)?;
-            host.write_atomic(&target, &mut reader, &like, entry.sha256.as_deref())
+            host.write_atomic(&target, &mut reader, &attributes, entry.sha256.as_deref())
                 .await
                 .map_err(partly)?;
         }
-        let words = format!(
+        let summary = format!(
             "copied {from} from {from_host} to {to} ({})",
             amount(&entries)
         );
-        Ok(Report::holds(words)
+        Ok(Report::holds(summary)
             .with_details(file_lines(&entries))
             .with_outputs(json!({ "to": to })))
     }
@@ -290,23 +297,27 @@ impl<'a> Transfer<'a> {
         } = *self;
         let Directories {
             entries,
-            is_there,
-            like,
+            is_there: target_exists,
+            like: attributes,
             ..
         } = self.directories().await?;
-        let directory = if is_there { to } else { above(to) };
-        needs::met(context, &[Need::Write(directory), Need::Give(like.uid)]).await?;
+        let directory = if target_exists { to } else { above(to) };
+        needs::met(
+            context,
+            &[Need::Write(directory), Need::Give(attributes.uid)],
+        )
+        .await?;
         let free = context
             .host
             .free_bytes(directory)
             .await
             .map_err(nothing_changed)?;
         self.check_space(bytes_of(&entries), free, to)?;
-        let words = format!(
+        let summary = format!(
             "would copy {from} from {from_host} to {to} ({})",
             amount(&entries)
         );
-        Ok(feasible(words).with(file_lines(&entries)))
+        Ok(feasible(summary).with(file_lines(&entries)))
     }
 }
 
@@ -316,18 +327,20 @@ fn not_copied<T>(why: String) -> Result<T, ActionError> {
 
 /// Returns whether one of the entries has the same name and content.
 fn has_same(entries: &[Entry], wanted: &Entry) -> bool {
-    entries.iter().any(|one| {
-        one.name == wanted.name && one.stat.kind == wanted.stat.kind && one.sha256 == wanted.sha256
+    entries.iter().any(|entry| {
+        entry.name == wanted.name
+            && entry.stat.kind == wanted.stat.kind
+            && entry.sha256 == wanted.sha256
     })
 }
 
 /// Returns the attributes of a new file. It gets the owner of its directory, so that the service can read it.
 fn like_the_directory(
     directory: &str,
-    found: Option<Stat>,
+    directory_stat: Option<Stat>,
     original: &Stat,
 ) -> Result<Attributes, ActionError> {
-    match found {
+    match directory_stat {
         Some(stat) if matches!(stat.kind, FileKind::Directory | FileKind::Link) => {
             Ok(with_mode(stat.attributes, original.attributes.mode))
         }

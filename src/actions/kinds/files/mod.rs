@@ -250,13 +250,13 @@ impl Spec for Files {
     }
 
     fn settle_names(&mut self, tag: &str) {
-        let (path, to, word) = match self {
+        let (path, to, suffix) = match self {
             Self::MoveAside { path, to } => (path, to, "aside"),
             Self::SaveDeleted { path, to } => (path, to, "deleted"),
             _ => return,
         };
         to.get_or_insert(Text(format!(
-            "{}.{word}-{tag}",
+            "{}.{suffix}-{tag}",
             path.0.trim_end_matches('/')
         )));
     }
@@ -318,16 +318,16 @@ impl Action for Files {
         let host = &*context.host;
         match self {
             Files::Exists { path } | Files::Absent { path } => {
-                let found = host.stat(path.as_str()).await?;
-                let words = if found.is_some() {
+                let stat = host.stat(path.as_str()).await?;
+                let summary = if stat.is_some() {
                     "exists"
                 } else {
                     "does not exist"
                 };
-                let wanted = matches!(self, Files::Exists { .. });
+                let should_exist = matches!(self, Files::Exists { .. });
                 Ok(passes_if(
-                    found.is_some() == wanted,
-                    format!("{path} {words}"),
+                    stat.is_some() == should_exist,
+                    format!("{path} {summary}"),
                 ))
             }
             Files::Same { path, sha256 } => {
@@ -464,9 +464,9 @@ pub(crate) async fn read_files<const N: usize>(
     context: &Context<'_>,
     paths: [&str; N],
 ) -> Result<[Option<FileContent>; N], ActionError> {
-    let found = context.host.read_files(&paths, CONFIG_BYTES_MAX).await;
-    let mut found = found.map_err(nothing_changed)?.into_iter();
-    Ok(std::array::from_fn(|_| found.next().flatten()))
+    let contents = context.host.read_files(&paths, CONFIG_BYTES_MAX).await;
+    let mut contents = contents.map_err(nothing_changed)?.into_iter();
+    Ok(std::array::from_fn(|_| contents.next().flatten()))
 }
 
 /// Refuses dangerous paths: relative ones, `/`, directories directly below it, paths with `..`, and links.
@@ -512,30 +512,38 @@ fn file_lines(entries: &[Entry]) -> Vec<String> {
         .collect()
 }
 
-async fn remove(context: &Context<'_>, path: &str, only_if: Option<&Text>) -> ActionResult {
+async fn remove(context: &Context<'_>, path: &str, only_if_sha256: Option<&Text>) -> ActionResult {
     let host = &*context.host;
     check_path(path, None)?;
-    let digested = if only_if.is_some() { u64::MAX } else { 0 };
-    let Site { found, entries, .. } = host
-        .survey(path, path, ENTRIES_MAX, digested)
+    let digest_limit = if only_if_sha256.is_some() {
+        u64::MAX
+    } else {
+        0
+    };
+    let Site {
+        found: stat,
+        entries,
+        ..
+    } = host
+        .survey(path, path, ENTRIES_MAX, digest_limit)
         .await
         .map_err(nothing_changed)?;
-    check_path(path, found.as_ref())?;
-    let Some(found) = found else {
+    check_path(path, stat.as_ref())?;
+    let Some(stat) = stat else {
         // An interrupted copy left at most an incomplete file.
         host.remove(path).await?;
         return Ok(Report::holds(format!(
             "{path} does not exist: nothing to remove"
         )));
     };
-    if let Some(wanted) = only_if {
-        let Some(digest) = own_digest(&found, &entries) else {
+    if let Some(expected) = only_if_sha256 {
+        let Some(digest) = own_digest(&stat, &entries) else {
             return refused(format!("{path} is not a file: it was not removed"));
         };
-        if !digest.eq_ignore_ascii_case(&wanted.0) {
+        if !digest.eq_ignore_ascii_case(&expected.0) {
             // A file of somebody else does not block the undo.
             return Ok(Report::fails(format!(
-                "{path} has changed, so it was not removed: its SHA-256 is {digest}, not {wanted}"
+                "{path} has changed, so it was not removed: its SHA-256 is {digest}, not {expected}"
             )));
         }
     }
@@ -545,7 +553,7 @@ async fn remove(context: &Context<'_>, path: &str, only_if: Option<&Text>) -> Ac
             "removed {path} ({})",
             amount(&entries)
         ))),
-        Err(error) if found.kind == FileKind::Directory => Err(partly_done(
+        Err(error) if stat.kind == FileKind::Directory => Err(partly_done(
             error,
             &format!("a part of {path} may be removed"),
         )),
@@ -554,28 +562,28 @@ async fn remove(context: &Context<'_>, path: &str, only_if: Option<&Text>) -> Ac
 }
 
 /// Returns the digest of the surveyed path itself, if it is a file.
-fn own_digest<'a>(found: &Stat, entries: &'a [Entry]) -> Option<&'a str> {
-    let own = entries.first().filter(|_| found.kind == FileKind::File)?;
-    own.sha256.as_deref()
+fn own_digest<'a>(stat: &Stat, entries: &'a [Entry]) -> Option<&'a str> {
+    let entry = entries.first().filter(|_| stat.kind == FileKind::File)?;
+    entry.sha256.as_deref()
 }
 
 async fn predict_removal(
     context: &Context<'_>,
     path: &str,
-    only_if: Option<&Text>,
+    only_if_sha256: Option<&Text>,
 ) -> PredictResult {
-    let (host, found) = (&context.host, context.stat(path).await?);
-    check_path(path, found.as_ref())?;
-    if found.is_none() {
+    let (host, stat) = (&context.host, context.stat(path).await?);
+    check_path(path, stat.as_ref())?;
+    if stat.is_none() {
         return Ok(feasible(format!(
             "{path} does not exist: nothing to remove"
         )));
     }
-    if let Some(wanted) = only_if
-        && !host.sha256(path).await?.eq_ignore_ascii_case(&wanted.0)
+    if let Some(expected) = only_if_sha256
+        && !host.sha256(path).await?.eq_ignore_ascii_case(&expected.0)
     {
         return failed(format!(
-            "{path} does not have SHA-256 {wanted}: it would not be removed"
+            "{path} does not have SHA-256 {expected}: it would not be removed"
         ));
     }
     let entries = host.tree(path, ENTRIES_MAX, 0).await?;

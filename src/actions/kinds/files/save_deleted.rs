@@ -47,7 +47,7 @@ pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionR
         return failed(format!("deleted files of {path} could not be saved: {why}"));
     }
     let saved = if names.is_empty() { "none" } else { to };
-    let mut seen = match names.len() {
+    let mut summary = match names.len() {
         0 => format!("no running process has deleted files of {path} open: nothing to save"),
         count => format!("saved {count} deleted files that a running process had open to {to}"),
     };
@@ -56,9 +56,9 @@ pub(super) async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionR
             .iter()
             .map(|name| name.trim_start_matches('/'))
             .joined(", ");
-        seen = format!("{seen}; its process closed these before they were read: {names}");
+        summary = format!("{summary}; its process closed these before they were read: {names}");
     }
-    Ok(Report::holds(seen)
+    Ok(Report::holds(summary)
         .with_details(names)
         .with_outputs(json!({ "to": saved })))
 }

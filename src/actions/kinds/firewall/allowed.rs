@@ -50,9 +50,9 @@ impl Net {
         } else {
             address
         };
-        let most = address_bits(address);
-        let bits = bits.unwrap_or(most);
-        (bits <= most).then_some(Self { address, bits })
+        let max_bits = address_bits(address);
+        let bits = bits.unwrap_or(max_bits);
+        (bits <= max_bits).then_some(Self { address, bits })
     }
 
     fn single(address: IpAddr) -> Self {
@@ -95,16 +95,16 @@ pub(super) struct Allowed {
 }
 
 impl Allowed {
-    fn add(&mut self, net: Net, whose: &str) {
+    fn add(&mut self, net: Net, origin: &str) {
         if !net.address.is_loopback() && self.nets.insert(net) {
-            self.reasons.push(format!("allowed: {net} ({whose})"));
+            self.reasons.push(format!("allowed: {net} ({origin})"));
         }
     }
 
     pub fn words(&self) -> String {
         match self.nets.len() {
             0..=8 => self.nets.iter().joined_or(", ", "nobody else"),
-            many => format!("{many} addresses"),
+            count => format!("{count} addresses"),
         }
     }
 }
@@ -113,8 +113,8 @@ impl Allowed {
 pub(super) async fn allowed(
     context: &Context<'_>,
     peers_var: &str,
-    asked: &[Text],
-    always: &[String],
+    from_runbook: &[Text],
+    from_inventory: &[String],
 ) -> Result<Allowed, ActionError> {
     let inventory = &context.world.inventory;
     let Some((group_name, group, host)) = inventory.host(context.name) else {
@@ -123,57 +123,57 @@ pub(super) async fn allowed(
             context.name
         ));
     };
-    let mut wanted: Vec<(String, String)> = Vec::new();
+    let mut candidates: Vec<(String, String)> = Vec::new();
     for peer in &group.hosts {
-        let Some(at) = inventory.host_text(&peer.name, peers_var) else {
+        let Some(peer_address) = inventory.host_text(&peer.name, peers_var) else {
             return refused(format!("host {} has no variable `{peers_var}`", peer.name));
         };
-        wanted.push((
-            text::units::host::split(&at).0.to_owned(),
+        candidates.push((
+            text::units::host::split(&peer_address).0.to_owned(),
             format!("{} of {group_name}", peer.name),
         ));
     }
-    let asked = asked
+    let from_runbook = from_runbook
         .iter()
         .map(|text| text.0.trim().to_owned())
         .filter(|text| !text.is_empty());
-    wanted.extend(asked.map(|text| (text, "from the runbook".to_owned())));
-    wanted.extend(
-        always
+    candidates.extend(from_runbook.map(|text| (text, "from the runbook".to_owned())));
+    candidates.extend(
+        from_inventory
             .iter()
             .map(|text| (text.trim().to_owned(), "from the inventory".to_owned())),
     );
 
     let mut allowed = Allowed::default();
     let mut names: BTreeMap<String, String> = BTreeMap::new();
-    for (text, whose) in wanted {
+    for (text, origin) in candidates {
         match Net::parse(&text) {
             Some(net) if net.is_everybody() => {
-                return refused(format!("{text} ({whose}) would allow everybody"));
+                return refused(format!("{text} ({origin}) would allow everybody"));
             }
-            Some(net) => allowed.add(net, &whose),
+            Some(net) => allowed.add(net, &origin),
             None if is_name(&text) => {
-                names.insert(text, whose);
+                names.insert(text, origin);
             }
             None => {
                 return refused(format!(
-                    "{text:?} ({whose}) is not an address, a network or a name"
+                    "{text:?} ({origin}) is not an address, a network or a name"
                 ));
             }
         }
     }
-    let remote = host.reach != Reach::Local;
-    if remote || !names.is_empty() {
-        gather(context, &names, remote, &mut allowed).await?;
+    let is_remote = host.reach != Reach::Local;
+    if is_remote || !names.is_empty() {
+        gather(context, &names, is_remote, &mut allowed).await?;
     }
-    if remote {
-        let own = inventory
+    if is_remote {
+        let host_address = inventory
             .host_text(context.name, peers_var)
             .unwrap_or_default();
-        if let Some(address) = own_address(&own).await {
+        if let Some(address) = own_address(&host_address).await {
             allowed.add(Net::single(address), "this machine");
         }
-        if allowed.client.is_none() && always.is_empty() {
+        if allowed.client.is_none() && from_inventory.is_empty() {
             let why = "it is unknown from which address you reach this host, so you could lock yourself out: add \
                        your address to `allow` in the inventory's firewall section";
             return refused(why);
@@ -192,7 +192,7 @@ fn is_name(text: &str) -> bool {
 async fn gather(
     context: &Context<'_>,
     names: &BTreeMap<String, String>,
-    remote: bool,
+    is_remote: bool,
     allowed: &mut Allowed,
 ) -> Result<(), ActionError> {
     let args: Vec<&str> = names.keys().map(String::as_str).collect();
@@ -200,8 +200,8 @@ async fn gather(
         .run(context)
         .await
         .map_err(nothing_changed)?;
-    let said = String::from_utf8_lossy(&ran.stdout);
-    if ran.end != End::Exited(0) || !said.lines().any(|line| line == "--- end") {
+    let stdout = String::from_utf8_lossy(&ran.stdout);
+    if ran.end != End::Exited(0) || !stdout.lines().any(|line| line == "--- end") {
         let why = format!(
             "the host could not resolve names: {:?}: {}",
             ran.end,
@@ -210,10 +210,10 @@ async fn gather(
         return refused(why);
     }
     let mut unresolved = Vec::new();
-    for line in said.lines().filter_map(|line| line.strip_prefix("--- ")) {
+    for line in stdout.lines().filter_map(|line| line.strip_prefix("--- ")) {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         match words.as_slice() {
-            ["you", from] if remote => {
+            ["you", from] if is_remote => {
                 let Some(net) = Net::parse(from).filter(|net| !net.is_everybody()) else {
                     return refused(format!("{from:?} is not an address"));
                 };
@@ -221,10 +221,10 @@ async fn gather(
                 allowed.add(net, "you (ssh)");
             }
             ["at", name, address] => {
-                let (Some(net), Some(whose)) = (Net::parse(address), names.get(*name)) else {
+                let (Some(net), Some(origin)) = (Net::parse(address), names.get(*name)) else {
                     return refused(format!("{name} resolves to {address:?}"));
                 };
-                allowed.add(net, &format!("{name}, {whose}"));
+                allowed.add(net, &format!("{name}, {origin}"));
             }
             ["unknown", name] => unresolved.push(*name),
             _ => {}
@@ -241,8 +241,8 @@ async fn gather(
 
 /// Returns the address that this machine uses to reach another one. Connecting a UDP socket finds it without
 /// sending a packet. It differs from what ssh shows if there is a jump host in between.
-async fn own_address(at: &str) -> Option<IpAddr> {
-    let to: SocketAddr = lookup_host(at).await.ok()?.next()?;
+async fn own_address(remote: &str) -> Option<IpAddr> {
+    let to: SocketAddr = lookup_host(remote).await.ok()?.next()?;
     let any: IpAddr = if to.is_ipv4() {
         Ipv4Addr::UNSPECIFIED.into()
     } else {
@@ -304,16 +304,16 @@ mod tests {
         let ssh = Some("10.0.0.9 50000 10.0.0.1 22");
         let dropped = ["sh", "-c", "env -u SSH_CONNECTION \"$@\"; true", "sudo"];
         for before in [&[] as &[&str], &dropped] {
-            let said = run(before, ssh);
-            assert!(said.starts_with("--- you 10.0.0.9\n"), "{said}");
+            let stdout = run(before, ssh);
+            assert!(stdout.starts_with("--- you 10.0.0.9\n"), "{stdout}");
             assert!(
-                said.contains("--- at localhost 127.0.0.1\n")
-                    || said.contains("--- at localhost ::1\n"),
-                "{said}"
+                stdout.contains("--- at localhost 127.0.0.1\n")
+                    || stdout.contains("--- at localhost ::1\n"),
+                "{stdout}"
             );
             assert!(
-                said.ends_with("--- unknown no-such-name.invalid\n--- end\n"),
-                "{said}"
+                stdout.ends_with("--- unknown no-such-name.invalid\n--- end\n"),
+                "{stdout}"
             );
         }
     }

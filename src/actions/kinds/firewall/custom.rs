@@ -59,9 +59,9 @@ pub(super) async fn inspect(
         End::Exited(BLOCKED) => RulesState::InForce,
         End::Exited(OPEN) => RulesState::Gone,
         _ => {
-            let said = shell::failure(&ran);
+            let message = shell::failure(&ran);
             return Err(format!(
-                "the firewall's status command does not say whether port {} is blocked: {:?}: {said}",
+                "the firewall's status command does not say whether port {} is blocked: {:?}: {message}",
                 name.port, ran.end
             ));
         }

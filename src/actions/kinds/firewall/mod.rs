@@ -11,9 +11,9 @@
 
 mod allowed;
 mod custom;
-mod nft;
+mod iptables;
+mod nftables;
 mod shell;
-mod tables;
 
 use self::{allowed::Allowed, shell::Script};
 use crate::prelude::*;
@@ -91,27 +91,27 @@ impl Firewall {
         context: &Context<'_>,
         name: &BlockName,
     ) -> Result<(Script, Option<Allowed>), ActionError> {
-        let managed = context.world.firewall().map_err(ActionError::Failed)?;
+        let firewall = context.world.firewall().map_err(ActionError::Failed)?;
         let allowed = match self {
             Self::Block {
                 peers_var, allow, ..
-            } => Some(allowed::allowed(context, peers_var, allow, &managed.allow).await?),
+            } => Some(allowed::allowed(context, peers_var, allow, &firewall.allow).await?),
             _ => None,
         };
-        let script = match (&managed.manager, &allowed) {
-            (FirewallManager::Custom(own), _) => {
+        let script = match (&firewall.manager, &allowed) {
+            (FirewallManager::Custom(commands), _) => {
                 let command = if allowed.is_some() {
-                    &own.block
+                    &commands.block
                 } else {
-                    &own.unblock
+                    &commands.unblock
                 };
                 custom::script(context, command, name, allowed.as_ref())
                     .map_err(ActionError::Failed)?
             }
-            (FirewallManager::Nftables, Some(allowed)) => nft::block(name, allowed),
-            (FirewallManager::Nftables, None) => nft::unblock(name),
-            (manager, Some(allowed)) => tables::block(manager, name, allowed),
-            (manager, None) => tables::unblock(manager, name),
+            (FirewallManager::Nftables, Some(allowed)) => nftables::block(name, allowed),
+            (FirewallManager::Nftables, None) => nftables::unblock(name),
+            (manager, Some(allowed)) => iptables::block(manager, name, allowed),
+            (manager, None) => iptables::unblock(manager, name),
         };
         Ok((script, allowed))
     }
@@ -166,27 +166,31 @@ impl Spec for Firewall {
 
     /// Adds the names and the commands of the firewall from the inventory.
     fn describe_on(&self, on: &HostLookup<'_>) -> String {
-        let words = self.describe();
-        let Some(managed) = &on.inventory.firewall else {
-            return words;
+        let description = self.describe();
+        let Some(firewall) = &on.inventory.firewall else {
+            return description;
         };
         // Before the session begins it has no id, but the port is already known.
         let (port, session) = self.port_and_session();
-        let unknown = session.as_str().contains(['<', '{']);
-        let named = BlockName::new(
+        let id_is_unknown = session.as_str().contains(['<', '{']);
+        let block_name = BlockName::new(
             port.as_str(),
-            if unknown { "SESSION" } else { session.as_str() },
+            if id_is_unknown {
+                "SESSION"
+            } else {
+                session.as_str()
+            },
         )
         .ok();
-        let table = named.as_ref().map_or_else(
+        let table = block_name.as_ref().map_or_else(
             || "its own table".to_owned(),
             |name| format!("inet {}", name.table()),
         );
-        let chain = match &named {
-            Some(name) if !unknown => format!("chain {}", name.chain()),
+        let chain = match &block_name {
+            Some(name) if !id_is_unknown => format!("chain {}", name.chain()),
             _ => "a chain of its own".to_owned(),
         };
-        let how = match (&managed.manager, self) {
+        let how = match (&firewall.manager, self) {
             (FirewallManager::Nftables, Self::Block { .. }) => format!("nft -f, table {table}"),
             (FirewallManager::Nftables, Self::Unblock { .. }) => {
                 format!("nft delete table {table}")
@@ -203,21 +207,25 @@ impl Spec for Firewall {
             (FirewallManager::Firewalld, _) => {
                 format!("firewall-cmd --direct --passthrough ipv4 and ipv6, {chain}, not permanent")
             }
-            (FirewallManager::Custom(own), Self::Block { .. }) => on.command_line(&own.block),
-            (FirewallManager::Custom(own), Self::Unblock { .. }) => on.command_line(&own.unblock),
-            (FirewallManager::Custom(own), Self::Blocked { .. }) => {
-                format!("{} (exits 0)", on.command_line(&own.status))
+            (FirewallManager::Custom(commands), Self::Block { .. }) => {
+                on.command_line(&commands.block)
             }
-            (FirewallManager::Custom(own), Self::Open { .. }) => {
-                format!("{} (exits 3)", on.command_line(&own.status))
+            (FirewallManager::Custom(commands), Self::Unblock { .. }) => {
+                on.command_line(&commands.unblock)
+            }
+            (FirewallManager::Custom(commands), Self::Blocked { .. }) => {
+                format!("{} (exits 0)", on.command_line(&commands.status))
+            }
+            (FirewallManager::Custom(commands), Self::Open { .. }) => {
+                format!("{} (exits 3)", on.command_line(&commands.status))
             }
         };
-        format!("{words}: {how}")
+        format!("{description}: {how}")
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         if let Self::Block { peers_var, .. } = self {
-            give(&["block", "peers_var"], Reference::RowVar(peers_var));
+            visit(&["block", "peers_var"], Reference::RowVar(peers_var));
         }
     }
 }
@@ -226,14 +234,14 @@ impl Spec for Firewall {
 impl Action for Firewall {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.name()?;
-        let (found, lines) = inspect(context, &name).await?;
+        let (inspection, lines) = inspect(context, &name).await?;
         let wants_open = match self {
             Firewall::Blocked { .. } => false,
             Firewall::Open { .. } => true,
             _ => return not_a_check(),
         };
         let port = name.port;
-        let (so, words) = match &found.rules_state {
+        let (result, description) = match &inspection.rules_state {
             RulesState::InForce => (
                 finding(!wants_open),
                 format!("this session blocks port {port} for outside traffic"),
@@ -255,7 +263,10 @@ impl Action for Firewall {
                 format!("this session has no rules for port {port}"),
             ),
         };
-        Ok(Report::new(so, format!("{words}{}", found.others())).with_details(lines))
+        Ok(
+            Report::new(result, format!("{description}{}", inspection.others()))
+                .with_details(lines),
+        )
     }
 
     async fn act(&self, context: &Context<'_>) -> ActionResult {
@@ -269,17 +280,20 @@ impl Action for Firewall {
         let ran = script.change(context).await?;
         check_exit_code(&ran)?;
         let firewall = context.world.firewall().map_err(ActionError::Failed)?;
-        let found = match &firewall.manager {
-            FirewallManager::Custom(own) => custom::inspect(context, &own.status, &name).await,
+        let inspection = match &firewall.manager {
+            FirewallManager::Custom(commands) => {
+                custom::inspect(context, &commands.status, &name).await
+            }
             manager => read(manager, &name, &ran),
         };
         let done = if allowed.is_some() { "set" } else { "removed" };
-        let found = found.or_else(|why| in_doubt(format!("the rules were {done}, but {why}")))?;
+        let inspection =
+            inspection.or_else(|why| in_doubt(format!("the rules were {done}, but {why}")))?;
         let port = name.port;
         let was_gone = String::from_utf8_lossy(&ran.stdout)
             .lines()
             .any(|line| line == shell::WAS_GONE);
-        let seen = match (allowed, &found.rules_state) {
+        let summary = match (allowed, &inspection.rules_state) {
             (Some(allowed), RulesState::InForce) => {
                 format!(
                     "port {port} is blocked for everybody except the host itself and {}",
@@ -304,7 +318,7 @@ impl Action for Firewall {
                 ));
             }
         };
-        Ok(Report::holds(seen + &found.others()).with_details(lines))
+        Ok(Report::holds(summary + &inspection.others()).with_details(lines))
     }
 
     async fn predict(&self, context: &Context<'_>) -> Result<Option<Prediction>, ActionError> {
@@ -322,7 +336,7 @@ impl Action for Firewall {
             None => format!("would remove this session's rules for port {port}"),
         };
         let prediction = match inspect(context, &name).await {
-            Ok((found, _)) if found.rules_state == RulesState::Gone => {
+            Ok((inspection, _)) if inspection.rules_state == RulesState::Gone => {
                 feasible(format!("{would}; they do not exist now"))
             }
             Ok(_) => feasible(format!("{would}; they exist now")),
@@ -356,10 +370,10 @@ struct Inspection {
 
 impl Inspection {
     fn others(&self) -> String {
-        let words = "; this port is also blocked by rules that are not from this session: ";
+        let description = "; this port is also blocked by rules that are not from this session: ";
         text_if(
             !self.others.is_empty(),
-            format!("{words}{}", self.others.join(", ")),
+            format!("{description}{}", self.others.join(", ")),
         )
     }
 }
@@ -372,14 +386,14 @@ fn script_lines(script: &Script, allowed: Option<&Allowed>) -> Vec<String> {
 
 /// Converts the exit code of a script to a result.
 fn check_exit_code(ran: &Ran) -> Result<(), ActionError> {
-    let said = shell::failure(ran);
+    let message = shell::failure(ran);
     match ran.end {
         End::Exited(0) => Ok(()),
-        End::Exited(shell::REFUSED) => refused(said),
+        End::Exited(shell::REFUSED) => refused(message),
         End::Exited(shell::NOT_SEEN) => {
-            in_doubt(format!("the resulting rules could not be read: {said}"))
+            in_doubt(format!("the resulting rules could not be read: {message}"))
         }
-        End::Exited(code) => failed(format!("exit code {code}: {said}")),
+        End::Exited(code) => failed(format!("exit code {code}: {message}")),
         _ => in_doubt(format!("{:?}, before it said what it did", ran.end)),
     }
 }
@@ -390,8 +404,8 @@ fn read(manager: &FirewallManager, name: &BlockName, ran: &Ran) -> Result<Inspec
     }
     let text = String::from_utf8_lossy(&ran.stdout);
     match manager {
-        FirewallManager::Nftables => nft::read(name, &text),
-        _ => tables::read(name, &text),
+        FirewallManager::Nftables => nftables::read(name, &text),
+        _ => iptables::read(name, &text),
     }
 }
 
@@ -399,16 +413,16 @@ async fn inspect(
     context: &Context<'_>,
     name: &BlockName,
 ) -> Result<(Inspection, Vec<String>), String> {
-    let managed = context.world.firewall()?;
-    let script: Script = match &managed.manager {
-        FirewallManager::Nftables => nft::inspect(name),
-        FirewallManager::Custom(own) => {
+    let firewall = context.world.firewall()?;
+    let script: Script = match &firewall.manager {
+        FirewallManager::Nftables => nftables::inspect(name),
+        FirewallManager::Custom(commands) => {
             return Ok((
-                custom::inspect(context, &own.status, name).await?,
+                custom::inspect(context, &commands.status, name).await?,
                 Vec::new(),
             ));
         }
-        manager => tables::inspect(manager, name),
+        manager => iptables::inspect(manager, name),
     };
     let ran = script.run(context).await?;
     if ran.end != End::Exited(0) {
@@ -418,5 +432,5 @@ async fn inspect(
             shell::failure(&ran)
         ));
     }
-    Ok((read(&managed.manager, name, &ran)?, output_lines(&ran)))
+    Ok((read(&firewall.manager, name, &ran)?, output_lines(&ran)))
 }

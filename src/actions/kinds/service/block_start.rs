@@ -14,7 +14,7 @@ use super::{
     managers::{State, property},
     mark_beside, must_run, run,
 };
-use crate::{kinds::files::with_mode, prelude::*, program::command_line, session_mark::read_value};
+use crate::{kinds::files::with_mode, prelude::*, program::command_line, session_lock::read_value};
 use hosts::{FileKind, Host, HostError, Quiet, Replacement, above};
 use runbook::inventory::{Managed, Manager, ServiceTemplates};
 
@@ -37,7 +37,6 @@ const TITLE: &str = "held by firstlight";
 /// The session that blocks a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
-    /// Id of the session.
     pub session: String,
     /// Since when, in UTC.
     pub since: String,
@@ -71,7 +70,6 @@ impl Mark {
         })
     }
 
-    /// Describes it in words.
     pub fn words(&self) -> String {
         if self.stays {
             return format!(
@@ -87,14 +85,14 @@ impl Mark {
 }
 
 /// Reads the lock file next to a directory; none if nobody blocks the service.
-pub async fn held_by(host: &dyn Host, beside: &str) -> Result<Option<Mark>, String> {
-    let path = mark_beside(&Text::from(beside));
-    let found = host.read_files(&[path.as_str()], FILE_BYTES_MAX).await?;
-    found
+pub async fn held_by(host: &dyn Host, protected_dir: &str) -> Result<Option<Mark>, String> {
+    let path = mark_beside(&Text::from(protected_dir));
+    let content = host.read_files(&[path.as_str()], FILE_BYTES_MAX).await?;
+    content
         .into_iter()
         .next()
         .flatten()
-        .map(|found| Mark::at(&path, &String::from_utf8_lossy(&found.bytes)))
+        .map(|content| Mark::at(&path, &String::from_utf8_lossy(&content.bytes)))
         .transpose()
 }
 
@@ -115,30 +113,30 @@ async fn edit(
 ) -> Result<(), ActionError> {
     let directory = above(path);
     let paths = [path];
-    let (found, above) = tokio::try_join!(
+    let (content, above) = tokio::try_join!(
         host.read_files(&paths, FILE_BYTES_MAX),
         host.stat(directory)
     )?;
     let above = above.ok_or_else(|| HostError::NotFound(directory.to_owned()))?;
-    let found = found.into_iter().next().flatten();
-    let seen = found.as_ref().map(|found| found.bytes.as_slice());
-    let Ok(before) = seen.map(std::str::from_utf8).transpose() else {
+    let content = content.into_iter().next().flatten();
+    let old_bytes = content.as_ref().map(|content| content.bytes.as_slice());
+    let Ok(before) = old_bytes.map(std::str::from_utf8).transpose() else {
         return failed(format!("{path} is not text"));
     };
     let after = change(before);
     if before == Some(after.as_str()) {
         return Ok(());
     }
-    let like = match &found {
-        Some(found) => found.stat.attributes,
+    let attributes = match &content {
+        Some(content) => content.stat.attributes,
         None => with_mode(above.attributes, FILE_MODE),
     };
     host.replace(
         path,
         &Replacement {
-            seen,
+            seen: old_bytes,
             with: after.as_bytes(),
-            like: &like,
+            like: &attributes,
             keep: None,
         },
     )
@@ -185,47 +183,50 @@ struct Means {
 async fn hold_state(
     context: &Context<'_>,
     templates: &ServiceTemplates,
-    mark: &str,
+    lock_path: &str,
 ) -> Result<HoldState, String> {
     let (manager, file) = hold_file(context, templates)?.unzip();
-    let paths: Vec<&str> = std::iter::once(mark).chain(file.as_deref()).collect();
-    let (found, told) = tokio::join!(context.host.read_files(&paths, FILE_BYTES_MAX), async {
-        match (manager, file.as_deref()) {
-            (Some(Manager::Systemd), Some(file)) => systemd_means(context, templates, file).await,
-            (Some(Manager::Upstart), _) => upstart_means(context, templates).await,
-            _ => Ok(Means::default()),
-        }
-    });
-    let mut texts = found?
+    let paths: Vec<&str> = std::iter::once(lock_path).chain(file.as_deref()).collect();
+    let (contents, support_result) =
+        tokio::join!(context.host.read_files(&paths, FILE_BYTES_MAX), async {
+            match (manager, file.as_deref()) {
+                (Some(Manager::Systemd), Some(file)) => {
+                    systemd_means(context, templates, file).await
+                }
+                (Some(Manager::Upstart), _) => upstart_means(context, templates).await,
+                _ => Ok(Means::default()),
+            }
+        });
+    let mut texts = contents?
         .into_iter()
-        .map(|found| Some(String::from_utf8_lossy(&found?.bytes).into_owned()));
-    let mark = texts
+        .map(|file| Some(String::from_utf8_lossy(&file?.bytes).into_owned()));
+    let block = texts
         .next()
         .flatten()
-        .map(|text| Mark::at(mark, &text))
+        .map(|text| Mark::at(lock_path, &text))
         .transpose()?;
-    let read = texts.next().flatten();
-    let means = told?;
+    let manager_file = texts.next().flatten();
+    let support = support_result?;
     let held = match manager {
         Some(Manager::Systemd) => {
-            let is_ignored = !means.asserts
-                && read
+            let is_ignored = !support.asserts
+                && manager_file
                     .as_ref()
                     .is_some_and(|text| text.contains(TITLE) && !text.contains(CONDITION));
-            Some(means.has_read.unwrap_or(read.is_some()) && !is_ignored)
+            Some(support.has_read.unwrap_or(manager_file.is_some()) && !is_ignored)
         }
-        Some(Manager::Upstart) if means.none => None,
-        Some(Manager::Upstart) => Some(read.is_some_and(|text| {
+        Some(Manager::Upstart) if support.none => None,
+        Some(Manager::Upstart) => Some(manager_file.is_some_and(|text| {
             text.lines()
                 .any(|line| line.split('#').next().unwrap_or_default().trim() == "manual")
         })),
-        Some(Manager::Runit) => Some(read.is_some()),
+        Some(Manager::Runit) => Some(manager_file.is_some()),
         Some(Manager::Sysv | Manager::Supervisor) | None => None,
     };
     Ok(HoldState {
-        mark,
+        mark: block,
         held,
-        asserts: means.asserts,
+        asserts: support.asserts,
     })
 }
 
@@ -259,10 +260,10 @@ async fn upstart_means(
     context: &Context<'_>,
     templates: &ServiceTemplates,
 ) -> Result<Means, String> {
-    let Some(asked) = templates.managed.as_ref().and_then(Managed::release) else {
+    let Some(command) = templates.managed.as_ref().and_then(Managed::release) else {
         return Ok(Means::default());
     };
-    let (_, ran) = run(context, &asked, &Quiet).await?;
+    let (_, ran) = run(context, &command, &Quiet).await?;
     let text = String::from_utf8_lossy(&ran.stdout);
     let release = text.split_once("upstart ").and_then(|(_, rest)| {
         let mut numbers = rest
@@ -279,12 +280,12 @@ async fn upstart_means(
 pub(super) async fn hold(
     context: &Context<'_>,
     name: &Text,
-    beside: &Text,
+    protected_dir: &Text,
     reason: &Reason<'_>,
     by: Option<&Text>,
 ) -> ActionResult {
     let host = &*context.host;
-    let path = &mark_beside(beside);
+    let path = &mark_beside(protected_dir);
     let templates = context.world.service(name).map_err(ActionError::Failed)?;
     let session = session_of(by)?;
     if !path.starts_with('/') {
@@ -293,23 +294,23 @@ pub(super) async fn hold(
     let before = hold_state(context, templates, path)
         .await
         .map_err(ActionError::Failed)?;
-    let found_held = match before.mark {
-        Some(mark) if mark.session != session && !mark.stays => {
-            return refused(format!("{path}: {}", mark.words()));
+    let was_blocked = match before.mark {
+        Some(block) if block.session != session && !block.stays => {
+            return refused(format!("{path}: {}", block.words()));
         }
-        Some(mark) if mark.session == session => mark.found_held,
-        left => {
+        Some(block) if block.session == session => block.found_held,
+        stale => {
             context.cancel_if_stopped("stopped before anything was changed")?;
             // If an ended session left the block, this session takes it over, including the manager's part.
-            let found_held = left.map_or(before.held == Some(true), |mark| mark.found_held);
-            let text = mark_text(context, templates, name, path, reason, by, found_held)
+            let was_blocked = stale.map_or(before.held == Some(true), |block| block.found_held);
+            let text = mark_text(context, templates, name, path, reason, by, was_blocked)
                 .map_err(ActionError::Failed)?;
             edit(host, path, |_| text).await?;
-            found_held
+            was_blocked
         }
     };
     // Tell the manager even if the file exists: an earlier run may have been killed between the two.
-    if !templates.hold.is_empty() || !found_held {
+    if !templates.hold.is_empty() || !was_blocked {
         block_start(context, templates, path, before.asserts).await?;
     }
     let after = hold_state(context, templates, path).await;
@@ -343,7 +344,7 @@ fn with_manual(before: Option<&str>) -> String {
 async fn block_start(
     context: &Context<'_>,
     templates: &ServiceTemplates,
-    mark: &str,
+    lock_path: &str,
     asserts: bool,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
@@ -357,7 +358,7 @@ async fn block_start(
             edit(host, &file, |_| String::new()).await?;
             must_run(context, "hold", &templates.hold).await?;
         }
-        Manager::Systemd => drop_in(context, templates, &file, mark, asserts).await?,
+        Manager::Systemd => drop_in(context, templates, &file, lock_path, asserts).await?,
         Manager::Sysv | Manager::Supervisor => {}
     }
     Ok(())
@@ -367,23 +368,26 @@ async fn drop_in(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     file: &str,
-    mark: &str,
+    lock_path: &str,
     asserts: bool,
 ) -> Result<(), ActionError> {
     let host = &*context.host;
     let directory = above(file);
     if host.stat(directory).await?.is_none() {
         let parent = above(directory);
-        let found = host
+        let parent_stat = host
             .stat(parent)
             .await?
             .ok_or_else(|| HostError::NotFound(parent.to_owned()))?;
-        host.make_dir(directory, &with_mode(found.attributes, DIR_MODE))
+        host.make_dir(directory, &with_mode(parent_stat.attributes, DIR_MODE))
             .await?;
     }
     // A failed assertion is reported to anyone who starts the service; a failed condition is silent.
-    let word = if asserts { ASSERTION } else { CONDITION };
-    let text = format!("# {TITLE}\n[Unit]\n{word}!{}\n", mark.replace('%', "%%"));
+    let directive = if asserts { ASSERTION } else { CONDITION };
+    let text = format!(
+        "# {TITLE}\n[Unit]\n{directive}!{}\n",
+        lock_path.replace('%', "%%")
+    );
     edit(host, file, |_| text).await?;
     run_if_given(context, "reload", &reload_command(templates)).await
 }
@@ -398,11 +402,11 @@ fn reload_command(templates: &ServiceTemplates) -> Vec<Text> {
 
 async fn run_if_given(
     context: &Context<'_>,
-    what: &str,
+    label: &str,
     command: &[Text],
 ) -> Result<(), ActionError> {
     if !command.is_empty() {
-        must_run(context, what, command).await?;
+        must_run(context, label, command).await?;
     }
     Ok(())
 }
@@ -410,31 +414,31 @@ async fn run_if_given(
 pub(super) async fn release(
     context: &Context<'_>,
     name: &Text,
-    beside: &Text,
+    protected_dir: &Text,
     by: Option<&Text>,
 ) -> ActionResult {
     let host = &*context.host;
-    let path = &mark_beside(beside);
+    let path = &mark_beside(protected_dir);
     let templates = context.world.service(name).map_err(ActionError::Failed)?;
     let session = session_of(by)?;
     let before = hold_state(context, templates, path)
         .await
         .map_err(ActionError::Failed)?;
-    let Some(found) = before.mark else {
+    let Some(block) = before.mark else {
         // An interrupted block left at most an incomplete lock file.
         host.remove(path).await?;
-        let also = text_if(
+        let remark = text_if(
             before.held == Some(true),
             "; its service manager still blocks the start: someone else has told it to",
         );
         return Ok(Report::holds(format!(
-            "{path} does not exist: nothing to unblock{also}"
+            "{path} does not exist: nothing to unblock{remark}"
         )));
     };
-    if found.session != session {
-        return failed(format!("{path}: {}; it was not removed", found.words()));
+    if block.session != session {
+        return failed(format!("{path}: {}; it was not removed", block.words()));
     }
-    if !found.found_held {
+    if !block.found_held {
         unblock_start(context, templates).await?;
         let after = hold_state(context, templates, path).await;
         if after.map_err(ActionError::InDoubt)?.held == Some(true) {
@@ -444,12 +448,12 @@ pub(super) async fn release(
         }
     }
     host.remove(path).await?;
-    let also = text_if(
-        found.found_held,
+    let remark = text_if(
+        block.found_held,
         "; its start was blocked before, and still is",
     );
     Ok(Report::holds(format!(
-        "unblocked the start of {name}; removed {path}{also}"
+        "unblocked the start of {name}; removed {path}{remark}"
     )))
 }
 
@@ -463,7 +467,7 @@ async fn unblock_start(
     };
     match manager {
         Manager::Upstart => {
-            let Some(found) = host.stat(&file).await? else {
+            let Some(stat) = host.stat(&file).await? else {
                 return Ok(());
             };
             let mut is_empty = false;
@@ -474,7 +478,7 @@ async fn unblock_start(
                 rest
             })
             .await?;
-            if is_empty && found.kind == FileKind::File {
+            if is_empty && stat.kind == FileKind::File {
                 host.remove(&file).await?;
             }
         }
@@ -487,7 +491,7 @@ async fn unblock_start(
                 if host
                     .list(directory, 1)
                     .await
-                    .is_ok_and(|left| left.is_empty())
+                    .is_ok_and(|entries| entries.is_empty())
                 {
                     host.remove(directory).await?;
                 }
@@ -507,7 +511,7 @@ fn mark_text(
     path: &str,
     reason: &Reason<'_>,
     by: Option<&Text>,
-    before: bool,
+    was_blocked: bool,
 ) -> Result<String, String> {
     let by = by.map(Text::as_str).unwrap_or_default();
     let (session, attempt) = by.rsplit_once('-').unwrap_or((by, ""));
@@ -547,7 +551,7 @@ fn mark_text(
          session: {session}\n\
          attempt: {attempt}\n\
          since: {since}\n\
-         held before: {before}\n\
+         held before: {was_blocked}\n\
          stays: {stays}\n\
          \n\
          {end}\n\
@@ -562,7 +566,7 @@ fn mark_text(
         },
         host = context.name,
         since = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ"),
-        before = yes_no(before),
+        was_blocked = yes_no(was_blocked),
         undo = undo.iter().map(|line| format!("  {line}")).joined("\n"),
     ))
 }
@@ -570,36 +574,40 @@ fn mark_text(
 /// Refuses if another session blocks the service, because it can neither be blocked nor unblocked then.
 pub(super) async fn not_by_others(
     context: &Context<'_>,
-    beside: &Text,
+    protected_dir: &Text,
     by: Option<&Text>,
 ) -> Result<(), ActionError> {
     let session = session_of(by)?;
-    match held_by(&*context.host, beside.as_str())
+    match held_by(&*context.host, protected_dir.as_str())
         .await
         .map_err(ActionError::Failed)?
     {
-        Some(mark) if mark.session != session && !mark.stays => {
-            refused(format!("{}: {}", mark_beside(beside), mark.words()))
+        Some(block) if block.session != session && !block.stays => {
+            refused(format!("{}: {}", mark_beside(protected_dir), block.words()))
         }
         _ => Ok(()),
     }
 }
 
-pub(super) async fn look_held(context: &Context<'_>, name: &Text, beside: &Text) -> CheckResult {
-    let mark = &mark_beside(beside);
-    let found = hold_state(context, context.world.service(name)?, mark).await?;
-    Ok(match (found.mark, found.held) {
+pub(super) async fn look_held(
+    context: &Context<'_>,
+    name: &Text,
+    protected_dir: &Text,
+) -> CheckResult {
+    let lock_path = &mark_beside(protected_dir);
+    let state = hold_state(context, context.world.service(name)?, lock_path).await?;
+    Ok(match (state.mark, state.held) {
         (Some(_), Some(true)) if still_runs(context, name).await => Report::fails(format!(
-            "{mark} exists, but {name} runs: its service manager was not told"
+            "{lock_path} exists, but {name} runs: its service manager was not told"
         )),
         (Some(_), Some(false)) => Report::fails(format!(
-            "{mark} exists, but the service manager would start {name}"
+            "{lock_path} exists, but the service manager would start {name}"
         )),
-        (Some(found), _) => {
-            Report::holds(format!("the start of {name} is blocked: {}", found.words()))
+        (Some(block), _) => {
+            Report::holds(format!("the start of {name} is blocked: {}", block.words()))
         }
         (None, Some(true)) => Report::fails(format!(
-            "the start of {name} is blocked, but {mark} does not exist"
+            "the start of {name} is blocked, but {lock_path} does not exist"
         )),
         (None, _) => Report::fails(format!("the start of {name} is not blocked")),
     })
@@ -616,13 +624,17 @@ async fn still_runs(context: &Context<'_>, name: &Text) -> bool {
         && current_state(context, templates).await == State::Running
 }
 
-pub(super) async fn look_free(context: &Context<'_>, name: &Text, beside: &Text) -> CheckResult {
-    let mark = &mark_beside(beside);
-    let found = hold_state(context, context.world.service(name)?, mark).await?;
-    Ok(match (found.mark, found.held) {
-        (Some(found), _) => Report::fails(format!(
-            "{name} must not be started: {} (see {mark})",
-            found.words()
+pub(super) async fn look_free(
+    context: &Context<'_>,
+    name: &Text,
+    protected_dir: &Text,
+) -> CheckResult {
+    let lock_path = &mark_beside(protected_dir);
+    let state = hold_state(context, context.world.service(name)?, lock_path).await?;
+    Ok(match (state.mark, state.held) {
+        (Some(block), _) => Report::fails(format!(
+            "{name} must not be started: {} (see {lock_path})",
+            block.words()
         )),
         (None, Some(true)) => Report::fails(format!(
             "the service manager blocks the start of {name}, but not because of Firstlight"

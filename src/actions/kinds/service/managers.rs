@@ -1,4 +1,4 @@
-//! Interprets what service managers say about a service.
+//! Parses the status output of service managers.
 //!
 //! A service that is starting, stopping or about to restart is neither running nor stopped, and is reported as
 //! such.
@@ -17,9 +17,9 @@ pub(super) enum State {
     Running,
     /// It is stopped and will not be restarted.
     Stopped,
-    /// Neither of them, in the manager's words.
+    /// Starting, stopping or about to restart, with the manager's description.
     Between(String),
-    /// The manager does not say.
+    /// The output shows no state.
     Unknown(String),
 }
 
@@ -91,10 +91,11 @@ fn systemd(text: &str, code: i32) -> State {
 /// Parses `aurora-scheduler start/running, process 812`: the goal and the state.
 fn upstart(text: &str, code: i32) -> State {
     let first = text.lines().next().unwrap_or_default();
-    let found = first
+    let goal_and_state = first
         .split_whitespace()
         .find(|word| word.contains('/') && !word.starts_with('/'));
-    let Some((goal, state)) = found.and_then(|word| word.trim_end_matches(',').split_once('/'))
+    let Some((goal, state)) =
+        goal_and_state.and_then(|word| word.trim_end_matches(',').split_once('/'))
     else {
         return unsaid(text, code);
     };
@@ -109,16 +110,16 @@ fn upstart(text: &str, code: i32) -> State {
 /// Parses `run: /etc/service/x: (pid 812) 5s` and `down: …: 3s, normally up`, with `want down` or `want up`
 /// during a change.
 fn runit(text: &str, code: i32) -> State {
-    let own = text
+    let service_line = text
         .lines()
         .next()
         .unwrap_or_default()
         .split("; run: log")
         .next()
         .unwrap_or_default();
-    let own = own.split("; down: log").next().unwrap_or_default();
-    let word = own.split(':').next().unwrap_or_default();
-    let notes: Vec<&str> = own.split(", ").map(str::trim).collect();
+    let service_line = service_line.split("; down: log").next().unwrap_or_default();
+    let word = service_line.split(':').next().unwrap_or_default();
+    let notes: Vec<&str> = service_line.split(", ").map(str::trim).collect();
     match word {
         "run" if notes.contains(&"want down") => {
             State::Between("it runs, but has been told to stop".to_owned())
@@ -183,9 +184,9 @@ mod tests {
         let systemd = |load: &str, active: &str, sub: &str| {
             format!("LoadState={load}\nActiveState={active}\nSubState={sub}\n")
         };
-        let told = "it runs, but has been told to stop";
+        let stopping = "it runs, but has been told to stop";
         let again = "it is down, but is about to start again";
-        for (manager, code, text, wanted) in [
+        for (manager, code, text, expected) in [
             (None, 0, "", Running),
             (None, 3, "", Stopped),
             (None, 1, "", unknown(1)),
@@ -266,7 +267,7 @@ mod tests {
                 Some(Runit),
                 0,
                 "run: a: (pid 812) 5s, want down, got TERM\n",
-                between(told),
+                between(stopping),
             ),
             (Some(Runit), 0, "down: a: 3s, normally up\n", Stopped),
             (
@@ -308,7 +309,7 @@ mod tests {
         ] {
             assert_eq!(
                 state(manager, &ran(code, text)),
-                wanted,
+                expected,
                 "{manager:?} {text:?}"
             );
         }

@@ -4,7 +4,7 @@
 //! waits until the service stays down, because a manager that restarts it (`Restart=always`, `respawn`) shows
 //! it as down for a moment. If a command reports an error, the state afterwards decides. Starts, stops and
 //! restarts can be taken over by a later process, because the host keeps their commands. Blocking a start, in
-//! `hold`, also writes files and cannot be taken over.
+//! `block_start`, also writes files and cannot be taken over.
 
 pub(crate) mod block_start;
 mod managers;
@@ -91,12 +91,11 @@ fields! {
 }
 
 /// Returns the path of the file that explains why the start is blocked.
-fn mark_beside(beside: &Text) -> String {
-    format!("{}.held", beside.as_str().trim_end_matches('/'))
+fn mark_beside(protected_dir: &Text) -> String {
+    format!("{}.held", protected_dir.as_str().trim_end_matches('/'))
 }
 
 impl Service {
-    /// The service's name.
     pub fn service(&self) -> &Text {
         match self {
             Self::Start(name)
@@ -286,17 +285,17 @@ impl Spec for Service {
         }
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        give(&[], Reference::Service(self.service()));
+    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
+        visit(&[], Reference::Service(self.service()));
     }
 }
 
 /// Joins the manager's command, if there is one, and the change of the file.
-fn held(command: &str, mark: &str) -> String {
+fn held(command: &str, lock_file: &str) -> String {
     if command.is_empty() {
-        mark.to_owned()
+        lock_file.to_owned()
     } else {
-        format!("{command} && {mark}")
+        format!("{command} && {lock_file}")
     }
 }
 
@@ -314,7 +313,7 @@ const MARGIN: Duration = Duration::from_millis(500);
 impl Action for Service {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         let name = self.service();
-        let wanted_running = match self {
+        let should_run = match self {
             Service::Running(_) => true,
             Service::Stopped(_) => false,
             Service::Held { beside, .. } => {
@@ -327,14 +326,14 @@ impl Action for Service {
         };
         let (state, ran) = status(context, context.world.service(name)?).await?;
         let report = match state {
-            State::Running => passes_if(wanted_running, format!("{name} runs")),
-            State::Stopped => passes_if(!wanted_running, format!("{name} does not run")),
+            State::Running => passes_if(should_run, format!("{name} runs")),
+            State::Stopped => passes_if(!should_run, format!("{name} does not run")),
             // This state is known, but neither running nor stopped.
-            State::Between(words) => {
-                Report::fails(format!("{name} is neither running nor stopped: {words}"))
-            }
-            State::Unknown(words) => Report::unknown(format!(
-                "the status command of {name} does not say whether it runs: {words}{}",
+            State::Between(description) => Report::fails(format!(
+                "{name} is neither running nor stopped: {description}"
+            )),
+            State::Unknown(description) => Report::unknown(format!(
+                "the status command of {name} does not say whether it runs: {description}{}",
                 last_words(&ran)
             )),
         };
@@ -400,7 +399,7 @@ impl Action for Service {
             managed,
             ..
         } = templates;
-        let (commands, mark) = match self {
+        let (commands, lock_file) = match self {
             Self::Start(_) => (vec![start], None),
             Self::Stop(_) => (vec![stop], None),
             Self::Restart(_) => (vec![stop, start], None),
@@ -415,25 +414,26 @@ impl Action for Service {
                 &context.render_all(command).map_err(ActionError::Failed)?,
             ));
         }
-        lines.extend(mark.map(|(verb, beside, _)| format!("{verb} {}", mark_beside(beside))));
+        lines.extend(lock_file.map(|(verb, beside, _)| format!("{verb} {}", mark_beside(beside))));
         // The undo of a stop is a start.
         let stops = matches!(self, Self::Stop(_) | Self::Restart(_));
         let needed = if stops { vec![stop, start] } else { commands };
         check_needs(
             context,
             &needed,
-            mark.map(|(_, beside, by)| (beside, by.as_ref())),
+            lock_file.map(|(_, beside, by)| (beside, by.as_ref())),
         )
         .await?;
         let now = match status(context, templates).await.map(|(state, _)| state) {
             Ok(State::Running) => format!("at present {name} runs"),
             Ok(State::Stopped) => format!("at present {name} does not run"),
-            Ok(State::Between(words)) => {
-                format!("at present {name} is neither running nor stopped: {words}")
+            Ok(State::Between(description)) => {
+                format!("at present {name} is neither running nor stopped: {description}")
             }
             // Without a status, it would wait until the deadline.
-            Ok(State::Unknown(words)) if managed.is_some() => {
-                let why = format!("the service manager does not say whether {name} runs: {words}");
+            Ok(State::Unknown(description)) if managed.is_some() => {
+                let why =
+                    format!("the service manager does not say whether {name} runs: {description}");
                 return Err(ActionError::Unseen(why));
             }
             Ok(State::Unknown(_)) => {
@@ -457,7 +457,7 @@ impl Action for Service {
         match self {
             Service::Held { beside, .. } => vec![Precondition::There(mark_beside(beside))],
             Service::Free { beside, .. } => vec![Precondition::Absent(mark_beside(beside))],
-            // A few words of shell cannot ask the manager.
+            // A short shell test cannot ask the manager.
             _ => Vec::new(),
         }
     }
@@ -467,19 +467,19 @@ impl Action for Service {
 async fn check_needs(
     context: &Context<'_>,
     commands: &[&Vec<Text>],
-    mark: Option<(&Text, Option<&Text>)>,
+    lock_file: Option<(&Text, Option<&Text>)>,
 ) -> Result<(), ActionError> {
     let first = commands.iter().filter_map(|command| command.first());
     let programs: Result<Vec<String>, String> = first.map(|text| context.render(text)).collect();
     let programs = programs.map_err(ActionError::Failed)?;
     let mut needs = needs::programs(&programs);
-    if let Some((beside, by)) = mark {
-        block_start::not_by_others(context, beside, by).await?;
-        let directory = above(beside.as_str());
-        let Some(found) = context.stat(directory).await? else {
+    if let Some((protected_dir, by)) = lock_file {
+        block_start::not_by_others(context, protected_dir, by).await?;
+        let directory = above(protected_dir.as_str());
+        let Some(stat) = context.stat(directory).await? else {
             return failed(format!("{directory} does not exist"));
         };
-        needs.extend([Need::Write(directory), Need::Give(found.attributes.uid)]);
+        needs.extend([Need::Write(directory), Need::Give(stat.attributes.uid)]);
     }
     needs::met(context, &needs).await
 }
@@ -507,10 +507,10 @@ async fn run_as(
 ) -> Result<(Run, Ran), ActionError> {
     let argv = context.render_all(texts).map_err(ActionError::Failed)?;
     // Some time is reserved for checking the result.
-    let within = context
+    let timeout = context
         .time_left()
         .saturating_sub(stopping::margin(context));
-    let mut run = Run::new(argv, within);
+    let mut run = Run::new(argv, timeout);
     run.env.insert("LC_ALL".to_owned(), "C".to_owned());
     run.detached = detached;
     let ran = context.exec(&run, output).await?;
@@ -520,10 +520,10 @@ async fn run_as(
 /// Runs a command of a service that changes something and must succeed.
 pub(crate) async fn must_run(
     context: &Context<'_>,
-    what: &str,
+    label: &str,
     texts: &[Text],
 ) -> Result<Ran, ActionError> {
-    run_change(context, what, texts)
+    run_change(context, label, texts)
         .await?
         .map_err(ActionError::Failed)
 }
@@ -532,18 +532,18 @@ pub(crate) async fn must_run(
 /// means that it was not started or that its result is unknown.
 async fn run_change(
     context: &Context<'_>,
-    what: &str,
+    label: &str,
     texts: &[Text],
 ) -> Result<Result<Ran, String>, ActionError> {
     context.sink.note(&command_line(
         &context.render_all(texts).map_err(ActionError::Failed)?,
     ));
     let (run, ran) = run_as(context, texts, &context.sink, context.detached()).await?;
-    let words = format!("{what}: {}", ended_saying(&ran, &run));
+    let description = format!("{label}: {}", ended_saying(&ran, &run));
     match ran.end {
         End::Exited(0) => Ok(Ok(ran)),
-        End::Exited(_) => Ok(Err(words)),
-        _ => in_doubt(words),
+        End::Exited(_) => Ok(Err(description)),
+        _ => in_doubt(description),
     }
 }
 
@@ -599,7 +599,7 @@ async fn start(
             .map_err(ActionError::Failed)?
             .0
         {
-            State::Between(words) => return in_doubt(format!("{why}; now {words}")),
+            State::Between(description) => return in_doubt(format!("{why}; now {description}")),
             state => state == State::Running,
         },
     };
@@ -621,7 +621,7 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
         ran => ran?,
     };
     let lines = ran.as_ref().map(output_lines).unwrap_or_default();
-    let seen = match ran {
+    let summary = match ran {
         _ if templates.managed.is_some() => {
             stays_down(context, templates, name, ran.err(), stopping).await?
         }
@@ -636,7 +636,7 @@ async fn stop(context: &Context<'_>, templates: &ServiceTemplates, name: &Text) 
             return failed(why);
         }
     };
-    Ok(Report::holds(seen).with_details(lines))
+    Ok(Report::holds(summary).with_details(lines))
 }
 
 /// Waits until the service stays down.
@@ -644,34 +644,34 @@ async fn stays_down(
     context: &Context<'_>,
     templates: &ServiceTemplates,
     name: &Text,
-    said: Option<String>,
+    stop_error: Option<String>,
     mut stopping: Stopping,
 ) -> Result<String, ActionError> {
     let margin = stopping::margin(context);
     let mut down_since: Option<Instant> = None;
-    let also = phrase(" (", said, ")");
+    let remark = phrase(" (", stop_error, ")");
     loop {
         // If the connection fails, the check is repeated.
         let state = current_state(context, templates).await;
         let now = Instant::now();
         down_since = (state == State::Stopped).then(|| down_since.unwrap_or(now));
         if down_since.is_some_and(|since| now.duration_since(since) >= STAYS_DOWN) {
-            return Ok(format!("stop {name}: it is down and stays down{also}"));
+            return Ok(format!("stop {name}: it is down and stays down{remark}"));
         }
 
         if context.stop.is_stopped() {
-            return in_doubt(format!("stopped while {name} was being stopped{also}"));
+            return in_doubt(format!("stopped while {name} was being stopped{remark}"));
         }
         stopping.tell(context, name).await;
         if context.time_left() <= margin {
             stopping.fail_if_running(context, name).await?;
-            let words = match state {
+            let description = match state {
                 State::Running => "it runs".to_owned(),
                 State::Stopped => "it is down, but not for long enough".to_owned(),
-                State::Between(words) | State::Unknown(words) => words,
+                State::Between(description) | State::Unknown(description) => description,
             };
             return in_doubt(format!(
-                "stop {name}: it did not stay down in time: {words}{also}"
+                "stop {name}: it did not stay down in time: {description}{remark}"
             ));
         }
         sleep(LOOK_EVERY.min(context.time_left())).await;

@@ -19,7 +19,7 @@ use crate::{
     },
     prelude::*,
     restarts::without_restart,
-    slow::late_commands,
+    slow_host::late_commands,
 };
 use hosts::{Answer, Proc};
 use runbook::kind::LaterCheck;
@@ -64,7 +64,7 @@ pub(crate) async fn contradictions(
 ) -> Vec<(String, Finding, String)> {
     let mut titles: Vec<&str> = checks.iter().map(|check| check.step.as_str()).collect();
     titles.dedup();
-    let looks = titles.into_iter().map(|title| async move {
+    let comparisons = titles.into_iter().map(|title| async move {
         let kinds: Vec<&Kind> = checks
             .iter()
             .filter(|check| check.step == title)
@@ -73,7 +73,7 @@ pub(crate) async fn contradictions(
         let (finding, why) = of_step(context, &kinds).await?;
         Some((title.to_owned(), finding, why))
     });
-    join_all(looks).await.into_iter().flatten().collect()
+    join_all(comparisons).await.into_iter().flatten().collect()
 }
 
 async fn of_step(context: &Context<'_>, kinds: &[&Kind]) -> Option<(Finding, String)> {
@@ -117,20 +117,20 @@ async fn seen(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Signs {
 }
 
 async fn processes_and_locks(context: &Context<'_>, service: &Text, kinds: &[&Kind]) -> Signs {
-    let (found, all) = tokio::join!(
+    let (search, all) = tokio::join!(
         processes_of(context, context.name, service),
         context.host.processes()
     );
     let all = all.unwrap_or_default();
-    let (processes, alive, by) = match found {
-        Ok(found) => (
-            Ok(found.alive.iter().map(|process| process.pid).collect()),
-            found.alive,
-            found.note,
+    let (processes, alive, search_note) = match search {
+        Ok(running) => (
+            Ok(running.alive.iter().map(|process| process.pid).collect()),
+            running.alive,
+            running.note,
         ),
         Err(why) => (Err(why), Vec::new(), String::new()),
     };
-    let (mut locked, mut strangers) = (Vec::new(), Vec::new());
+    let (mut locked, mut unrelated) = (Vec::new(), Vec::new());
     for kind in kinds {
         if let Typed::Replica(replica) = typed(kind)
             && replica.unlocked
@@ -139,23 +139,23 @@ async fn processes_and_locks(context: &Context<'_>, service: &Text, kinds: &[&Ki
                 .lock_holder(&lock_of(replica.path.as_str()))
                 .await
         {
-            let (own, others): (Vec<&Proc>, Vec<&Proc>) = alive
+            let (related, others): (Vec<&Proc>, Vec<&Proc>) = alive
                 .iter()
                 .partition(|process| are_related(&all, process.pid, pid));
-            locked.push((replica.path.0.clone(), pid, !own.is_empty()));
-            if !own.is_empty() {
-                strangers.extend(others.into_iter().map(shown));
+            locked.push((replica.path.0.clone(), pid, !related.is_empty()));
+            if !related.is_empty() {
+                unrelated.extend(others.into_iter().map(shown));
             }
         }
     }
     Signs {
         service: service.0.clone(),
         processes,
-        by,
+        by: search_note,
         status: None,
         open: Vec::new(),
         locked,
-        strangers,
+        strangers: unrelated,
     }
 }
 
@@ -184,10 +184,10 @@ async fn open_ports(context: &Context<'_>, kinds: &[&Kind]) -> Vec<String> {
     open
 }
 
-fn is_descendant(all: &[Proc], mut pid: i32, from: i32) -> bool {
+fn is_descendant(all: &[Proc], mut pid: i32, ancestor: i32) -> bool {
     // The limit prevents an endless loop, because the list may change while it is read.
     for _ in 0..64 {
-        if pid == from {
+        if pid == ancestor {
             return true;
         }
         match all.iter().find(|process| process.pid == pid) {
@@ -199,8 +199,8 @@ fn is_descendant(all: &[Proc], mut pid: i32, from: i32) -> bool {
 }
 
 /// Returns whether one process is a descendant of the other, or the same.
-fn are_related(all: &[Proc], one: i32, other: i32) -> bool {
-    is_descendant(all, one, other) || is_descendant(all, other, one)
+fn are_related(all: &[Proc], first: i32, second: i32) -> bool {
+    is_descendant(all, first, second) || is_descendant(all, second, first)
 }
 
 fn contradict(what: String) -> Option<(Finding, String)> {
@@ -214,11 +214,11 @@ fn judged(signs: &Signs) -> Option<(Finding, String)> {
     let Signs {
         service,
         processes,
-        by,
+        by: search_note,
         status,
         open,
         locked,
-        strangers,
+        strangers: unrelated,
     } = signs;
     let processes = match processes {
         Ok(processes) => processes,
@@ -229,41 +229,41 @@ fn judged(signs: &Signs) -> Option<(Finding, String)> {
             ));
         }
     };
-    let finds = "the service's `matches` or `pid_file`";
-    let none = format!("the inventory finds no process of {service} ({by})");
+    let settings = "the service's `matches` or `pid_file`";
+    let no_process = format!("the inventory finds no process of {service} ({search_note})");
     if let Some((path, pid, _)) = locked.iter().find(|(.., is_its_own)| !is_its_own) {
-        let found = if processes.is_empty() {
-            none
+        let detail = if processes.is_empty() {
+            no_process
         } else {
             format!("the inventory finds process {processes:?} instead")
         };
         return contradict(format!(
-            "process {pid} has {path} open, and {found}. Is {finds} wrong?"
+            "process {pid} has {path} open, and {detail}. Is {settings} wrong?"
         ));
     }
     match (processes.first(), status) {
         (None, _) if !open.is_empty() => contradict(format!(
-            "{} accepts connections, and {}. Is {finds} wrong, or the port?",
+            "{} accepts connections, and {}. Is {settings} wrong, or the port?",
             open.join(", "),
-            none
+            no_process
         )),
         (None, Some(State::Running)) => contradict(format!(
-            "its `status` command says that {service} runs, and {none}. Is {finds} wrong, or `status`?"
+            "its `status` command says that {service} runs, and {no_process}. Is {settings} wrong, or `status`?"
         )),
         (Some(pid), Some(State::Stopped)) => contradict(format!(
             "{service} runs as process {pid}, but its `status` command says that it does not run. A stop may not \
              reach it. Is `status` wrong, or was {service} started by hand?"
         )),
-        (_, Some(State::Unknown(words))) => Some((
+        (_, Some(State::Unknown(description))) => Some((
             Finding::Unknown,
             format!(
-                "the `status` command of {service} does not say whether it runs ({words}): it must exit with 0 if it \
+                "the `status` command of {service} does not say whether it runs ({description}): it must exit with 0 if it \
                  runs, and with 3 if it does not"
             ),
         )),
-        (Some(_), _) if !strangers.is_empty() => contradict(format!(
-            "it also takes another program for {service}, which does not end with it: {}. Is {finds} wrong?",
-            strangers.join("; ")
+        (Some(_), _) if !unrelated.is_empty() => contradict(format!(
+            "it also takes another program for {service}, which does not end with it: {}. Is {settings} wrong?",
+            unrelated.join("; ")
         )),
         _ => None,
     }

@@ -49,7 +49,7 @@ impl Stopping {
     pub(super) async fn of(context: &Context<'_>, name: &Text) -> Self {
         let before = processes_of(context, context.name, name)
             .await
-            .map(|found| found.alive)
+            .map(|processes| processes.alive)
             .unwrap_or_default();
         Self {
             before,
@@ -64,14 +64,14 @@ impl Stopping {
             return Some(Vec::new());
         }
         let all = context.host.processes().await.ok()?;
-        let left = all.into_iter().filter(|process| {
+        let remaining = all.into_iter().filter(|process| {
             !process.zombie
                 && self.before.iter().any(|before| {
                     before.pid == process.pid
                         && (before.started_ms - process.started_ms).abs() < 2_000
                 })
         });
-        Some(left.collect())
+        Some(remaining.collect())
     }
 
     async fn first_left(&self, context: &Context<'_>) -> Option<Proc> {
@@ -80,7 +80,9 @@ impl Stopping {
 
     /// Returns whether a listed process still runs, or that is unknown.
     async fn may_run(&self, context: &Context<'_>) -> bool {
-        self.left(context).await.is_none_or(|left| !left.is_empty())
+        self.left(context)
+            .await
+            .is_none_or(|remaining| !remaining.is_empty())
     }
 
     /// Returns whether the stop command took some time. One that fails immediately has not told the service
@@ -166,11 +168,13 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
         let pid = process.pid.to_string();
         let started = run_script(context, STARTED, &[&pid]).await?;
         // In between, another process may have got the same id.
-        let own = processes_of(context, context.name, name)
+        let current = processes_of(context, context.name, name)
             .await
             .map_err(ActionError::Refused)?;
-        let (Ok(started), true) = (started, own.alive.iter().any(|now| now.pid == process.pid))
-        else {
+        let (Ok(started), true) = (
+            started,
+            current.alive.iter().any(|now| now.pid == process.pid),
+        ) else {
             continue;
         };
         context.sink.note(&format!("kill -KILL {}", shown(process)));
@@ -178,7 +182,7 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
             && stopping
                 .left(context)
                 .await
-                .is_none_or(|left| left.iter().any(|left| left.pid == process.pid))
+                .is_none_or(|remaining| remaining.iter().any(|other| other.pid == process.pid))
         {
             let why = if code == 4 {
                 "it is another process now"
@@ -188,9 +192,9 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
             return refused(format!("process {pid} was not killed: {why}"));
         }
     }
-    let until = Instant::now() + GONE_WITHIN.min(context.time_left());
+    let deadline = Instant::now() + GONE_WITHIN.min(context.time_left());
     while stopping.may_run(context).await {
-        if Instant::now() >= until {
+        if Instant::now() >= deadline {
             let why = "it still runs after SIGKILL: the kernel is waiting for something, for example a disk that \
                        does not answer";
             return failed(format!("{name}: {why}"));
@@ -209,7 +213,7 @@ pub(super) async fn kill(context: &Context<'_>, name: &Text) -> Result<String, A
 pub(super) async fn is_gone(context: &Context<'_>, name: &Text) -> bool {
     processes_of(context, context.name, name)
         .await
-        .is_ok_and(|found| found.alive.is_empty())
+        .is_ok_and(|processes| processes.alive.is_empty())
 }
 
 /// Returns the output of a script, or its exit code if it is not 0.

@@ -8,13 +8,13 @@ use session::{ActionRequest, CheckRequest, Finding, Outcome, OutputStore, Predic
 /// Runs what a session asks for.
 #[async_trait]
 pub trait Perform: Send + Sync + 'static {
-    /// Runs an action after the checks before it, and returns within the order's time; after that the result is
+    /// Runs an action after its guards, and returns within the request's timeout; after that the result is
     /// unknown. If it panics, the engine treats the result as unknown.
-    async fn attempt(&self, order: ActionRequest, output: OutputStore) -> Outcome;
+    async fn attempt(&self, request: ActionRequest, output: OutputStore) -> Outcome;
 
     /// Asks for the result of an action that an earlier process may have started, and never starts it. Returns within
-    /// the order's time. If the host knows nothing about it, the result is unknown.
-    async fn reattach(&self, order: ActionRequest, output: OutputStore) -> Outcome;
+    /// the request's timeout. If the host knows nothing about it, the result is unknown.
+    async fn reattach(&self, request: ActionRequest, output: OutputStore) -> Outcome;
 
     /// Runs a check, and returns within its time; after that the finding is unknown.
     async fn check(&self, check: CheckRequest) -> Report;

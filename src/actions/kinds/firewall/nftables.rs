@@ -56,10 +56,13 @@ fn rules(name: &BlockName, allowed: &Allowed) -> String {
     )
 }
 
-/// Creates a script. `more` follows the arguments that every script has.
-fn script(main: &str, name: &BlockName, more: &[&str]) -> Script {
+/// Creates a script. `extra_args` follow the arguments that every script has.
+fn script(main: &str, name: &BlockName, extra_args: &[&str]) -> Script {
     let (table, earlier) = (name.table(), name.earlier_table());
-    Script::new(&[COMMON, SEE, main], &[&[&*table, &earlier], more].concat())
+    Script::new(
+        &[COMMON, SEE, main],
+        &[&[&*table, &earlier], extra_args].concat(),
+    )
 }
 
 pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
@@ -94,10 +97,12 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
     if lines.next().is_none() {
         return Err("the host did not print its rules".to_owned());
     }
-    let (mut own, mut listed, mut others) = (false, Vec::new(), Vec::new());
+    let (mut has_table, mut listed, mut others) = (false, Vec::new(), Vec::new());
     for line in lines.filter(|line| !line.is_empty() && *line != WAS_GONE) {
         match line.strip_prefix("table inet ") {
-            Some(table) if table == name.table() || table == name.earlier_table() => own = true,
+            Some(table) if table == name.table() || table == name.earlier_table() => {
+                has_table = true;
+            }
             Some(table)
                 if table.starts_with(OWN_PREFIX) && table.ends_with(&format!("_{}", name.port)) =>
             {
@@ -106,8 +111,8 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
             _ => listed.push(line),
         }
     }
-    let refuses = format!("tcp dport {} reject with tcp reset", name.port);
-    let rules_state = if !own {
+    let reject_rule = format!("tcp dport {} reject with tcp reset", name.port);
+    let rules_state = if !has_table {
         RulesState::Gone
     } else if listed
         .iter()
@@ -116,7 +121,7 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
         RulesState::Partly("the table is disabled (dormant)".to_owned())
     } else if !listed.iter().any(|line| line.contains("hook input")) {
         RulesState::Partly("no traffic goes through the table".to_owned())
-    } else if !listed.iter().any(|line| line.starts_with(&refuses)) {
+    } else if !listed.iter().any(|line| line.starts_with(&reject_rule)) {
         RulesState::Partly("the rule that blocks is missing".to_owned())
     } else {
         RulesState::InForce

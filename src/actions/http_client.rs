@@ -70,7 +70,7 @@ pub(super) async fn send(request: RequestBuilder) -> Result<Response, HttpError>
         .get("location")
         .and_then(|value| value.to_str().ok())
         .map(str::to_owned);
-    let mut page = Response {
+    let mut result = Response {
         status: response.status().as_u16(),
         body: Vec::new(),
         cut: false,
@@ -81,14 +81,14 @@ pub(super) async fn send(request: RequestBuilder) -> Result<Response, HttpError>
         .await
         .map_err(|error| HttpError::Lost(root_cause(&error.without_url())))?
     {
-        let room = BODY_BYTES_MAX.saturating_sub(page.body.len());
-        page.body.extend(chunk.iter().take(room));
-        if chunk.len() > room {
-            page.cut = true;
+        let space = BODY_BYTES_MAX.saturating_sub(result.body.len());
+        result.body.extend(chunk.iter().take(space));
+        if chunk.len() > space {
+            result.cut = true;
             break;
         }
     }
-    Ok(page)
+    Ok(result)
 }
 
 fn built(builder: ClientBuilder) -> Result<Client, String> {
@@ -105,9 +105,9 @@ fn built(builder: ClientBuilder) -> Result<Client, String> {
 
 fn http_error(error: reqwest::Error) -> HttpError {
     let connecting = error.is_connect();
-    let late = error.is_timeout();
+    let timed_out = error.is_timeout();
     let why = root_cause(&error.without_url());
-    match (connecting, late) {
+    match (connecting, timed_out) {
         (true, _) => HttpError::NotSent(format!("no connection: {why}")),
         (false, true) => HttpError::Lost("no answer in time".to_owned()),
         (false, false) => HttpError::Lost(format!("no answer: {why}")),

@@ -117,8 +117,8 @@ unblock || { see; exit 67; }
 see || exit 68
 ";
 
-/// Creates a script with the functions for this manager. `more` follows the arguments that every script has.
-fn script(manager: &FirewallManager, main: &str, name: &BlockName, more: &[&str]) -> Script {
+/// Creates a script with the functions for this manager. `extra_args` follow the arguments that every script has.
+fn script(manager: &FirewallManager, main: &str, name: &BlockName, extra_args: &[&str]) -> Script {
     let functions = match manager {
         FirewallManager::Firewalld => FIREWALLD,
         _ => IPTABLES,
@@ -126,7 +126,7 @@ fn script(manager: &FirewallManager, main: &str, name: &BlockName, more: &[&str]
     let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
     Script::new(
         &[COMMON, SEE, functions, main],
-        &[&[&*chain, &port, &comment], more].concat(),
+        &[&[&*chain, &port, &comment], extra_args].concat(),
     )
 }
 
@@ -134,12 +134,12 @@ fn script(manager: &FirewallManager, main: &str, name: &BlockName, more: &[&str]
 const FAMILIES: [(&str, &str); 2] = [("iptables", "ipv4"), ("ip6tables", "ipv6")];
 
 /// Returns the rules of one family's chain.
-fn rules(name: &BlockName, allowed: &Allowed, four: bool) -> Vec<String> {
+fn rules(name: &BlockName, allowed: &Allowed, is_ipv4: bool) -> Vec<String> {
     let chain = name.chain();
     let nets = allowed
         .nets
         .iter()
-        .filter(|net| net.address.is_ipv4() == four);
+        .filter(|net| net.address.is_ipv4() == is_ipv4);
     std::iter::once(format!("-A {chain} -i lo -j RETURN"))
         .chain(nets.map(|net| format!("-A {chain} -s {net} -j RETURN")))
         .chain([format!(
@@ -223,18 +223,18 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
         return Err("the host did not print all of its rules".to_owned());
     }
     let mut families: Vec<Family<'_>> = Vec::new();
-    let mut own = false;
+    let mut in_own_section = false;
     for line in text.lines() {
         if let Some(number) = line.strip_prefix("--- family ") {
             families.push(Family {
                 number,
                 ..Family::default()
             });
-            own = false;
+            in_own_section = false;
         } else if line == "--- own" {
-            own = true;
+            in_own_section = true;
         } else if let Some(family) = families.last_mut() {
-            if own {
+            if in_own_section {
                 family.own.push(line);
             } else {
                 family.input.push(line);
@@ -281,21 +281,20 @@ fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
     if !family.own.iter().any(|line| line.contains(&chain)) {
         return RulesState::Gone;
     }
-    let (own, port) = (format!("-A {chain} "), format!("--dport {} ", name.port));
-    let jumps = |line: &str| line.ends_with(&format!(" -j {chain}")) && line.contains(&port);
+    let (chain_prefix, port) = (format!("-A {chain} "), format!("--dport {} ", name.port));
+    let is_jump = |line: &str| line.ends_with(&format!(" -j {chain}")) && line.contains(&port);
     let (number, mut rules) = (family.number, family.own.iter());
-    if !rules
-        .clone()
-        .any(|line| line.starts_with(&own) && line.ends_with("-j REJECT --reject-with tcp-reset"))
-    {
+    if !rules.clone().any(|line| {
+        line.starts_with(&chain_prefix) && line.ends_with("-j REJECT --reject-with tcp-reset")
+    }) {
         return RulesState::Partly(format!("IPv{number}: the rule that blocks is missing"));
     }
-    if !rules.any(|line| line.starts_with("-A INPUT ") && jumps(line)) {
+    if !rules.any(|line| line.starts_with("-A INPUT ") && is_jump(line)) {
         return RulesState::Partly(format!("IPv{number}: no traffic goes through the chain"));
     }
     // The blocks of other sessions only reject, so they may come first.
-    let mut before = family.input.iter().take_while(|line| !jumps(line));
-    match before.find(|line| !line.contains(&format!(" -j {OWN_PREFIX}-"))) {
+    let mut earlier_rules = family.input.iter().take_while(|line| !is_jump(line));
+    match earlier_rules.find(|line| !line.contains(&format!(" -j {OWN_PREFIX}-"))) {
         None => RulesState::InForce,
         Some(first) => RulesState::Behind(format!(
             "another rule of IPv{number} comes before them: {first}"
@@ -305,7 +304,7 @@ fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
 
 /// Returns the jumps to other blocks of the same port.
 fn others(name: &BlockName, family: &Family<'_>) -> Vec<String> {
-    let (own, port) = (
+    let (own_jump, port) = (
         format!(" -j {}", name.chain()),
         format!("--dport {} ", name.port),
     );
@@ -313,7 +312,7 @@ fn others(name: &BlockName, family: &Family<'_>) -> Vec<String> {
         .own
         .iter()
         .filter(|line| {
-            line.starts_with("-A INPUT ") && line.contains(&port) && !line.ends_with(&own)
+            line.starts_with("-A INPUT ") && line.contains(&port) && !line.ends_with(&own_jump)
         })
         .filter_map(|line| {
             line.rsplit(" -j ")

@@ -13,12 +13,12 @@ use super::{
     reach::{client_options, digest_of},
 };
 use crate::{
+    environment::all_hosts,
     kinds::{
         Backups, Files, Master, Port, Process, Service, Typed, Vars, port::address, typed,
         zookeeper::NO_ENSEMBLE,
     },
     wording::error_text,
-    world::all_hosts,
 };
 use ::aurora::{
     ensemble::{Ensemble, path_fault},
@@ -103,7 +103,7 @@ pub fn unreadable(runbook: &Runbook, inventory: &Inventory, mode: Mode) -> Vec<U
             host,
         }));
     }
-    let mut found = zones(inventory);
+    let mut problems = zones(inventory);
     let mut asks_zookeeper = false;
     for row in rows
         .iter()
@@ -121,59 +121,59 @@ pub fn unreadable(runbook: &Runbook, inventory: &Inventory, mode: Mode) -> Vec<U
         for kind in kinds.map(|(kind, _)| kind).chain(&step.guard) {
             let mut rendered = kind.clone();
             template::render_known_kind(&mut rendered, &row.names());
-            found.extend(unseen_process(&rendered, inventory, step));
-            found.extend(status_of_nothing(&rendered, inventory, step));
+            problems.extend(unseen_process(&rendered, inventory, step));
+            problems.extend(status_of_nothing(&rendered, inventory, step));
             let (before, after) = (texts_of(kind), texts_of(&rendered));
             for (value, why) in wrong(&rendered, inventory, &mut asks_zookeeper) {
                 let mut sources = before
                     .iter()
                     .zip(&after)
                     .filter(|(_, text)| **text == value.0);
-                found.extend(sources.find_map(|(text, _)| row.blame(text, &why)));
+                problems.extend(sources.find_map(|(text, _)| row.blame(text, &why)));
             }
         }
     }
-    found.extend(credentials(inventory, asks_zookeeper));
-    found.extend(moved_with_backups(runbook, &rows));
-    found.extend(real_masters(&rows));
-    found.extend(shared_addresses(runbook, inventory));
-    let mut seen = BTreeSet::new();
-    found.retain(|one| seen.insert(one.path.clone()));
-    found
+    problems.extend(credentials(inventory, asks_zookeeper));
+    problems.extend(moved_with_backups(runbook, &rows));
+    problems.extend(real_masters(&rows));
+    problems.extend(shared_addresses(runbook, inventory));
+    let mut paths = BTreeSet::new();
+    problems.retain(|problem| paths.insert(problem.path.clone()));
+    problems
 }
 
 /// Finds backup directories inside a directory that a step renames: the backups would no longer be found.
 fn moved_with_backups(runbook: &Runbook, rows: &[Row<'_>]) -> Vec<Unreadable> {
     let actions = runbook.steps().flat_map(|(_, step)| &step.actions);
     let backups: Vec<&Backups> = actions.filter_map(|action| action.kind.get()).collect();
-    let mut found = Vec::new();
-    for rows in rows.chunk_by(|one, other| one.step.id == other.step.id) {
+    let mut problems = Vec::new();
+    for rows in rows.chunk_by(|first, second| first.step.id == second.step.id) {
         for action in rows.iter().take(1).flat_map(|row| &row.step.actions) {
             let Some(Files::MoveAside { path, .. }) = action.kind.get() else {
                 continue;
             };
             for row in rows {
-                let Some(outer) = row.render(path).filter(|outer| top(outer.trim()).is_none())
+                let Some(moved) = row.render(path).filter(|moved| top(moved.trim()).is_none())
                 else {
                     continue;
                 };
-                let outer = with_slash(&outer);
+                let moved = with_slash(&moved);
                 let why = format!(
-                    "this directory is in {outer}, which is renamed before the backups are read: copy the backups to \
+                    "this directory is in {moved}, which is renamed before the backups are read: copy the backups to \
                      another place, and enter that path"
                 );
                 for Backups { dir, .. } in &backups {
                     if row
                         .render(dir)
-                        .is_some_and(|dir| with_slash(&dir).starts_with(&outer))
+                        .is_some_and(|dir| with_slash(&dir).starts_with(&moved))
                     {
-                        found.extend(row.blame(dir.as_str(), &why));
+                        problems.extend(row.blame(dir.as_str(), &why));
                     }
                 }
             }
         }
     }
-    found
+    problems
 }
 
 fn with_slash(directory: &str) -> String {
@@ -183,7 +183,7 @@ fn with_slash(directory: &str) -> String {
 /// Finds addresses that must have no master, but are those of the real master. Isolated schedulers would
 /// connect to it.
 fn real_masters(rows: &[Row<'_>]) -> Vec<Unreadable> {
-    let (mut none, mut real) = (Vec::new(), BTreeSet::new());
+    let (mut must_be_unused, mut real) = (Vec::new(), BTreeSet::new());
     for row in rows {
         for kind in row
             .step
@@ -192,7 +192,7 @@ fn real_masters(rows: &[Row<'_>]) -> Vec<Unreadable> {
             .chain(row.step.gates.iter().map(|gate| &gate.kind))
         {
             match typed(kind) {
-                Typed::Port(Port::NoMasterAt(at)) => none.push((row, at)),
+                Typed::Port(Port::NoMasterAt(at)) => must_be_unused.push((row, at)),
                 Typed::Port(Port::MasterAt(at)) | Typed::Master(Master { url: at, .. }) => {
                     real.extend(row.render(at).iter().flat_map(|at| masters_at(at.trim())));
                 }
@@ -200,7 +200,7 @@ fn real_masters(rows: &[Row<'_>]) -> Vec<Unreadable> {
             }
         }
     }
-    let reached = none.into_iter().filter_map(|(row, at)| {
+    let reached = must_be_unused.into_iter().filter_map(|(row, at)| {
         let master = masters_at(row.render(at)?.trim()).into_iter().find(|master| real.contains(master))?;
         let why = format!(
             "{master} is the real Mesos master: a scheduler with an empty log would connect to it and kill every \
@@ -223,7 +223,7 @@ fn masters_at(text: &str) -> Vec<String> {
         Err(_) => {
             let urls = text
                 .split(',')
-                .filter_map(|one| Url::parse(one.trim()).ok());
+                .filter_map(|item| Url::parse(item.trim()).ok());
             urls.filter_map(|url| {
                 Some(format!(
                     "{}:{}",
@@ -238,7 +238,7 @@ fn masters_at(text: &str) -> Vec<String> {
 
 /// Finds addresses that two hosts of a group share: a check of one host would describe the other.
 fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable> {
-    let mut found = Vec::new();
+    let mut problems = Vec::new();
     for (_, step) in runbook.steps() {
         let Target::Group(group) = &step.on else {
             continue;
@@ -249,7 +249,7 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
             else {
                 continue;
             };
-            let mut known: BTreeMap<String, HostName> = BTreeMap::new();
+            let mut owners: BTreeMap<String, HostName> = BTreeMap::new();
             for host in inventory.hosts_of(group) {
                 let row = Row {
                     inventory,
@@ -259,18 +259,19 @@ fn shared_addresses(runbook: &Runbook, inventory: &Inventory) -> Vec<Unreadable>
                 let Some(value) = row.render(at) else {
                     continue;
                 };
-                let Some(first) = known.insert(value.trim().to_owned(), row.host.clone()) else {
+                let Some(first) = owners.insert(value.trim().to_owned(), row.host.clone()) else {
                     continue;
                 };
                 let why =
                     format!("`{value}` is also the address of {first}: each host needs its own");
                 // If the whole group has the same value, it is intentional.
                 let blamed = row.blame(at.as_str(), &why);
-                found.extend(blamed.filter(|one| one.path.to_string().contains(".hosts[")));
+                problems
+                    .extend(blamed.filter(|problem| problem.path.to_string().contains(".hosts[")));
             }
         }
     }
-    found
+    problems
 }
 
 /// Finds a service whose process cannot be identified, although a step checks whether it runs.
@@ -342,10 +343,10 @@ fn always_succeeds(argv: &[&str]) -> bool {
         .rsplit_once([';', '\n', '&', '|'])
         .unwrap_or(("", script));
     let last_words: Vec<&str> = last.split_whitespace().collect();
-    let content = matches!(last_words.as_slice(), ["exit", "0"])
+    let last_succeeds = matches!(last_words.as_slice(), ["exit", "0"])
         || !last_words.is_empty() && always_succeeds(&last_words);
     // A command after `&&` only runs if the one before it succeeds.
-    content && !before.ends_with('&') || finds_itself
+    last_succeeds && !before.ends_with('&') || finds_itself
 }
 
 /// Returns the hosts where a step may run. If the host is chosen during the session, all hosts are possible.
@@ -386,8 +387,8 @@ fn place_of_var(inventory: &Inventory, host: &HostName, var: &str) -> Option<Doc
     if let Some((name, group, entry)) = inventory.host(host) {
         let path = DocPath::root().key("groups").key(name.as_str());
         if entry.vars.contains_key(var) {
-            let at = group.hosts.iter().position(|known| known.name == *host)?;
-            return Some(path.key("hosts").index(at).key("vars").key(var));
+            let index = group.hosts.iter().position(|member| member.name == *host)?;
+            return Some(path.key("hosts").index(index).key("vars").key(var));
         }
         if group.vars.contains_key(var) {
             return Some(path.key("vars").key(var));
@@ -397,7 +398,7 @@ fn place_of_var(inventory: &Inventory, host: &HostName, var: &str) -> Option<Doc
 }
 
 fn zones(inventory: &Inventory) -> Vec<Unreadable> {
-    let wrong = all_hosts(inventory).filter_map(|host| {
+    let problems = all_hosts(inventory).filter_map(|host| {
         let text = inventory.host_text(host, ZONE_VAR)?;
         let why = text::units::zone::read(&text).err()?;
         Some(Unreadable::new(
@@ -406,12 +407,12 @@ fn zones(inventory: &Inventory) -> Vec<Unreadable> {
             None,
         ))
     });
-    wrong.collect()
+    problems.collect()
 }
 
 /// Finds credentials that cannot be read on this machine.
 fn credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<Unreadable> {
-    let (cluster, mut found) = (DocPath::root().key("cluster"), Vec::new());
+    let (cluster, mut problems) = (DocPath::root().key("cluster"), Vec::new());
     if let Err(error) = client_options(&inventory.api, &Hosts::new(inventory, None)) {
         let (key, hint) = match &inventory.api.password {
             Some(Password::File(file)) if !file.starts_with('/') => {
@@ -420,7 +421,7 @@ fn credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<Unreadable> {
             Some(_) => ("password", ""),
             None => ("ca_file", ""),
         };
-        found.push(Unreadable::new(
+        problems.push(Unreadable::new(
             cluster.key("api").key(key),
             format!("{error}{hint}"),
             None,
@@ -429,13 +430,13 @@ fn credentials(inventory: &Inventory, asks_zookeeper: bool) -> Vec<Unreadable> {
     if let Err(error) = digest_of(inventory)
         && asks_zookeeper
     {
-        found.push(Unreadable::new(
+        problems.push(Unreadable::new(
             cluster.key("zookeeper_auth"),
             error.to_string(),
             None,
         ));
     }
-    found
+    problems
 }
 
 /// Returns the values that a kind cannot read, each with the reason. Sets `asks_zookeeper` if it needs ZooKeeper.
@@ -488,8 +489,8 @@ fn fault(value: &str, format: Format<'_>, inventory: &Inventory) -> Option<Strin
 }
 
 fn count(text: &str) -> Option<String> {
-    let fits = text.parse::<usize>().is_ok_and(|count| count > 0);
-    (!fits).then(|| {
+    let is_valid = text.parse::<usize>().is_ok_and(|count| count > 0);
+    (!is_valid).then(|| {
         format!("`{text}` is not a number: enter how many replicas have to vote, for example 2")
     })
 }
@@ -497,18 +498,18 @@ fn count(text: &str) -> Option<String> {
 /// Checks that the quorum can be reached and that there cannot be two.
 fn no_quorum(text: &str, hosts: usize) -> Option<String> {
     let quorum: usize = text.parse().ok()?;
-    let right = hosts / 2 + 1;
+    let majority = hosts / 2 + 1;
     let flag = "as in -native_log_quorum_size";
     // A single scheduler in the inventory is enough for a check.
     if quorum > hosts && hosts > 1 {
         Some(format!(
             "a quorum of {quorum} is not possible with {hosts} schedulers in the inventory: add the missing \
-             schedulers, or enter {right}, {flag}"
+             schedulers, or enter {majority}, {flag}"
         ))
     } else {
         (quorum * 2 <= hosts).then(|| {
             format!(
-                "{quorum} of {hosts} replicas are not a majority, so two halves could both write: enter {right}, {flag}"
+                "{quorum} of {hosts} replicas are not a majority, so two halves could both write: enter {majority}, {flag}"
             )
         })
     }
@@ -572,19 +573,19 @@ fn port(text: &str) -> Option<String> {
 }
 
 fn url(text: &str) -> Option<String> {
-    let fits = Url::parse(text)
+    let is_valid = Url::parse(text)
         .is_ok_and(|url| matches!(url.scheme(), "http" | "https") && url.host_str().is_some());
-    (!fits).then(|| format!("`{text}` is not a web address: enter it like http://s1:8081"))
+    (!is_valid).then(|| format!("`{text}` is not a web address: enter it like http://s1:8081"))
 }
 
 /// Checks a comma-separated list of addresses.
 fn masters(text: &str) -> Option<String> {
-    text.split(',').map(str::trim).find_map(|one| {
+    text.split(',').map(str::trim).find_map(|item| {
         let page = ["/state", "/state.json"]
             .into_iter()
-            .find(|page| one.trim_end_matches('/').ends_with(page));
-        url(one)
-            .or_else(|| page.map(|page| format!("`{one}` is a page of the master: remove {page}")))
+            .find(|page| item.trim_end_matches('/').ends_with(page));
+        url(item)
+            .or_else(|| page.map(|page| format!("`{item}` is a page of the master: remove {page}")))
     })
 }
 

@@ -9,18 +9,18 @@ const START_MAX: Duration = Duration::from_secs(3);
 /// Longest time for the command.
 const TRUE_MAX: Duration = Duration::from_secs(30);
 
-/// Says that commands on this host start late. Readings that consist of several commands then do not fit together, and
-/// prove nothing.
+/// Returns a warning if commands on this host start late. The results of several commands may then contradict each
+/// other, and prove nothing.
 pub async fn late_commands(host: &dyn Host) -> Option<String> {
-    let began = Instant::now();
+    let started = Instant::now();
     let run = Run::new(vec!["true".to_owned()], TRUE_MAX);
     host.exec(&run, &Quiet, &Stop::never()).await.ok()?;
-    words(&host.name().0, began.elapsed())
+    words(&host.name().0, started.elapsed())
 }
 
-fn words(name: &str, took: Duration) -> Option<String> {
-    let secs = took.as_secs();
-    (took >= START_MAX).then(|| {
+fn words(name: &str, elapsed: Duration) -> Option<String> {
+    let secs = elapsed.as_secs();
+    (elapsed >= START_MAX).then(|| {
         format!("Commands on {name} take {secs} s to start: check its login shell's startup files")
     })
 }

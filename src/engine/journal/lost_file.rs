@@ -18,12 +18,12 @@ use super::{
     store::{doing, make_dirs},
 };
 
-/// Someone may still be deleting the directory, so a new file must survive this time.
+/// Someone may still be deleting the directory, so a new file counts only if it survives this long.
 const STAYS: Duration = Duration::from_millis(300);
 /// How often the journal is written again until it survives.
 const TRIES: u32 = 10;
 
-/// The place of a journal, and its open file.
+/// An open journal, to check that its path still leads to it.
 #[derive(Debug)]
 pub struct JournalFile {
     dir: SessionDir,
@@ -42,12 +42,11 @@ struct Anew {
 
 type FileId = (u64, u64);
 
-fn id_of(found: fs::Metadata) -> FileId {
-    (found.dev(), found.ino())
+fn id_of(metadata: fs::Metadata) -> FileId {
+    (metadata.dev(), metadata.ino())
 }
 
 impl JournalFile {
-    /// The place of an existing journal.
     pub(super) fn of(
         dir: &SessionDir,
         journal: &Path,
@@ -71,29 +70,31 @@ impl JournalFile {
     /// so that the session can be resumed.
     pub fn check(&self) -> Result<(), JournalError> {
         let path = self.dir.journal();
-        let there = fs::metadata(&path).map(id_of);
-        if let (Ok(there), Ok(own)) = (&there, self.file.metadata())
-            && *there == id_of(own)
+        let current = fs::metadata(&path).map(id_of);
+        if let (Ok(current), Ok(opened)) = (&current, self.file.metadata())
+            && *current == id_of(opened)
         {
             return Ok(());
         }
         // After a panic, the file may or may not exist; it is checked again.
-        let mut anew = self.anew.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_free = match there {
-            Ok(there) => anew.as_ref().is_some_and(|anew| anew.id == there),
+        let mut replacement = self.anew.lock().unwrap_or_else(PoisonError::into_inner);
+        let may_rewrite = match current {
+            Ok(current) => replacement
+                .as_ref()
+                .is_some_and(|replacement| replacement.id == current),
             Err(error) => error.kind() == io::ErrorKind::NotFound,
         };
-        if is_free {
+        if may_rewrite {
             // Release the old lock, because the next step takes it again.
-            *anew = None;
-            *anew = self.write_anew();
+            *replacement = None;
+            *replacement = self.write_anew();
         }
-        let then = if is_free && anew.is_some() {
+        let advice = if may_rewrite && replacement.is_some() {
             "Firstlight has written it again: resume the session"
         } else {
             "find it before you resume the session"
         };
-        Err(JournalError::Vanished { path, then })
+        Err(JournalError::Vanished { path, then: advice })
     }
 
     fn write_anew(&self) -> Option<Anew> {
@@ -101,10 +102,10 @@ impl JournalFile {
         for _ in 0..TRIES {
             let written = self.write();
             sleep(STAYS);
-            if let Ok(anew) = written
-                && fs::metadata(&path).is_ok_and(|found| id_of(found) == anew.id)
+            if let Ok(replacement) = written
+                && fs::metadata(&path).is_ok_and(|metadata| id_of(metadata) == replacement.id)
             {
-                return Some(anew);
+                return Some(replacement);
             }
         }
         None
@@ -117,9 +118,9 @@ impl JournalFile {
         if let Some(claim) = &self.claim {
             self.dir.keep_claim(claim)?;
         }
-        let (mut held, mut bytes) = (&self.file, Vec::new());
-        held.rewind()
-            .and_then(|()| held.read_to_end(&mut bytes))
+        let (mut file, mut bytes) = (&self.file, Vec::new());
+        file.rewind()
+            .and_then(|()| file.read_to_end(&mut bytes))
             .map_err(doing("reading", &path))?;
         replace(&self.dir, &path, &bytes)?;
         let id = fs::metadata(&path)

@@ -21,11 +21,11 @@ pub struct Live {
 
 impl Live {
     /// Creates the executor of an inventory; output files and evidence go to a session's directory.
-    pub fn new(world: World, dir: SessionDir) -> Self {
+    pub fn new(env: World, dir: SessionDir) -> Self {
         let (stopper, _) = Stop::pair();
-        let world = world.keeping(Evidence::in_session(dir.path()));
+        let env = env.keeping(Evidence::in_session(dir.path()));
         Self {
-            world,
+            world: env,
             dir,
             stopper,
         }
@@ -33,8 +33,8 @@ impl Live {
 
     /// If the output file of the attempt cannot be opened, the action continues: only its output is lost, not the
     /// evidence.
-    fn sink(&self, order: &ActionRequest, output: OutputStore) -> Sink {
-        let path = self.dir.output(order.attempt);
+    fn sink(&self, request: &ActionRequest, output: OutputStore) -> Sink {
+        let path = self.dir.output(request.attempt);
         let file = OpenOptions::new()
             .create(true)
             .append(true)
@@ -43,8 +43,8 @@ impl Live {
             .ok();
         let without_file = file.is_none();
         let sink = Sink::new(
-            order.attempt,
-            order.host.clone(),
+            request.attempt,
+            request.host.clone(),
             output,
             self.world.secrets.clone(),
             file,
@@ -60,21 +60,21 @@ impl Live {
 
 #[async_trait]
 impl Perform for Live {
-    async fn attempt(&self, order: ActionRequest, output: OutputStore) -> Outcome {
+    async fn attempt(&self, request: ActionRequest, output: OutputStore) -> Outcome {
         crate::attempt(
             &self.world,
-            &order,
-            &self.sink(&order, output),
+            &request,
+            &self.sink(&request, output),
             &self.stopper.subscribe(),
         )
         .await
     }
 
-    async fn reattach(&self, order: ActionRequest, output: OutputStore) -> Outcome {
+    async fn reattach(&self, request: ActionRequest, output: OutputStore) -> Outcome {
         crate::reattach(
             &self.world,
-            &order,
-            &self.sink(&order, output),
+            &request,
+            &self.sink(&request, output),
             &self.stopper.subscribe(),
         )
         .await

@@ -1,4 +1,4 @@
-//! Predicts how a host looks after the actions that come first.
+//! Predicts a host's files after the actions that come first.
 //!
 //! Earlier actions are not executed. Files that they rename, copy or remove are traced back to where their
 //! content is now. The effect of an earlier command is unknown: if an action would fail because a path exists
@@ -37,14 +37,13 @@ pub(super) struct Before {
 #[derive(Debug)]
 struct Open {
     path: String,
-    /// The command line.
     by: String,
     is_there: bool,
     /// Whether the command names the path, so that it probably changes it on purpose.
     is_meant: bool,
 }
 
-/// The place at which the future content of a path is now.
+/// Where the future content of a path is now.
 enum Origin {
     Nothing,
     /// The empty directory that remains after its contents were moved.
@@ -64,33 +63,36 @@ impl Before {
     /// Returns the prediction, but as unknown if it fails because of something that an earlier command may
     /// change.
     pub fn judge(&self, kind: &Kind, prediction: Prediction) -> Prediction {
-        let open = lock(&self.open);
+        let paths = lock(&self.open);
         if prediction.possible != Finding::Fails {
             return prediction;
         }
-        let concerned: Vec<&Open> = open
+        let affected: Vec<&Open> = paths
             .iter()
-            .filter(|open| prediction.would.contains(&open.path))
+            .filter(|uncertain| prediction.would.contains(&uncertain.path))
             .collect();
         if let Some(Open {
-            path, by, is_there, ..
-        }) = concerned.iter().find(|open| open.is_meant)
+            path,
+            by: command,
+            is_there,
+            ..
+        }) = affected.iter().find(|path| path.is_meant)
         {
-            let does = if *is_there {
+            let effect = if *is_there {
                 "has removed"
             } else {
                 "has created"
             };
             let would = format!(
-                "would {}, after \u{201c}{by}\u{201d} {does} {path}",
+                "would {}, after \u{201c}{command}\u{201d} {effect} {path}",
                 kind.describe()
             );
             return feasible(would);
         }
-        match concerned.iter().find(|open| !open.is_there) {
-            Some(Open { by, .. }) => {
+        match affected.iter().find(|path| !path.is_there) {
+            Some(Open { by: command, .. }) => {
                 let would = format!(
-                    "{}, unless \u{201c}{by}\u{201d} creates it, which is unknown",
+                    "{}, unless \u{201c}{command}\u{201d} creates it, which is unknown",
                     prediction.would
                 );
                 Prediction::new(Finding::Unknown, would)
@@ -103,7 +105,7 @@ impl Before {
     pub fn on(&self, host: &HostName) -> impl Iterator<Item = &Kind> {
         self.actions
             .iter()
-            .filter(move |(on, _)| on == host)
+            .filter(move |(name, _)| name == host)
             .map(|(_, kind)| kind)
     }
 
@@ -122,17 +124,17 @@ impl Before {
         }))
     }
 
-    /// Traces a path back through the first `count` actions. The number is that of the first action after which
-    /// it did not move.
+    /// Traces a path back through the first `count` actions. Also returns the index of the first action from which on
+    /// nothing moves it any more.
     async fn place(
         &self,
-        name: &HostName,
+        host_name: &HostName,
         path: &str,
         count: usize,
     ) -> Result<(Origin, usize), HostError> {
-        let (mut name, mut path, mut since) = (name.clone(), path.to_owned(), 0);
-        for (at, (host, kind)) in self.actions.iter().enumerate().take(count).rev() {
-            let Some(files) = kind.get::<Files>().filter(|_| *host == name) else {
+        let (mut host_name, mut path, mut since) = (host_name.clone(), path.to_owned(), 0);
+        for (index, (host, kind)) in self.actions.iter().enumerate().take(count).rev() {
+            let Some(files) = kind.get::<Files>().filter(|_| *host == host_name) else {
                 continue;
             };
             let from = match files {
@@ -141,24 +143,29 @@ impl Before {
                     match (moved, below(&path, from.as_str())) {
                         (Some(rest), _) => format!("{}{rest}", bare(from.as_str())),
                         (None, Some("")) => {
-                            let was = Box::pin(self.stat(&name, from.as_str(), at)).await?;
-                            let left = was.filter(|was| was.kind == FileKind::Directory);
-                            return Ok((left.map_or(Origin::Nothing, Origin::Emptied), at + 1));
+                            let original =
+                                Box::pin(self.stat(&host_name, from.as_str(), index)).await?;
+                            let emptied =
+                                original.filter(|original| original.kind == FileKind::Directory);
+                            return Ok((
+                                emptied.map_or(Origin::Nothing, Origin::Emptied),
+                                index + 1,
+                            ));
                         }
-                        (None, Some(_)) => return Ok((Origin::Nothing, at + 1)),
+                        (None, Some(_)) => return Ok((Origin::Nothing, index + 1)),
                         (None, None) => continue,
                     }
                 }
                 Files::MoveBack {
                     from, to, absent, ..
                 } => match (below(&path, to.as_str()), below(&path, from.as_str())) {
-                    (Some(_), _) if *absent => return Ok((Origin::Nothing, at + 1)),
+                    (Some(_), _) if *absent => return Ok((Origin::Nothing, index + 1)),
                     (Some(rest), _) => format!("{}{rest}", bare(from.as_str())),
-                    (None, Some(_)) => return Ok((Origin::Nothing, at + 1)),
+                    (None, Some(_)) => return Ok((Origin::Nothing, index + 1)),
                     (None, None) => continue,
                 },
-                Files::Remove { path: gone, .. } if below(&path, gone.as_str()).is_some() => {
-                    return Ok((Origin::Nothing, at + 1));
+                Files::Remove { path: removed, .. } if below(&path, removed.as_str()).is_some() => {
+                    return Ok((Origin::Nothing, index + 1));
                 }
                 Files::Copy {
                     from,
@@ -175,16 +182,16 @@ impl Before {
                         continue;
                     };
                     if let Some(from_host) = from_host {
-                        name = HostName::from(from_host.as_str());
+                        host_name = HostName::from(from_host.as_str());
                     }
                     format!("{}{rest}", bare(from.as_str()))
                 }
                 _ => continue,
             };
-            since = since.max(at + 1);
+            since = since.max(index + 1);
             path = from;
         }
-        Ok((Origin::At(name, path), since))
+        Ok((Origin::At(host_name, path), since))
     }
 
     async fn stat(
@@ -193,34 +200,34 @@ impl Before {
         path: &str,
         count: usize,
     ) -> Result<Option<Stat>, HostError> {
-        let (place, since) = self.place(name, path, count).await?;
-        let found = match place {
+        let (origin, since) = self.place(name, path, count).await?;
+        let stat = match origin {
             Origin::Nothing => None,
-            Origin::Emptied(left) => Some(left),
-            Origin::At(on, path) => self.real(&on)?.stat(&path).await?,
+            Origin::Emptied(emptied) => Some(emptied),
+            Origin::At(host, path) => self.real(&host)?.stat(&path).await?,
         };
-        let is_there = found.is_some();
+        let exists = stat.is_some();
         let later = self
             .actions
             .iter()
             .take(count)
             .skip(since)
-            .filter(|(on, _)| on == name);
+            .filter(|(host, _)| host == name);
         let commands = later.filter_map(|(_, kind)| kind.get::<Command>());
         for command in commands.filter(|command| !command.reads) {
             let words = words(command);
-            let is_meant = names(&words, path);
-            if !is_there || is_meant && words.iter().any(|word| TAKES_AWAY.contains(word)) {
-                let open = Open {
+            let is_named = names(&words, path);
+            if !exists || is_named && words.iter().any(|word| TAKES_AWAY.contains(word)) {
+                let uncertain = Open {
                     path: bare(path).to_owned(),
                     by: command.describe(),
-                    is_there,
-                    is_meant,
+                    is_there: exists,
+                    is_meant: is_named,
                 };
-                lock(&self.open).push(open);
+                lock(&self.open).push(uncertain);
             }
         }
-        Ok(found)
+        Ok(stat)
     }
 
     fn real(&self, name: &HostName) -> Result<Arc<dyn Host>, HostError> {
@@ -234,9 +241,9 @@ fn bare(path: &str) -> &str {
     path.trim_end_matches('/')
 }
 
-/// Returns the rest of a path below `of`; empty for `of` itself.
-fn below<'p>(path: &'p str, of: &str) -> Option<&'p str> {
-    let rest = bare(path).strip_prefix(bare(of))?;
+/// Returns the rest of a path below a directory; empty for the directory itself.
+fn below<'p>(path: &'p str, directory: &str) -> Option<&'p str> {
+    let rest = bare(path).strip_prefix(bare(directory))?;
     (rest.is_empty() || rest.starts_with('/')).then_some(rest)
 }
 
@@ -261,7 +268,7 @@ fn names(words: &[&str], path: &str) -> bool {
         .any(|word| word.starts_with('/') && bare(word).len() > 1 && below(path, word).is_some())
 }
 
-/// A host as it will be.
+/// A read-only view of a host after the earlier actions.
 #[derive(Debug)]
 struct HostAhead {
     host: Arc<dyn Host>,
@@ -280,7 +287,7 @@ impl HostAhead {
     /// Returns the host and path where the content of a file is now.
     async fn content(&self, path: &str) -> Result<(Arc<dyn Host>, String), HostError> {
         match self.place(path).await? {
-            Origin::At(on, path) => Ok((self.before.real(&on)?, path)),
+            Origin::At(host_name, path) => Ok((self.before.real(&host_name)?, path)),
             _ => Err(HostError::NotFound(path.to_owned())),
         }
     }
@@ -301,8 +308,8 @@ impl HostAhead {
                 _ => Vec::new(),
             });
         paths
-            .map(|one| bare(one.as_str()))
-            .filter(|one| below(one, path).is_some_and(|rest| !rest.is_empty()))
+            .map(|changed| bare(changed.as_str()))
+            .filter(|changed| below(changed, path).is_some_and(|rest| !rest.is_empty()))
             .collect()
     }
 
@@ -311,18 +318,18 @@ impl HostAhead {
         &self,
         path: &str,
         mut entries: Vec<Entry>,
-        deep: bool,
+        recursive: bool,
     ) -> Result<Vec<Entry>, HostError> {
-        for one in self.concerned(path) {
-            let name = below(one, path)
+        for changed in self.concerned(path) {
+            let name = below(changed, path)
                 .unwrap_or_default()
                 .trim_start_matches('/')
                 .to_owned();
             entries.retain(|entry| below(&entry.name, &name).is_none());
-            if !deep && name.contains('/') {
+            if !recursive && name.contains('/') {
                 continue;
             }
-            if let Some(stat) = self.stat(one).await? {
+            if let Some(stat) = self.stat(changed).await? {
                 entries.push(Entry {
                     name,
                     stat,
@@ -330,7 +337,7 @@ impl HostAhead {
                 });
             }
         }
-        entries.sort_by(|one, other| one.name.cmp(&other.name));
+        entries.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(entries)
     }
 
@@ -359,11 +366,11 @@ impl Host for HostAhead {
     async fn ask_helper(
         &self,
         question: &[u8],
-        within: Duration,
+        timeout: Duration,
         output: &dyn Output,
         stop: &Stop,
     ) -> Result<Option<Vec<u8>>, HostError> {
-        self.host.ask_helper(question, within, output, stop).await
+        self.host.ask_helper(question, timeout, output, stop).await
     }
 
     async fn read_file(&self, path: &str, limit: u64) -> Result<Vec<u8>, HostError> {
@@ -396,14 +403,19 @@ impl Host for HostAhead {
         paths: &[&str],
         limit: u64,
     ) -> Result<Vec<Option<FileContent>>, HostError> {
-        let mut found = Vec::new();
+        let mut contents = Vec::new();
         for path in paths {
-            found.extend(match self.place(path).await? {
-                Origin::At(on, path) => self.before.real(&on)?.read_files(&[&path], limit).await?,
+            contents.extend(match self.place(path).await? {
+                Origin::At(host_name, path) => {
+                    self.before
+                        .real(&host_name)?
+                        .read_files(&[&path], limit)
+                        .await?
+                }
                 _ => vec![None],
             });
         }
-        Ok(found)
+        Ok(contents)
     }
 
     async fn stat(&self, path: &str) -> Result<Option<Stat>, HostError> {
@@ -414,16 +426,26 @@ impl Host for HostAhead {
 
     async fn list(&self, path: &str, limit: usize) -> Result<Vec<Entry>, HostError> {
         let entries = match self.place(path).await? {
-            Origin::At(on, path) => self.before.real(&on)?.list(&path, limit).await?,
+            Origin::At(host_name, path) => self.before.real(&host_name)?.list(&path, limit).await?,
             Origin::Emptied(_) => Vec::new(),
             Origin::Nothing => return Err(HostError::NotFound(path.to_owned())),
         };
         self.with_earlier(path, entries, false).await
     }
 
-    async fn tree(&self, path: &str, limit: usize, digested: u64) -> Result<Vec<Entry>, HostError> {
+    async fn tree(
+        &self,
+        path: &str,
+        limit: usize,
+        digest_limit: u64,
+    ) -> Result<Vec<Entry>, HostError> {
         let entries = match self.place(path).await? {
-            Origin::At(on, path) => self.before.real(&on)?.tree(&path, limit, digested).await?,
+            Origin::At(host_name, path) => {
+                self.before
+                    .real(&host_name)?
+                    .tree(&path, limit, digest_limit)
+                    .await?
+            }
             Origin::Emptied(_) => Vec::new(),
             Origin::Nothing => return Err(HostError::NotFound(path.to_owned())),
         };
@@ -456,7 +478,7 @@ impl Host for HostAhead {
 
     async fn is_mount_point(&self, path: &str) -> Result<bool, HostError> {
         match self.place(path).await? {
-            Origin::At(on, path) if on == *self.host.name() => {
+            Origin::At(host_name, path) if host_name == *self.host.name() => {
                 self.host.is_mount_point(&path).await
             }
             _ => Ok(false),
@@ -495,13 +517,15 @@ impl Host for HostAhead {
 
     async fn lock_holder(&self, path: &str) -> Result<Option<i32>, HostError> {
         match self.place(path).await? {
-            Origin::At(on, path) if on == *self.host.name() => self.host.lock_holder(&path).await,
+            Origin::At(host_name, path) if host_name == *self.host.name() => {
+                self.host.lock_holder(&path).await
+            }
             _ => Ok(None),
         }
     }
 
-    async fn connect(&self, at: &str, within: Duration) -> Answer {
-        self.host.connect(at, within).await
+    async fn connect(&self, address: &str, timeout: Duration) -> Answer {
+        self.host.connect(address, timeout).await
     }
 
     fn log_source(&self, path: &str) -> Box<dyn logs::replog::Source + Send> {

@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use super::{Evidence, Secrets, web};
+use super::{Evidence, Secrets, http_client};
 use hosts::{Host, Hosts};
 use runbook::{
     inventory::{Firewall, Inventory, OnHost, ServiceTemplates},
@@ -20,9 +20,9 @@ pub struct World {
     pub hosts: Hosts,
     /// The secrets of the session.
     pub secrets: Secrets,
-    /// The place for evidence. A process without a session has none.
+    /// The store for evidence files. A process without a session has none.
     pub evidence: Option<Evidence>,
-    /// The session's record, which must be writable for any change; none without a session.
+    /// The session's journal, which must be writable for any change; none without a session.
     pub record: Option<Arc<engine::journal::JournalFile>>,
     pub(super) http: Result<reqwest::Client, String>,
 }
@@ -33,13 +33,13 @@ impl World {
         Self::with_stub(inventory, secrets, None)
     }
 
-    /// Does the same with another helper program for child processes.
+    /// Like [`Self::new`], with another helper program for child processes.
     pub fn with_stub(inventory: Arc<Inventory>, secrets: Secrets, stub: Option<&Path>) -> Self {
         let hosts = Hosts::new(&inventory, stub);
         Self::over(inventory, secrets, hosts)
     }
 
-    /// Does the same with existing connections.
+    /// Like [`Self::new`], with existing connections.
     pub fn over(inventory: Arc<Inventory>, secrets: Secrets, hosts: Hosts) -> Self {
         Self {
             inventory,
@@ -47,21 +47,21 @@ impl World {
             secrets,
             evidence: None,
             record: None,
-            http: web::plain_client(),
+            http: http_client::plain_client(),
         }
     }
 
-    /// Adds a place for evidence.
+    /// Sets the store for evidence files.
     #[must_use]
     pub fn keeping(mut self, evidence: Evidence) -> Self {
         self.evidence = Some(evidence);
         self
     }
 
-    /// Adds a record: without it, nothing is changed any more.
+    /// Sets the session's journal. If it disappears, changes are refused.
     #[must_use]
-    pub fn on_record(mut self, record: Option<Arc<engine::journal::JournalFile>>) -> Self {
-        self.record = record;
+    pub fn on_record(mut self, journal: Option<Arc<engine::journal::JournalFile>>) -> Self {
+        self.record = journal;
         self
     }
 
@@ -79,14 +79,14 @@ impl World {
 
     /// Returns the configuration of a service.
     pub(super) fn service(&self, name: &Text) -> Result<&ServiceTemplates, String> {
-        let found = self.inventory.services.get(name.as_str());
-        found.ok_or_else(|| format!("the inventory has no service {name}"))
+        let templates = self.inventory.services.get(name.as_str());
+        templates.ok_or_else(|| format!("the inventory has no service {name}"))
     }
 
     /// Returns the firewall configuration.
     pub(super) fn firewall(&self) -> Result<&Firewall, String> {
-        let found = self.inventory.firewall.as_ref();
-        found.ok_or_else(|| "the inventory has no `firewall`, so none is changed".to_owned())
+        let firewall = self.inventory.firewall.as_ref();
+        firewall.ok_or_else(|| "the inventory has no `firewall`, so none is changed".to_owned())
     }
 
     /// Expands a text of the inventory for a host.

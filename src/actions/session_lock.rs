@@ -15,7 +15,7 @@ use std::{cmp::Ordering, slice::Iter, sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use crate::world::all_hosts;
+use crate::environment::all_hosts;
 use hosts::{Attributes, Claim, FileKind, Host, HostError, Hosts, OPEN_TO_ALL, clean};
 use runbook::{inventory::Inventory, model::HostName};
 use text::words;
@@ -40,13 +40,10 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The session that works on a cluster, as written on its hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SessionMark {
-    /// Name of the cluster.
     pub cluster: String,
-    /// Id of the session.
     pub session: String,
     /// Name of the claim: the session's id, and a number after a takeover.
     pub claim: String,
-    /// Name of the operator.
     pub operator: String,
     /// Name of the operator's machine.
     pub machine: String,
@@ -55,15 +52,15 @@ pub struct SessionMark {
 }
 
 impl SessionMark {
-    /// Returns the name of the claim for a takeover, with a higher number than all before. `chance`
+    /// Returns the name of the claim for a takeover, with a higher number than all before. `random`
     /// distinguishes simultaneous takeovers.
     pub fn next_claim<'a>(
         session: &str,
         claims: impl Iterator<Item = &'a str>,
-        chance: u32,
+        random: u32,
     ) -> String {
         format!(
-            "{session}.{}-{chance:08x}",
+            "{session}.{}-{random:08x}",
             claims.map(generation).max().unwrap_or(0) + 1
         )
     }
@@ -126,7 +123,6 @@ fn generation(claim: &str) -> u32 {
 /// A lock that was found on a host.
 #[derive(Debug, Clone)]
 pub struct FoundMark {
-    /// Name of the host.
     pub host: HostName,
     /// Path of the lock.
     pub path: String,
@@ -134,7 +130,7 @@ pub struct FoundMark {
     pub mark: SessionMark,
     /// The copy of the journal; empty if nothing was started.
     pub copy: Vec<u8>,
-    /// Time since the last sign of life, by the clock of the host; none if unknown.
+    /// Time since the last heartbeat, by the clock of the host; none if unknown.
     pub silent: Option<Duration>,
     pub(super) like: Option<Attributes>,
 }
@@ -155,7 +151,7 @@ pub(super) enum Marked {
     NotNow(String),
 }
 
-/// The place of one host's lock.
+/// The location of one host's lock.
 #[derive(Debug, Clone)]
 pub(super) struct LockPlace {
     pub name: HostName,
@@ -164,49 +160,49 @@ pub(super) struct LockPlace {
 }
 
 impl LockPlace {
-    fn claim(&self, mark: &SessionMark) -> Claim {
+    fn claim(&self, owner: &SessionMark) -> Claim {
         Claim {
             path: self.path.clone(),
-            by: mark.claim.clone(),
+            by: owner.claim.clone(),
         }
     }
 
     /// Returns the path of the journal's copy.
-    pub(super) fn copy(&self, mark: &SessionMark) -> String {
-        self.beside_copy(mark, JOURNAL)
+    pub(super) fn copy(&self, owner: &SessionMark) -> String {
+        self.beside_copy(owner, JOURNAL)
     }
 
     /// Returns the path of another file next to it.
-    pub(super) fn beside_copy(&self, mark: &SessionMark, name: &str) -> String {
-        self.claim(mark).file(name)
+    pub(super) fn beside_copy(&self, owner: &SessionMark, name: &str) -> String {
+        self.claim(owner).file(name)
     }
 
     /// Locks the host, or returns who has locked it.
-    pub(super) async fn mark(&self, mark: &SessionMark) -> Marked {
-        timeout(ANSWER_MAX, self.marked(mark))
+    pub(super) async fn mark(&self, owner: &SessionMark) -> Marked {
+        timeout(ANSWER_MAX, self.marked(owner))
             .await
             .unwrap_or_else(|_| Marked::NotNow(no_answer(ANSWER_MAX)))
     }
 
-    async fn marked(&self, mark: &SessionMark) -> Marked {
+    async fn marked(&self, owner: &SessionMark) -> Marked {
         let files = [
-            (WHO.to_owned(), mark.text()),
+            (WHO.to_owned(), owner.text()),
             (JOURNAL.to_owned(), String::new()),
         ];
         for _ in 0..TRIES {
-            match self.host.take(&self.claim(mark), &files).await {
+            match self.host.take(&self.claim(owner), &files).await {
                 Ok(()) => return Marked::New,
                 Err(HostError::AlreadyThere(_)) => {}
                 Err(error) => return not_marked(&error),
             }
             match self.find_lock().await {
-                Ok(Some(found)) if found.mark.claim == mark.claim => {
-                    return Marked::Before(Box::new(found));
+                Ok(Some(lock)) if lock.mark.claim == owner.claim => {
+                    return Marked::Before(Box::new(lock));
                 }
-                Ok(Some(found)) if is_earlier(&found.mark, mark) => {
-                    return Marked::Earlier(Box::new(found));
+                Ok(Some(lock)) if is_earlier(&lock.mark, owner) => {
+                    return Marked::Earlier(Box::new(lock));
                 }
-                Ok(Some(found)) => return Marked::Others(Box::new(found)),
+                Ok(Some(lock)) => return Marked::Others(Box::new(lock)),
                 // The lock was just removed.
                 Ok(None) => sleep(PAUSE).await,
                 Err(error) => return Marked::NotNow(error.to_string()),
@@ -227,7 +223,7 @@ impl LockPlace {
                 Err(HostError::Denied { .. }) => return self.hidden().await,
                 Err(error) => return Err(error),
             };
-            let Some(own) = names
+            let Some(claim_dir) = names
                 .into_iter()
                 .find(|name| name.stat.kind == FileKind::Directory)
             else {
@@ -235,16 +231,16 @@ impl LockPlace {
             };
             let claim = Claim {
                 path: self.path.clone(),
-                by: own.name,
+                by: claim_dir.name,
             };
             let (who, journal) = (claim.file(WHO), claim.file(JOURNAL));
             let paths = [who.as_str(), journal.as_str()];
-            let (read, now) = tokio::join!(
+            let (contents, now) = tokio::join!(
                 self.host.read_files(&paths, COPY_BYTES_MAX),
                 self.host.now_ms(ANSWER_MAX)
             );
-            let mut read = read?.into_iter();
-            let (who, copy) = (read.next().flatten(), read.next().flatten());
+            let mut contents = contents?.into_iter();
+            let (who, copy) = (contents.next().flatten(), contents.next().flatten());
             let text = who
                 .as_ref()
                 .map(|who| String::from_utf8_lossy(&who.bytes).into_owned())
@@ -254,16 +250,16 @@ impl LockPlace {
                 sleep(PAUSE).await;
                 continue;
             }
-            let last = copy.as_ref().map(|copy| copy.stat.modified_ms);
-            let silent = now
-                .zip(last)
-                .map(|(now, last)| Duration::from_millis(now.saturating_sub(last).max(0) as u64));
+            let modified_ms = copy.as_ref().map(|copy| copy.stat.modified_ms);
+            let silent_for = now.zip(modified_ms).map(|(now, modified_ms)| {
+                Duration::from_millis(now.saturating_sub(modified_ms).max(0) as u64)
+            });
             return Ok(Some(FoundMark {
                 host: self.name.clone(),
                 path: self.path.clone(),
                 mark: SessionMark::read(&claim.by, &text),
                 copy: copy.map(|copy| copy.bytes).unwrap_or_default(),
-                silent,
+                silent: silent_for,
                 like: who.map(|who| who.stat.attributes),
             }));
         }
@@ -272,73 +268,70 @@ impl LockPlace {
 
     /// Describes a lock that this user cannot read.
     async fn hidden(&self) -> Result<Option<FoundMark>, HostError> {
-        let Some(found) = self.host.stat(&self.path).await? else {
+        let Some(stat) = self.host.stat(&self.path).await? else {
             return Ok(None);
         };
-        let mut mark = SessionMark::read("unknown", "");
-        mark.operator = format!(
-            "someone whose lock belongs to {}",
-            clean::line(&found.owner)
-        );
+        let mut owner = SessionMark::read("unknown", "");
+        owner.operator = format!("someone whose lock belongs to {}", clean::line(&stat.owner));
         Ok(Some(FoundMark {
             host: self.name.clone(),
             path: self.path.clone(),
-            mark,
+            mark: owner,
             copy: Vec::new(),
             silent: None,
             like: None,
         }))
     }
 
-    pub(super) async fn let_go(&self, mark: &SessionMark) -> Result<bool, HostError> {
-        self.host.let_go(&self.claim(mark)).await
+    pub(super) async fn let_go(&self, owner: &SessionMark) -> Result<bool, HostError> {
+        self.host.let_go(&self.claim(owner)).await
     }
 
     /// Renames a claim for a takeover. Only one of several simultaneous takeovers succeeds.
     pub(super) async fn rename(
         &self,
-        found: &FoundMark,
-        mark: &SessionMark,
+        lock: &FoundMark,
+        owner: &SessionMark,
     ) -> Result<(), HostError> {
-        let [old, new] = [&found.mark, mark].map(|mark| format!("{}/{}", self.path, mark.claim));
+        let [old, new] = [&lock.mark, owner].map(|owner| format!("{}/{}", self.path, owner.claim));
         self.host.rename(&old, &new).await?;
-        if let Some(like) = &found.like {
-            let who = self.beside_copy(mark, WHO);
+        if let Some(attributes) = &lock.like {
+            let who = self.beside_copy(owner, WHO);
             // The takeover counts even if the disk is full and the description cannot be written.
             let _ = self
                 .host
-                .write_atomic(&who, &mut mark.text().as_bytes(), like, None)
+                .write_atomic(&who, &mut owner.text().as_bytes(), attributes, None)
                 .await;
         }
         Ok(())
     }
 
     /// Replaces a copy of the journal that has different records.
-    pub(super) async fn rewrite(&self, found: &FoundMark, journal: &[u8]) -> Result<(), HostError> {
-        let like = found.like.as_ref().ok_or_else(|| HostError::Denied {
+    pub(super) async fn rewrite(&self, lock: &FoundMark, journal: &[u8]) -> Result<(), HostError> {
+        let attributes = lock.like.as_ref().ok_or_else(|| HostError::Denied {
             doing: "write",
-            path: found.path.clone(),
+            path: lock.path.clone(),
         })?;
         self.host
-            .write_atomic(&self.copy(&found.mark), &mut &*journal, like, None)
+            .write_atomic(&self.copy(&lock.mark), &mut &*journal, attributes, None)
             .await
             .map(drop)
     }
 }
 
-pub(super) fn no_answer(within: Duration) -> String {
-    format!("no answer within {}", words::span(within))
+pub(super) fn no_answer(time_limit: Duration) -> String {
+    format!("no answer within {}", words::span(time_limit))
 }
 
 fn not_marked(error: &HostError) -> Marked {
     let why = error.to_string();
-    let nobody_can = matches!(
+    let is_unwritable = matches!(
         error,
         HostError::Denied { .. } | HostError::NotFound(_) | HostError::Refused { .. }
     ) || [OPEN_TO_ALL, "ead-only file system"]
         .iter()
         .any(|text| why.contains(text));
-    if nobody_can {
+    if is_unwritable {
         Marked::NoPlace(why)
     } else {
         Marked::NotNow(why)
@@ -361,7 +354,7 @@ pub enum Begun {
     Others(Box<FoundMark>),
 }
 
-/// The places of a cluster's locks, in the same order for every session.
+/// The locations of a cluster's locks, in the same order for every session.
 #[derive(Debug, Clone, Default)]
 pub struct MarkPlaces {
     pub(super) all: Vec<LockPlace>,
@@ -377,7 +370,7 @@ impl MarkPlaces {
                 host: hosts.get(name)?,
             })
         });
-        let asking = places.map(|place| async move {
+        let identified = places.map(|place| async move {
             let identity = timeout(ANSWER_MAX, place.host.identity()).await;
             let machine = identity.ok().and_then(Result::ok);
             (
@@ -385,70 +378,69 @@ impl MarkPlaces {
                 place,
             )
         });
-        let mut all = join_all(asking).await;
+        let mut all = join_all(identified).await;
         // Hosts that do not answer come last. Sorted by machine, because names differ between inventories.
-        all.sort_by(|(one, a), (other, b)| match (one, other) {
-            (Some(one), Some(other)) => (one, &a.path).cmp(&(other, &b.path)),
+        all.sort_by(|(a_id, a), (b_id, b)| match (a_id, b_id) {
+            (Some(a_id), Some(b_id)) => (a_id, &a.path).cmp(&(b_id, &b.path)),
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
             (None, None) => a.name.cmp(&b.name),
         });
-        all.dedup_by(|(one, a), (other, b)| one.is_some() && one == other && a.path == b.path);
+        all.dedup_by(|(a_id, a), (b_id, b)| a_id.is_some() && a_id == b_id && a.path == b.path);
         Self {
             all: all.into_iter().map(|(_, place)| place).collect(),
         }
     }
 
-    /// Returns the path of a lock that was found without an inventory.
+    /// Returns the location of a single lock that was found without an inventory.
     pub fn at(name: HostName, host: Arc<dyn Host>, path: String) -> Self {
         Self {
             all: vec![LockPlace { name, host, path }],
         }
     }
 
-    /// Returns the number of hosts.
     pub fn count(&self) -> usize {
         self.all.len()
     }
 
     /// Locks the cluster for a session, or returns who has locked it.
-    pub async fn begin(&self, mark: &SessionMark) -> Begun {
+    pub async fn begin(&self, owner: &SessionMark) -> Begun {
         let (mut rest, mut results) = (self.all.iter(), Vec::new());
         // The session that locks the first host gets all of them.
         for place in rest.by_ref() {
-            match place.mark(mark).await {
-                Marked::Others(found) => return Begun::Others(found),
-                marked @ (Marked::New | Marked::Before(_)) => {
-                    results.push((place, marked));
+            match place.mark(owner).await {
+                Marked::Others(lock) => return Begun::Others(lock),
+                result @ (Marked::New | Marked::Before(_)) => {
+                    results.push((place, result));
                     break;
                 }
-                marked => results.push((place, marked)),
+                result => results.push((place, result)),
             }
         }
-        results.extend(on_each(rest, |place| place.mark(mark)).await);
-        let (mut without, mut new, mut before, mut others) = (Vec::new(), Vec::new(), 0, None);
-        for (place, marked) in results {
-            match marked {
+        results.extend(on_each(rest, |place| place.mark(owner)).await);
+        let (mut without, mut new, mut before, mut conflict) = (Vec::new(), Vec::new(), 0, None);
+        for (place, result) in results {
+            match result {
                 Marked::New => new.push(place.clone()),
                 Marked::Before(_) => before += 1,
                 // The copying of the journal handles this case.
                 Marked::Earlier(_) => {}
-                Marked::Others(found) => others = Some(found),
+                Marked::Others(lock) => conflict = Some(lock),
                 Marked::NoPlace(why) | Marked::NotNow(why) => {
                     without.push(format!("{}: {why}", place.name));
                 }
             }
         }
-        match others {
-            Some(found) => {
+        match conflict {
+            Some(lock) => {
                 // A host that did not answer in time may also be locked.
-                let mine = if before == 0 {
+                let to_release = if before == 0 {
                     self.clone()
                 } else {
                     Self { all: new }
                 };
-                mine.let_go(mark).await;
-                Begun::Others(found)
+                to_release.let_go(owner).await;
+                Begun::Others(lock)
             }
             None => Begun::Marked {
                 before,
@@ -460,61 +452,61 @@ impl MarkPlaces {
 
     /// Returns all locks, and an error for each host where they cannot be read.
     pub async fn find_locks(&self) -> (Vec<FoundMark>, Vec<String>) {
-        let (mut found, mut unknown) = (Vec::new(), Vec::new());
+        let (mut locks, mut errors) = (Vec::new(), Vec::new());
         let results = on_each(self.all.iter(), |place| {
             timeout(ANSWER_MAX, place.find_lock())
         });
-        for (place, looked) in results.await {
+        for (place, result) in results.await {
             let why = no_answer(ANSWER_MAX);
-            match looked.unwrap_or(Err(HostError::NotReached { why })) {
-                Ok(mark) => found.extend(mark),
-                Err(error) => unknown.push(format!("{}: {error}", place.name)),
+            match result.unwrap_or(Err(HostError::NotReached { why })) {
+                Ok(lock) => locks.extend(lock),
+                Err(error) => errors.push(format!("{}: {error}", place.name)),
             }
         }
-        found.sort_by(|one, other| one.host.cmp(&other.host));
-        (found, unknown)
+        locks.sort_by(|a, b| a.host.cmp(&b.host));
+        (locks, errors)
     }
 
     /// Takes over a session. The previous owner notices that before the next change. Returns the hosts where it
     /// failed, or the reason why it failed completely.
-    pub async fn take_over(&self, mark: &SessionMark) -> Result<Vec<String>, String> {
-        let mut said = Vec::new();
+    pub async fn take_over(&self, owner: &SessionMark) -> Result<Vec<String>, String> {
+        let mut errors = Vec::new();
         let mut rest = self.all.iter();
         for place in rest.by_ref() {
-            match take_one_over(place, mark).await {
+            match take_one_over(place, owner).await {
                 Ok(()) => break,
-                Err(error) => said.push(error.skip_host(place)?),
+                Err(error) => errors.push(error.skip_host(place)?),
             }
         }
-        if said.len() == self.all.len() {
-            return Err(said.join("; "));
+        if errors.len() == self.all.len() {
+            return Err(errors.join("; "));
         }
-        for (place, taken) in on_each(rest, |place| take_one_over(place, mark)).await {
-            if let Err(error) = taken {
-                said.push(error.skip_host(place)?);
+        for (place, result) in on_each(rest, |place| take_one_over(place, owner)).await {
+            if let Err(error) = result {
+                errors.push(error.skip_host(place)?);
             }
         }
-        Ok(said)
+        Ok(errors)
     }
 
     /// Removes the locks of a session. Returns the hosts where that failed.
-    pub async fn let_go(&self, mark: &SessionMark) -> Vec<String> {
-        let mut said = Vec::new();
+    pub async fn let_go(&self, owner: &SessionMark) -> Vec<String> {
+        let mut errors = Vec::new();
         let results = on_each(self.all.iter(), |place| {
-            timeout(ANSWER_MAX, place.let_go(mark))
+            timeout(ANSWER_MAX, place.let_go(owner))
         });
-        for (place, gone) in results.await {
-            let why = match gone {
+        for (place, result) in results.await {
+            let why = match result {
                 Ok(Ok(_)) => continue,
                 Ok(Err(error)) => &error.to_string(),
                 Err(_) => "the host does not answer",
             };
-            said.push(format!(
+            errors.push(format!(
                 "{}: the session's lock may still exist: {why}",
                 place.name
             ));
         }
-        said
+        errors
     }
 }
 
@@ -541,27 +533,27 @@ impl From<HostError> for Untaken {
     }
 }
 
-async fn take_one_over(place: &LockPlace, mark: &SessionMark) -> Result<(), Untaken> {
-    let looked = timeout(ANSWER_MAX, place.find_lock())
+async fn take_one_over(place: &LockPlace, owner: &SessionMark) -> Result<(), Untaken> {
+    let result = timeout(ANSWER_MAX, place.find_lock())
         .await
         .map_err(|_| Untaken::NotNow("it does not answer".to_owned()))?;
-    let found = match looked? {
-        Some(found) => found,
+    let lock = match result? {
+        Some(lock) => lock,
         // The host was unreachable when the others were locked.
-        None => match place.mark(mark).await {
+        None => match place.mark(owner).await {
             Marked::New | Marked::Before(_) => return Ok(()),
-            Marked::Earlier(found) | Marked::Others(found) => *found,
+            Marked::Earlier(lock) | Marked::Others(lock) => *lock,
             Marked::NoPlace(why) | Marked::NotNow(why) => return Err(Untaken::NotNow(why)),
         },
     };
-    if !is_earlier(&found.mark, mark) {
+    if !is_earlier(&lock.mark, owner) {
         return Err(Untaken::Others(format!(
             "{} has had it since {}",
-            whose(&found.mark),
-            found.mark.since
+            whose(&lock.mark),
+            lock.mark.since
         )));
     }
-    match place.rename(&found, mark).await {
+    match place.rename(&lock, owner).await {
         Err(HostError::NotFound(_)) => Err(Untaken::Others(
             "someone else has just taken it over".to_owned(),
         )),
@@ -570,30 +562,30 @@ async fn take_one_over(place: &LockPlace, mark: &SessionMark) -> Result<(), Unta
 }
 
 /// Describes who works on the cluster, and from where.
-fn whose(mark: &SessionMark) -> String {
+fn whose(owner: &SessionMark) -> String {
     format!(
         "{} on {} (session {})",
-        mark.operator, mark.machine, mark.session
+        owner.operator, owner.machine, owner.session
     )
 }
 
 /// Returns whether a lock belongs to the same session before a takeover.
-fn is_earlier(found: &SessionMark, own: &SessionMark) -> bool {
-    found.session == own.session && generation(&found.claim) < generation(&own.claim)
+fn is_earlier(existing: &SessionMark, own: &SessionMark) -> bool {
+    existing.session == own.session && generation(&existing.claim) < generation(&own.claim)
 }
 
 /// Explains that a session stops because another lock has replaced its lock.
-pub(super) fn stopped_by(found: &SessionMark, own: &SessionMark) -> String {
-    if found.session == own.session {
+pub(super) fn stopped_by(existing: &SessionMark, own: &SessionMark) -> String {
+    if existing.session == own.session {
         format!(
             "{} on {} took over this session at {}: nothing new is started here, and you can only read it",
-            found.operator, found.machine, found.since
+            existing.operator, existing.machine, existing.since
         )
     } else {
         format!(
             "{} has been working on this cluster since {}: nothing new is started here",
-            whose(found),
-            found.since
+            whose(existing),
+            existing.since
         )
     }
 }
@@ -617,7 +609,7 @@ pub fn mark_paths(inventory: &Inventory) -> Vec<Option<String>> {
 fn path_on(inventory: &Inventory, host: &HostName) -> Option<String> {
     let [directory, log] = [DIRECTORY, "log_dir"]
         .map(|name| inventory.host_var(host, name)?.as_str().map(str::to_owned));
-    let beside = match directory {
+    let base = match directory {
         Some(directory) => format!(
             "{}/{}",
             directory.trim_end_matches('/'),
@@ -625,7 +617,7 @@ fn path_on(inventory: &Inventory, host: &HostName) -> Option<String> {
         ),
         None => log?.trim_end_matches('/').to_owned(),
     };
-    beside.starts_with('/').then(|| format!("{beside}.session"))
+    base.starts_with('/').then(|| format!("{base}.session"))
 }
 
 #[cfg(test)]
