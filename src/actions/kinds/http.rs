@@ -8,9 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    http_client::{self, BODY_BYTES_MAX, HttpError, Response},
     kinds::command::captured,
     prelude::*,
-    web::{BODY_BYTES_MAX, HttpError, Request, Response, Tls},
 };
 use hosts::Output as _;
 use runbook::{
@@ -108,27 +108,24 @@ impl Spec for Http {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         checker.web_url(&self.url, &path.key("url"));
         if self.cert.is_some() != self.key.is_some() {
-            checker.report(
+            checker.error(
                 path,
                 "`cert` and `key` belong together: add the missing one",
-                None,
             );
         }
         for (name, file) in [("ca", &self.ca), ("cert", &self.cert)] {
             if file.is_some() && self.url.as_str().starts_with("http://") {
-                checker.report(
+                checker.error(
                     &path.key(name),
                     "it needs a `url` that begins with `https://`",
-                    None,
                 );
             }
         }
-        for (at, status) in self.status.iter().enumerate() {
+        for (index, status) in self.status.iter().enumerate() {
             if !(100..600).contains(status) {
-                checker.report(
-                    &path.key("status").index(at),
+                checker.error(
+                    &path.key("status").index(index),
                     format!("{status} is not an HTTP status"),
-                    None,
                 );
             }
         }
@@ -143,7 +140,9 @@ impl Action for Http {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         match send(context, self).await {
             Ok(response) => Ok(judge(context, self, &response)),
-            Err(error) => Err(format!("{}: {}", self.request_line(), error.why())),
+            Err(HttpError::NotSent(why) | HttpError::Lost(why)) => {
+                Err(format!("{}: {why}", self.request_line()))
+            }
         }
     }
 
@@ -183,70 +182,82 @@ impl Action for Http {
 }
 
 async fn send(context: &Context<'_>, http: &Http) -> Result<Response, HttpError> {
-    let mut headers = BTreeMap::new();
+    http_client::send(build_request(context, http).map_err(HttpError::NotSent)?).await
+}
+
+fn build_request(context: &Context<'_>, http: &Http) -> Result<reqwest::RequestBuilder, String> {
+    let mut headers = Vec::new();
     for (name, text) in &http.headers {
-        headers.insert(
-            name.clone(),
-            context.reveal(text).map_err(HttpError::NotSent)?,
-        );
+        headers.push((name, context.reveal(text)?));
     }
-    let body = http.body.as_ref().map(|text| context.reveal(text));
-    let body = body.transpose().map_err(HttpError::NotSent)?;
-    let within = context.time_left().mul_f32(0.95);
-    let [ca, cert, key] =
-        [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
-    let tls = Tls { ca, cert, key };
-    let ask = Request {
-        method: http.method(),
-        url: http.url.as_str(),
-        tls,
-        headers: &headers,
-        body,
-        within,
-        limit: BODY_BYTES_MAX,
+    let body = http
+        .body
+        .as_ref()
+        .map(|text| context.reveal(text))
+        .transpose()?;
+    let (url, timeout) = (http.url.as_str(), context.time_left().mul_f32(0.95));
+    let client = if url.starts_with("https://") {
+        let [ca, cert, key] =
+            [&http.ca, &http.cert, &http.key].map(|file| file.as_ref().map(Text::as_str));
+        http_client::tls_client(ca, cert.zip(key))?
+    } else if url.starts_with("http://") {
+        context.world.http.clone()?
+    } else {
+        return Err(format!(
+            "{url} is neither an http:// nor an https:// address"
+        ));
     };
-    context.world.http.send(ask).await
+    let mut request = client.request(http.method(), url).timeout(timeout);
+    for (name, value) in headers {
+        request = request.header(name, value);
+    }
+    Ok(match body {
+        Some(body) => request.body(body),
+        None => request,
+    })
 }
 
 fn judge(context: &Context<'_>, http: &Http, response: &Response) -> Report {
     let line = http.request_line();
-    let shown = context
+    let redacted = context
         .world
         .secrets
         .redact_beginning(&response.body, response.cut);
-    let details = clean::lines(&shown, DETAIL_LINES);
+    let details = clean::lines(&redacted, DETAIL_LINES);
     let to = phrase(" to ", &response.location, "");
-    let expected = if http.status.is_empty() {
+    let status_ok = if http.status.is_empty() {
         response.status == 200
     } else {
         http.status.contains(&response.status)
     };
-    let words = format!("{line}: {}{to}", response.status);
-    if !expected {
+    let summary = format!("{line}: {}{to}", response.status);
+    if !status_ok {
         let first = details.iter().find(|line| !line.trim().is_empty());
-        return Report::fails(words + &phrase(": ", first, "")).with_details(details);
+        return Report::fails(summary + &phrase(": ", first, "")).with_details(details);
     }
-    if let Some(Text(wanted)) = &http.contains
-        && !String::from_utf8_lossy(&response.body).contains(wanted)
+    if let Some(Text(needle)) = &http.contains
+        && !String::from_utf8_lossy(&response.body).contains(needle)
     {
         let report = if response.cut {
             Report::unknown(format!(
-                "{words}; {wanted:?} is not in the first {BODY_BYTES_MAX} bytes"
+                "{summary}; {needle:?} is not in the first {BODY_BYTES_MAX} bytes"
             ))
         } else {
-            Report::fails(format!("{words}, but the body does not contain {wanted:?}"))
+            Report::fails(format!(
+                "{summary}, but the body does not contain {needle:?}"
+            ))
         };
         return report.with_details(details);
     }
     if http.capture != Capture::Nothing && response.cut {
         return Report::unknown(format!(
-            "{words}, but the body has more than {BODY_BYTES_MAX} bytes"
+            "{summary}, but the body has more than {BODY_BYTES_MAX} bytes"
         ));
     }
     match captured(http.capture, &response.body) {
-        Ok(outputs) => Report::holds(words)
+        Ok(outputs) => Report::holds(summary)
             .with_details(details)
             .with_outputs(outputs),
-        Err(why) => Report::fails(format!("{words}, but {why}")).with_details(details),
+        Err(why) => Report::fails(format!("{summary}, but {why}")).with_details(details),
     }
 }

@@ -80,6 +80,20 @@ struct LineIn {
     _crc: String,
 }
 
+impl LineIn {
+    fn into_record(self, line: &[u8]) -> Record {
+        Record {
+            seq: self.seq,
+            at: Stamp {
+                utc_ms: self.utc_ms,
+                mono_ms: self.mono_ms,
+            },
+            event: self.event,
+            hash: LineHash::of(line),
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct VersionIn {
     v: u64,
@@ -111,7 +125,7 @@ pub fn encode(seq: u64, at: Stamp, prev: LineHash, event: &Event) -> Result<Vec<
         ));
     }
     match decode(&line, seq, prev) {
-        Ok(back) if &back.event == event && back.at == at => Ok(line),
+        Ok(decoded) if &decoded.event == event && decoded.at == at => Ok(line),
         Ok(_) => Err("an event would read back as another".to_owned()),
         Err(damage) => Err(format!("an event would not read back: {damage}")),
     }
@@ -137,29 +151,12 @@ pub fn decode(line: &[u8], seq: u64, prev: LineHash) -> Result<Record, Damage> {
             "an event that is never kept".to_owned(),
         ));
     }
-    let at = Stamp {
-        utc_ms: parsed.utc_ms,
-        mono_ms: parsed.mono_ms,
-    };
-    Ok(Record {
-        seq,
-        at,
-        event: parsed.event,
-        hash: LineHash::of(line),
-    })
+    Ok(parsed.into_record(line))
 }
 
 /// Reads a line with its end, without looking at the previous one.
 pub(super) fn record_of(line: &[u8]) -> Result<Record, Damage> {
-    parse(line).map(|parsed| Record {
-        seq: parsed.seq,
-        at: Stamp {
-            utc_ms: parsed.utc_ms,
-            mono_ms: parsed.mono_ms,
-        },
-        event: parsed.event,
-        hash: LineHash::of(line),
-    })
+    Ok(parse(line)?.into_record(line))
 }
 
 fn parse(line: &[u8]) -> Result<LineIn, Damage> {

@@ -9,9 +9,8 @@ use std::{
 };
 
 use super::{
-    FileDisk, Head, Holder, Journal, JournalError, Record, Torn, check_id,
-    lock::{self, Taken},
-    place::JournalFile,
+    Head, Holder, Journal, JournalError, Record, Torn, check_id, lock,
+    lost_file::JournalFile,
     read::{self, scan},
 };
 use runbook::Mode;
@@ -26,8 +25,8 @@ const OUTPUT: &str = "output";
 const KEPT: &str = "kept";
 const MACHINES: &str = "machines.json";
 
-/// Most saved ends of one journal. Each takes a crash during a write.
-const TORN_MAX: u32 = 1000;
+/// Maximum number of saved files with the same prefix. Each takes a crash during a write, or a takeover.
+const NUMBERED_MAX: u32 = 1000;
 
 /// The usual directory of the sessions: below `$XDG_STATE_HOME` if that is an absolute path, else below
 /// `~/.local/state`. `None` if neither is known.
@@ -87,13 +86,11 @@ impl SessionDir {
 /// The start of a session, for lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heading {
-    /// The cluster's name.
     pub cluster: String,
     /// True for a practice cluster.
     pub practice: bool,
     /// The name of the directory with the inventory, if it is known.
     pub directory: Option<String>,
-    /// The runbook's name.
     pub runbook: String,
     /// Recovery or training.
     pub mode: Mode,
@@ -103,7 +100,7 @@ pub struct Heading {
     pub started: Stamp,
 }
 
-/// Whether a session can continue.
+/// Whether a stored session can continue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Standing {
     /// It is over.
@@ -111,10 +108,7 @@ pub enum Standing {
     /// It can be resumed.
     Unfinished,
     /// Its journal is damaged.
-    Damaged {
-        /// The damage.
-        why: String,
-    },
+    Damaged { why: String },
 }
 
 /// A session in a list.
@@ -127,7 +121,6 @@ pub struct Listing {
     pub last: Option<Stamp>,
     /// Number of readable records.
     pub records: u64,
-    /// Whether it can continue.
     pub standing: Standing,
     /// The process that drives it now.
     pub held_by: Option<Holder>,
@@ -149,7 +142,6 @@ impl Sessions {
         Self { root: root.into() }
     }
 
-    /// The directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -157,9 +149,13 @@ impl Sessions {
     /// The directory of a session, which need not exist yet.
     pub fn dir(&self, id: &str) -> Result<SessionDir, JournalError> {
         check_id(id)?;
-        Ok(SessionDir {
-            path: self.root.join(id),
-        })
+        Ok(self.unchecked_dir(id))
+    }
+
+    pub(super) fn unchecked_dir(&self, name: &str) -> SessionDir {
+        SessionDir {
+            path: self.root.join(name),
+        }
     }
 
     /// Creates a session with its first event. The directory gets its name only when that event is on the disk.
@@ -168,27 +164,19 @@ impl Sessions {
         if dir.path.exists() {
             return Err(JournalError::Exists(opened.session.clone()));
         }
-        let fresh = self.fresh(&opened.session)?;
+        let staging = self.fresh(&opened.session)?;
         let holder = Holder::this_process(&opened.operator, &opened.machine, at);
-        let lock = match lock::take(&fresh.lock(), &holder)? {
-            Taken::Held(lock) => lock,
-            Taken::By(by) => {
-                return Err(JournalError::Locked {
-                    session: opened.session.clone(),
-                    by,
-                });
-            }
-        };
+        let lock = lock::take(&staging, &opened.session, &holder)?;
+        let path = staging.journal();
         let file = private()
             .append(true)
             .create_new(true)
-            .open(fresh.journal())
-            .map_err(doing("making", &fresh.journal()))?;
-        let place = JournalFile::of(&dir, &fresh.journal(), &holder)
-            .map_err(doing("opening", &fresh.journal()))?;
-        let mut journal = Journal::in_dir(Box::new(FileDisk(file)), Head::EMPTY, place, lock);
+            .open(&path)
+            .map_err(doing("making", &path))?;
+        let journal_file = JournalFile::of(&dir, &path, &holder)?;
+        let mut journal = Journal::in_dir(file, Head::EMPTY, journal_file, lock);
         journal.append(at, &[Event::Opened(Box::new(opened.clone()))])?;
-        self.name(&fresh, &dir)?;
+        self.name(&staging, &dir)?;
         Ok(journal)
     }
 
@@ -196,14 +184,8 @@ impl Sessions {
     pub(super) fn fresh(&self, id: &str) -> Result<SessionDir, JournalError> {
         make_dirs(&self.root)?;
         // This is no valid id, so no other function takes it for a session.
-        let fresh = SessionDir {
-            path: self.root.join(format!(".{id}.new")),
-        };
-        for dir in [
-            &fresh.path,
-            &fresh.path.join(OUTPUT),
-            &fresh.path.join(KEPT),
-        ] {
+        let staging = self.unchecked_dir(&format!(".{id}.new"));
+        for dir in [&staging.path, &staging.path.join(OUTPUT), &staging.kept()] {
             match make_dir(dir) {
                 // Left by a killed process.
                 Err(JournalError::Io { source, .. })
@@ -211,13 +193,13 @@ impl Sessions {
                 other => other?,
             }
         }
-        Ok(fresh)
+        Ok(staging)
     }
 
     /// Gives the directory its name. Its contents must be on the disk.
-    pub(super) fn name(&self, fresh: &SessionDir, dir: &SessionDir) -> Result<(), JournalError> {
-        sync_dir(&fresh.path)?;
-        fs::rename(&fresh.path, &dir.path).map_err(doing("naming", &dir.path))?;
+    pub(super) fn name(&self, staging: &SessionDir, dir: &SessionDir) -> Result<(), JournalError> {
+        sync_dir(&staging.path)?;
+        fs::rename(&staging.path, &dir.path).map_err(doing("naming", &dir.path))?;
         sync_dir(&self.root)
     }
 
@@ -237,15 +219,7 @@ impl Sessions {
         holder: &Holder,
     ) -> Result<(Journal, Vec<Record>, Option<Torn>), JournalError> {
         let dir = self.existing(id)?;
-        let lock = match lock::take(&dir.lock(), holder)? {
-            Taken::Held(lock) => lock,
-            Taken::By(by) => {
-                return Err(JournalError::Locked {
-                    session: id.to_owned(),
-                    by,
-                });
-            }
-        };
+        let lock = lock::take(&dir, id, holder)?;
         let path = dir.journal();
         let (records, torn) = read::read(read::open(&path)?, &path)?;
         let last = records
@@ -256,7 +230,7 @@ impl Sessions {
             .open(&path)
             .map_err(doing("opening", &path))?;
         if let Some(torn) = &torn {
-            set_aside(&dir, torn)?;
+            save_numbered(&dir, "journal.torn", "torn ends", &torn.bytes)?;
             file.set_len(torn.offset)
                 .map_err(doing("shortening", &path))?;
         }
@@ -269,16 +243,14 @@ impl Sessions {
             bytes,
         };
         // Someone may have removed them with their contents.
-        for below in [OUTPUT, KEPT]
-            .map(|name| dir.path.join(name))
-            .iter()
-            .filter(|below| !below.is_dir())
-        {
-            make_dir(below)?;
+        for subdir in [dir.path.join(OUTPUT), dir.kept()] {
+            if !subdir.is_dir() {
+                make_dir(&subdir)?;
+            }
         }
-        let place = JournalFile::of(&dir, &path, holder).map_err(doing("opening", &path))?;
+        let journal_file = JournalFile::of(&dir, &path, holder)?;
         Ok((
-            Journal::in_dir(Box::new(FileDisk(file)), head, place, lock),
+            Journal::in_dir(file, head, journal_file, lock),
             records,
             torn,
         ))
@@ -286,24 +258,21 @@ impl Sessions {
 
     /// True if the journal has more than the first event.
     pub(super) fn holds_something(&self, id: &str) -> bool {
-        let journal = SessionDir {
-            path: self.root.join(id),
-        }
-        .journal();
+        let journal = self.unchecked_dir(id).journal();
         let lines =
             File::open(journal).map(|file| BufReader::new(file).split(b'\n').take(2).count());
         !lines.is_ok_and(|lines| lines < 2)
     }
 
     /// Like [`Self::resolve`], for reading: `last` is the newest session with contents.
-    pub fn resolve_to_read(&self, word: &str) -> Result<String, JournalError> {
-        if word == "last" {
+    pub fn resolve_to_read(&self, query: &str) -> Result<String, JournalError> {
+        if query == "last" {
             let mut ids = self.ids().unwrap_or_default().into_iter();
             if let Some(id) = ids.rfind(|id| self.holds_something(id)) {
                 return Ok(id);
             }
         }
-        self.resolve(word)
+        self.resolve(query)
     }
 
     /// Reads a session, even if another process writes it.
@@ -338,21 +307,22 @@ impl Sessions {
     }
 
     /// The session with this id, the only one whose id starts or ends like this, or `last`.
-    pub fn resolve(&self, word: &str) -> Result<String, JournalError> {
+    pub fn resolve(&self, query: &str) -> Result<String, JournalError> {
         let mut ids = self.ids()?;
-        if word == "last" {
+        if query == "last" {
             ids.drain(..ids.len().saturating_sub(1));
-        } else if ids.iter().any(|id| id == word) {
-            return Ok(word.to_owned());
+        } else if ids.iter().any(|id| id == query) {
+            return Ok(query.to_owned());
         } else {
-            ids.retain(|id| !word.is_empty() && (id.starts_with(word) || id.ends_with(word)));
+            ids.retain(|id| !query.is_empty() && (id.starts_with(query) || id.ends_with(query)));
         }
-        let word = word.to_owned();
+        let query = query.to_owned();
         if ids.len() > 1 {
-            return Err(JournalError::Ambiguous { word, ids });
+            return Err(JournalError::Ambiguous { word: query, ids });
         }
         let root = self.root.clone();
-        ids.pop().ok_or(JournalError::NoSuchSession { word, root })
+        ids.pop()
+            .ok_or(JournalError::NoSuchSession { word: query, root })
     }
 
     /// All ids, oldest first.
@@ -387,9 +357,7 @@ impl Sessions {
 
     /// The entry of a session in the list.
     pub fn listing(&self, id: &str) -> Listing {
-        let dir = SessionDir {
-            path: self.root.join(id),
-        };
+        let dir = self.unchecked_dir(id);
         let mut listing = Listing {
             id: id.to_owned(),
             heading: None,
@@ -413,19 +381,17 @@ impl Sessions {
         }
         let scanned = read::open(&path)
             .and_then(|file| scan(file, &path, &mut |record| listing.take(&record)));
-        match scanned {
-            Ok(_) if listing.records == 0 => {
-                listing.standing = Standing::Damaged {
-                    why: JournalError::Empty(path).to_string(),
-                };
+        let error = match scanned {
+            Ok(_) if listing.records == 0 => JournalError::Empty(path),
+            Ok(torn) => {
+                listing.torn = torn.is_some();
+                return listing;
             }
-            Ok(torn) => listing.torn = torn.is_some(),
-            Err(error) => {
-                listing.standing = Standing::Damaged {
-                    why: error.to_string(),
-                }
-            }
-        }
+            Err(error) => error,
+        };
+        listing.standing = Standing::Damaged {
+            why: error.to_string(),
+        };
         listing
     }
 }
@@ -459,13 +425,19 @@ impl Listing {
     }
 }
 
-/// Saves the incomplete end of a journal before the journal is cut.
-fn set_aside(dir: &SessionDir, torn: &Torn) -> Result<(), JournalError> {
-    for n in 1..=TORN_MAX {
-        let path = dir.path.join(format!("journal.torn-{n}"));
+/// Saves records that the journal is about to lose, in the first free file `PREFIX-N`. `what` names such files in an
+/// error.
+pub(super) fn save_numbered(
+    dir: &SessionDir,
+    prefix: &str,
+    what: &str,
+    bytes: &[u8],
+) -> Result<(), JournalError> {
+    for n in 1..=NUMBERED_MAX {
+        let path = dir.path.join(format!("{prefix}-{n}"));
         match private().write(true).create_new(true).open(&path) {
             Ok(mut file) => {
-                file.write_all(&torn.bytes)
+                file.write_all(bytes)
                     .and_then(|()| file.sync_all())
                     .map_err(doing("setting aside", &path))?;
                 return sync_dir(&dir.path);
@@ -474,7 +446,7 @@ fn set_aside(dir: &SessionDir, torn: &Torn) -> Result<(), JournalError> {
             Err(source) => return Err(doing("setting aside", &path)(source)),
         }
     }
-    let full = io::Error::other(format!("{TORN_MAX} torn ends are there"));
+    let full = io::Error::other(format!("{NUMBERED_MAX} {what} are there"));
     Err(doing("setting aside", &dir.journal())(full))
 }
 

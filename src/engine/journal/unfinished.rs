@@ -3,7 +3,6 @@
 use super::{
     JournalError, Sessions,
     read::{ended, first},
-    store::JOURNAL,
 };
 use session::{Event, Opened};
 use text::units::Stamp;
@@ -20,41 +19,38 @@ pub struct Unfinished {
 
 impl Sessions {
     /// Like [`Self::resolve`], for a resume: `last` is the newest unfinished session, if there is one.
-    pub fn resolve_to_resume(&self, word: &str) -> Result<String, JournalError> {
-        let open: Vec<String> = if word == "last" {
-            self.ids()?
-                .into_iter()
-                .filter(|id| self.is_open(id))
-                .collect()
-        } else {
-            Vec::new()
-        };
+    pub fn resolve_to_resume(&self, query: &str) -> Result<String, JournalError> {
+        if query != "last" {
+            return self.resolve(query);
+        }
+        let mut open = self.ids()?;
+        open.retain(|id| self.is_open(id));
         // A session with only its first event has nothing to continue.
         let newest = open
             .iter()
             .rfind(|id| self.holds_something(id))
             .or_else(|| open.last());
-        newest.map_or_else(|| self.resolve(word), |id| Ok(id.clone()))
+        newest.map_or_else(|| self.resolve(query), |id| Ok(id.clone()))
     }
 
     /// True if a session has not ended and did not continue elsewhere.
     fn is_open(&self, id: &str) -> bool {
-        ended(&self.root().join(id).join(JOURNAL)).is_none()
-            && self.dir(id).is_ok_and(|dir| dir.went_on().is_none())
+        self.dir(id)
+            .is_ok_and(|dir| ended(&dir.journal()).is_none() && dir.went_on().is_none())
     }
 
-    /// The unfinished sessions among the newest `most`, newest first, without those that continued elsewhere. This
+    /// The unfinished sessions among the newest `limit`, newest first, without those that continued elsewhere. This
     /// reads only the first and last records; a resume checks the rest.
     pub fn unfinished(
         &self,
-        most: usize,
+        limit: usize,
     ) -> Result<impl Iterator<Item = Unfinished>, JournalError> {
-        let newest = self.ids()?.into_iter().rev().take(most);
+        let newest = self.ids()?.into_iter().rev().take(limit);
         Ok(newest.filter_map(|id| {
             if !self.is_open(&id) {
                 return None;
             }
-            let record = first(&self.root().join(&id).join(JOURNAL))?;
+            let record = first(&self.unchecked_dir(&id).journal())?;
             match record.event {
                 Event::Opened(opened) => Some(Unfinished {
                     id,

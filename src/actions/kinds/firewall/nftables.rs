@@ -3,7 +3,7 @@
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
-    shell::{COMMON, RULES, Script, WAS_GONE},
+    shell::{COMMON, LOOK, RULES, Script, WAS_GONE},
 };
 use runbook::inventory::{BlockName, firewall::OWN_PREFIX};
 
@@ -22,8 +22,6 @@ see() {
     for one in "$table" "$earlier"; do if there "$one"; then nft -nn list table inet "$one" || return 1; fi; done
 }
 "#;
-
-const LOOK: &str = "see || exit 66\n";
 
 const BLOCK: &str = r#"
 tables=$(nft list tables) || exit 65
@@ -58,12 +56,18 @@ fn rules(name: &BlockName, allowed: &Allowed) -> String {
     )
 }
 
+/// Creates a script. `extra_args` follow the arguments that every script has.
+fn script(main: &str, name: &BlockName, extra_args: &[&str]) -> Script {
+    let (table, earlier) = (name.table(), name.earlier_table());
+    Script::new(
+        &[COMMON, SEE, main],
+        &[&[&*table, &earlier], extra_args].concat(),
+    )
+}
+
 pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
     let client = allowed.client.as_deref().unwrap_or_default();
-    let mut script = Script::new(
-        &[COMMON, SEE, BLOCK],
-        &[&name.table(), &name.earlier_table(), client],
-    );
+    let mut script = script(BLOCK, name, &[client]);
     let rules = rules(name, allowed);
     script.by_hand = std::iter::once("nft -f - <<'END'")
         .chain(rules.lines())
@@ -75,19 +79,13 @@ pub(super) fn block(name: &BlockName, allowed: &Allowed) -> Script {
 }
 
 pub(super) fn unblock(name: &BlockName) -> Script {
-    let mut script = Script::new(
-        &[COMMON, SEE, UNBLOCK],
-        &[&name.table(), &name.earlier_table()],
-    );
+    let mut script = script(UNBLOCK, name, &[]);
     script.by_hand = vec![format!("nft delete table inet {}", name.table())];
     script
 }
 
 pub(super) fn inspect(name: &BlockName) -> Script {
-    Script::new(
-        &[COMMON, SEE, LOOK],
-        &[&name.table(), &name.earlier_table()],
-    )
+    script(LOOK, name, &[])
 }
 
 /// Parses the output of a script.
@@ -99,10 +97,12 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
     if lines.next().is_none() {
         return Err("the host did not print its rules".to_owned());
     }
-    let (mut own, mut listed, mut others) = (false, Vec::new(), Vec::new());
+    let (mut has_table, mut listed, mut others) = (false, Vec::new(), Vec::new());
     for line in lines.filter(|line| !line.is_empty() && *line != WAS_GONE) {
         match line.strip_prefix("table inet ") {
-            Some(table) if table == name.table() || table == name.earlier_table() => own = true,
+            Some(table) if table == name.table() || table == name.earlier_table() => {
+                has_table = true;
+            }
             Some(table)
                 if table.starts_with(OWN_PREFIX) && table.ends_with(&format!("_{}", name.port)) =>
             {
@@ -111,8 +111,8 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
             _ => listed.push(line),
         }
     }
-    let refuses = format!("tcp dport {} reject with tcp reset", name.port);
-    let rules_state = if !own {
+    let reject_rule = format!("tcp dport {} reject with tcp reset", name.port);
+    let rules_state = if !has_table {
         RulesState::Gone
     } else if listed
         .iter()
@@ -121,7 +121,7 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
         RulesState::Partly("the table is disabled (dormant)".to_owned())
     } else if !listed.iter().any(|line| line.contains("hook input")) {
         RulesState::Partly("no traffic goes through the table".to_owned())
-    } else if !listed.iter().any(|line| line.starts_with(&refuses)) {
+    } else if !listed.iter().any(|line| line.starts_with(&reject_rule)) {
         RulesState::Partly("the rule that blocks is missing".to_owned())
     } else {
         RulesState::InForce

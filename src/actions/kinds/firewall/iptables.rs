@@ -4,19 +4,14 @@
 //! firewalld applies them one by one; there the jump is added last and removed first, so that an incomplete
 //! chain is never active.
 
+use std::collections::BTreeSet;
+
 use super::{
     Inspection, RulesState,
     allowed::Allowed,
-    shell::{COMMON, Script},
+    shell::{COMMON, LOOK, Script},
 };
 use runbook::inventory::{BlockName, FirewallManager, firewall::OWN_PREFIX};
-
-/// The program that applies the rules.
-#[derive(Clone, Copy)]
-pub(super) enum Backend {
-    Iptables,
-    Firewalld,
-}
 
 /// Only the beginning of `INPUT` is read, because our jump was added as the first rule.
 const SEE: &str = r#"
@@ -102,8 +97,6 @@ remove() {
 }
 "#;
 
-const LOOK: &str = "see || exit 66\n";
-
 /// If IPv6 fails, the IPv4 rules are removed again: half a block would look like a complete one.
 const BLOCK: &str = r#"
 readable
@@ -124,38 +117,29 @@ unblock || { see; exit 67; }
 see || exit 68
 ";
 
-impl Backend {
-    pub fn of(manager: &FirewallManager) -> Self {
-        match manager {
-            FirewallManager::Firewalld => Self::Firewalld,
-            _ => Self::Iptables,
-        }
-    }
-
-    /// Creates a script with the functions of this program. `more` follows the arguments that every script has.
-    fn script(self, main: &str, name: &BlockName, more: &[&str]) -> Script {
-        let functions = match self {
-            Self::Iptables => IPTABLES,
-            Self::Firewalld => FIREWALLD,
-        };
-        let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
-        Script::new(
-            &[COMMON, SEE, functions, main],
-            &[&[&*chain, &port, &comment], more].concat(),
-        )
-    }
+/// Creates a script with the functions for this manager. `extra_args` follow the arguments that every script has.
+fn script(manager: &FirewallManager, main: &str, name: &BlockName, extra_args: &[&str]) -> Script {
+    let functions = match manager {
+        FirewallManager::Firewalld => FIREWALLD,
+        _ => IPTABLES,
+    };
+    let (chain, port, comment) = (name.chain(), name.port.to_string(), name.comment());
+    Script::new(
+        &[COMMON, SEE, functions, main],
+        &[&[&*chain, &port, &comment], extra_args].concat(),
+    )
 }
 
 /// The program of each address family, and firewalld's name for the family.
 const FAMILIES: [(&str, &str); 2] = [("iptables", "ipv4"), ("ip6tables", "ipv6")];
 
 /// Returns the rules of one family's chain.
-fn rules(name: &BlockName, allowed: &Allowed, four: bool) -> Vec<String> {
+fn rules(name: &BlockName, allowed: &Allowed, is_ipv4: bool) -> Vec<String> {
     let chain = name.chain();
     let nets = allowed
         .nets
         .iter()
-        .filter(|net| net.address.is_ipv4() == four);
+        .filter(|net| net.address.is_ipv4() == is_ipv4);
     std::iter::once(format!("-A {chain} -i lo -j RETURN"))
         .chain(nets.map(|net| format!("-A {chain} -s {net} -j RETURN")))
         .chain([format!(
@@ -173,42 +157,41 @@ fn jump(name: &BlockName) -> String {
     )
 }
 
-pub(super) fn block(backend: Backend, name: &BlockName, allowed: &Allowed) -> Script {
+pub(super) fn block(manager: &FirewallManager, name: &BlockName, allowed: &Allowed) -> Script {
     let client = allowed.client.as_deref().unwrap_or_default();
     let bodies = [true, false].map(|four| rules(name, allowed, four));
     let [four, six] = bodies.each_ref().map(|body| body.join("\n"));
-    let mut script = backend.script(BLOCK, name, &[client, &four, &six]);
+    let mut script = script(manager, BLOCK, name, &[client, &four, &six]);
     let chain = name.chain();
     for (mut rules, (program, ipv)) in bodies.into_iter().zip(FAMILIES) {
         rules.push(format!("-I INPUT 1 {}", jump(name)));
         let lines = &mut script.by_hand;
-        match backend {
-            Backend::Iptables => {
-                lines.extend([
-                    format!("{program}-restore --noflush <<'END'"),
-                    "*filter".to_owned(),
-                    format!(":{chain} - [0:0]"),
-                ]);
-                lines.extend(rules);
-                lines.extend(["COMMIT", "END"].map(str::to_owned));
-            }
-            Backend::Firewalld => {
-                rules.insert(0, format!("-N {chain}"));
-                lines.extend(rules.iter().map(|rule| {
+        if matches!(manager, FirewallManager::Firewalld) {
+            rules.insert(0, format!("-N {chain}"));
+            lines.extend(
+                rules.iter().map(|rule| {
                     format!("firewall-cmd --direct --passthrough {ipv} -t filter {rule}")
-                }));
-            }
+                }),
+            );
+        } else {
+            lines.extend([
+                format!("{program}-restore --noflush <<'END'"),
+                "*filter".to_owned(),
+                format!(":{chain} - [0:0]"),
+            ]);
+            lines.extend(rules);
+            lines.extend(["COMMIT", "END"].map(str::to_owned));
         }
     }
     script
 }
 
-pub(super) fn unblock(backend: Backend, name: &BlockName) -> Script {
-    let (mut script, chain) = (backend.script(UNBLOCK, name, &[]), name.chain());
+pub(super) fn unblock(manager: &FirewallManager, name: &BlockName) -> Script {
+    let (mut script, chain) = (script(manager, UNBLOCK, name, &[]), name.chain());
     for (program, ipv) in FAMILIES {
-        let program = match backend {
-            Backend::Iptables => program,
-            Backend::Firewalld => &format!("firewall-cmd --direct --passthrough {ipv}"),
+        let program = match manager {
+            FirewallManager::Firewalld => &format!("firewall-cmd --direct --passthrough {ipv}"),
+            _ => program,
         };
         let rules = [
             format!("-D INPUT {}", jump(name)),
@@ -222,8 +205,8 @@ pub(super) fn unblock(backend: Backend, name: &BlockName) -> Script {
     script
 }
 
-pub(super) fn inspect(backend: Backend, name: &BlockName) -> Script {
-    backend.script(LOOK, name, &[])
+pub(super) fn inspect(manager: &FirewallManager, name: &BlockName) -> Script {
+    script(manager, LOOK, name, &[])
 }
 
 /// The relevant rules of one family.
@@ -240,53 +223,49 @@ pub(super) fn read(name: &BlockName, text: &str) -> Result<Inspection, String> {
         return Err("the host did not print all of its rules".to_owned());
     }
     let mut families: Vec<Family<'_>> = Vec::new();
-    let mut own = false;
+    let mut in_own_section = false;
     for line in text.lines() {
         if let Some(number) = line.strip_prefix("--- family ") {
             families.push(Family {
                 number,
                 ..Family::default()
             });
-            own = false;
+            in_own_section = false;
         } else if line == "--- own" {
-            own = true;
+            in_own_section = true;
         } else if let Some(family) = families.last_mut() {
-            if own {
+            if in_own_section {
                 family.own.push(line);
             } else {
                 family.input.push(line);
             }
         }
     }
-    let each: Vec<RulesState> = families
+    let states: Vec<RulesState> = families
         .iter()
         .map(|family| rules_state(name, family))
         .collect();
-    let mut others: Vec<String> = families
+    let others: BTreeSet<String> = families
         .iter()
         .flat_map(|family| others(name, family))
         .collect();
-    others.sort();
-    others.dedup();
-    let rules_state = if each
-        .iter()
-        .all(|rules_state| *rules_state == RulesState::Gone)
-    {
-        RulesState::Gone
-    } else {
-        let worst = each.into_iter().map(|rules_state| {
-            if rules_state == RulesState::Gone {
-                RulesState::Partly("they are missing for IPv4 or for IPv6".to_owned())
-            } else {
-                rules_state
-            }
-        });
-        worst.max_by_key(rank).unwrap_or(RulesState::Gone)
-    };
     Ok(Inspection {
-        rules_state,
-        others,
+        rules_state: worst(states),
+        others: others.into_iter().collect(),
     })
+}
+
+/// Combines the states of the address families.
+fn worst(states: Vec<RulesState>) -> RulesState {
+    if states.iter().all(|state| *state == RulesState::Gone) {
+        return RulesState::Gone;
+    }
+    match states.into_iter().max_by_key(rank) {
+        Some(RulesState::Gone) | None => {
+            RulesState::Partly("they are missing for IPv4 or for IPv6".to_owned())
+        }
+        Some(state) => state,
+    }
 }
 
 fn rank(rules_state: &RulesState) -> u8 {
@@ -302,21 +281,20 @@ fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
     if !family.own.iter().any(|line| line.contains(&chain)) {
         return RulesState::Gone;
     }
-    let (own, port) = (format!("-A {chain} "), format!("--dport {} ", name.port));
-    let jumps = |line: &str| line.ends_with(&format!(" -j {chain}")) && line.contains(&port);
+    let (chain_prefix, port) = (format!("-A {chain} "), format!("--dport {} ", name.port));
+    let is_jump = |line: &str| line.ends_with(&format!(" -j {chain}")) && line.contains(&port);
     let (number, mut rules) = (family.number, family.own.iter());
-    if !rules
-        .clone()
-        .any(|line| line.starts_with(&own) && line.ends_with("-j REJECT --reject-with tcp-reset"))
-    {
+    if !rules.clone().any(|line| {
+        line.starts_with(&chain_prefix) && line.ends_with("-j REJECT --reject-with tcp-reset")
+    }) {
         return RulesState::Partly(format!("IPv{number}: the rule that blocks is missing"));
     }
-    if !rules.any(|line| line.starts_with("-A INPUT ") && jumps(line)) {
+    if !rules.any(|line| line.starts_with("-A INPUT ") && is_jump(line)) {
         return RulesState::Partly(format!("IPv{number}: no traffic goes through the chain"));
     }
     // The blocks of other sessions only reject, so they may come first.
-    let mut before = family.input.iter().take_while(|line| !jumps(line));
-    match before.find(|line| !line.contains(&format!(" -j {OWN_PREFIX}-"))) {
+    let mut earlier_rules = family.input.iter().take_while(|line| !is_jump(line));
+    match earlier_rules.find(|line| !line.contains(&format!(" -j {OWN_PREFIX}-"))) {
         None => RulesState::InForce,
         Some(first) => RulesState::Behind(format!(
             "another rule of IPv{number} comes before them: {first}"
@@ -326,7 +304,7 @@ fn rules_state(name: &BlockName, family: &Family<'_>) -> RulesState {
 
 /// Returns the jumps to other blocks of the same port.
 fn others(name: &BlockName, family: &Family<'_>) -> Vec<String> {
-    let (own, port) = (
+    let (own_jump, port) = (
         format!(" -j {}", name.chain()),
         format!("--dport {} ", name.port),
     );
@@ -334,7 +312,7 @@ fn others(name: &BlockName, family: &Family<'_>) -> Vec<String> {
         .own
         .iter()
         .filter(|line| {
-            line.starts_with("-A INPUT ") && line.contains(&port) && !line.ends_with(&own)
+            line.starts_with("-A INPUT ") && line.contains(&port) && !line.ends_with(&own_jump)
         })
         .filter_map(|line| {
             line.rsplit(" -j ")
