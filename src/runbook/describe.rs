@@ -45,23 +45,14 @@ impl HostLookup<'_> {
 
 impl Lookup for HostLookup<'_> {
     fn get(&self, path: &[&str]) -> Result<serde_json::Value, LookupError> {
-        match path {
-            ["cluster", var] => self
-                .inventory
-                .cluster_var(var)
-                .ok_or(LookupError::Undefined),
-            ["hosts", group, var] => self
-                .inventory
-                .every_host(group, var)
-                .ok_or(LookupError::Undefined),
-            ["host", var] => {
-                let host = self.host.ok_or(LookupError::NotYet)?;
-                self.inventory
-                    .host_var(host, var)
-                    .ok_or(LookupError::Undefined)
-            }
-            _ => Err(LookupError::NotYet),
-        }
+        let inventory = self.inventory;
+        let value = match path {
+            ["cluster", var] => inventory.cluster_var(var),
+            ["hosts", group, var] => inventory.every_host(group, var),
+            ["host", var] => inventory.host_var(self.host.ok_or(LookupError::NotYet)?, var),
+            _ => return Err(LookupError::NotYet),
+        };
+        value.ok_or(LookupError::Undefined)
     }
 }
 
@@ -70,9 +61,10 @@ pub fn command_line<'a>(words: impl Iterator<Item = &'a str>) -> String {
     let quoted = words.map(|word| {
         // The name of an unknown value, such as `<host.port>`, is a word here, not a redirection.
         let is_unknown = word.starts_with('<') && word.ends_with('>') && word.contains('.');
-        match template::quote(word) {
-            Some(quoted) if !is_unknown => quoted,
-            _ => word.to_owned(),
+        if is_unknown {
+            word.to_owned()
+        } else {
+            template::quote_for_display(word)
         }
     });
     quoted.collect::<Vec<_>>().join(" ")

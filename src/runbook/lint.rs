@@ -6,8 +6,8 @@
 
 use super::{
     checker::Checker,
-    kind::{Command, Role},
-    load::{CHANGES_NOTHING, changes, has_inverse, load_runbook},
+    kind::{Command, Role, file_name},
+    load::{CHANGES_NOTHING, has_inverse, load_runbook},
     locate::locate,
     model::{Confirm, Danger, Runbook, Step, Undo},
     names::{is_secret, steps},
@@ -46,7 +46,7 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         gates(&mut checker, step, &path);
         unknown_results(&mut checker, step, &path);
         let mut kinds = path.list("guard", &step.guard);
-        kinds.extend(path.list("do", step.actions.iter().map(|action| &action.kind)));
+        kinds.extend(path.list("do", step.action_kinds()));
         kinds.extend(path.list("gates", step.gates.iter().map(|gate| &gate.kind)));
         for (path, kind) in kinds {
             if let Some(fields) = kind.get() {
@@ -74,9 +74,10 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
 pub fn dangers(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     let dangerous: Vec<DocPath> = steps(runbook)
         .filter(|(_, step)| {
-            let mut actions = step.actions.iter();
             step.danger >= Danger::Destroys
-                || actions.any(|action| action.kind.least_danger().0 >= Danger::Destroys)
+                || step
+                    .action_kinds()
+                    .any(|kind| kind.least_danger().0 >= Danger::Destroys)
         })
         .map(|(path, _)| path)
         .collect();
@@ -140,9 +141,8 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
         );
         for (path, step, _) in open {
             if step
-                .actions
-                .iter()
-                .any(|action| action.kind.role() == Some(Role::SetsAside))
+                .action_kinds()
+                .any(|kind| kind.role() == Some(Role::SetsAside))
             {
                 let advice = format!(
                     "write `settles: [{}]` in the step that makes the new file final",
@@ -231,7 +231,7 @@ fn confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 
 fn gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     // An undo needs no gate, because it checks each change while it restores it.
-    if step.gates.is_empty() && changes(&step.actions).any(|kind| !kind.undoes()) {
+    if step.gates.is_empty() && step.changes().any(|kind| !kind.undoes()) {
         checker.advise(
             path,
             "the step changes something, but no gate checks the result",
@@ -278,8 +278,8 @@ fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
         }
     }
     if matches!(step.undo, Undo::Actions(_))
-        && step.actions.iter().all(|action| has_inverse(&action.kind))
-        && changes(&step.actions).next().is_some()
+        && step.action_kinds().all(has_inverse)
+        && step.has_changes()
     {
         checker.warn(
             &path.key("undo"),
@@ -290,10 +290,7 @@ fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 }
 
 fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path: &DocPath) {
-    let program = command
-        .argv
-        .first()
-        .and_then(|text| text.0.rsplit('/').next());
+    let program = command.argv.first().map(|text| file_name(&text.0));
     // The arguments of a script belong to the script, not to the shell that runs it.
     let evaluates = command.script.is_none()
         && program.is_some_and(|program| SHELLS.contains(&program))

@@ -13,8 +13,8 @@ use super::{
     kind::{Command, Kind},
     locate::{Node, locate},
     model::{
-        Action, Condition, Confirm, Danger, Gate, Input, InputKind, Item, Needs, Register, Runbook,
-        Step, Undo,
+        Condition, Confirm, Danger, Gate, Input, InputKind, Item, Needs, Register, Runbook, Step,
+        Undo,
     },
     names,
     problem::{DocPath, Problem, Problems, Seg, did_you_mean, one_of},
@@ -202,12 +202,7 @@ impl Checker<'_> {
         self.needs(&runbook.needs, &root.key("needs"));
         self.inputs(&runbook.inputs, &root);
         let clocks = root.list("clocks", &runbook.clocks);
-        self.unique(
-            "clock",
-            clocks
-                .iter()
-                .map(|(path, clock)| (path.key("id"), clock.id.as_str())),
-        );
+        self.unique_by("clock", &clocks, |clock| clock.id.as_str());
         for (path, clock) in clocks {
             self.id_and_title(&clock.id.0, &clock.title, &path);
             self.filled(&clock.at.0, &path.key("at"));
@@ -233,15 +228,18 @@ impl Checker<'_> {
         self.plain(title, &path.key("title"));
     }
 
+    /// Reports entries of a list that have the same `id`.
+    fn unique_by<T>(&mut self, what: &str, entries: &[(DocPath, &T)], id: fn(&T) -> &str) {
+        let ids = entries
+            .iter()
+            .map(|(path, entry)| (path.key("id"), id(entry)));
+        self.unique(what, ids);
+    }
+
     fn unique_ids(&mut self, runbook: &Runbook) {
         let root = DocPath::root();
         let phases = root.list("phases", &runbook.phases);
-        self.unique(
-            "phase",
-            phases
-                .iter()
-                .map(|(path, phase)| (path.key("id"), phase.id.as_str())),
-        );
+        self.unique_by("phase", &phases, |phase| phase.id.as_str());
         self.unique(
             "step",
             names::steps(runbook).map(|(path, step)| (path.key("id"), step.id.as_str())),
@@ -256,12 +254,7 @@ impl Checker<'_> {
             });
             self.unique("register of this step", registers);
         }
-        self.unique(
-            "input",
-            inputs
-                .iter()
-                .map(|(path, input)| (path.key("id"), input.id.as_str())),
-        );
+        self.unique_by("input", &inputs, |input| input.id.as_str());
     }
 
     fn needs(&mut self, needs: &Needs, path: &DocPath) {
@@ -278,12 +271,7 @@ impl Checker<'_> {
     }
 
     fn items(&mut self, items: &[(DocPath, &Item)]) {
-        self.unique(
-            "item of this list",
-            items
-                .iter()
-                .map(|(path, item)| (path.key("id"), item.id.as_str())),
-        );
+        self.unique_by("item of this list", items, |item| item.id.as_str());
         for (path, item) in items {
             self.id(&item.id.0, &path.key("id"));
             self.filled(&item.text.0, &path.key("text"));
@@ -417,7 +405,7 @@ impl Checker<'_> {
             self.gate(gate, &path);
         }
         if step.danger == Danger::Reads
-            && let Some(kind) = changes(&step.actions).next()
+            && let Some(kind) = step.changes().next()
         {
             let message = format!(
                 "`reads`, but its action `{}` may change something",
@@ -479,13 +467,13 @@ impl Checker<'_> {
 
     fn undo(&mut self, step: &mut Step, path: &DocPath) {
         let (own, is_written) = (path.key("undo"), self.has_key(path, "undo"));
-        let only_reads = changes(&step.actions).next().is_none();
+        let only_reads = !step.has_changes();
         match &step.undo {
             Undo::Inverse if !is_written && only_reads => {
                 step.undo = Undo::None(CHANGES_NOTHING.to_owned());
             }
             Undo::Inverse => {
-                let Some(kind) = changes(&step.actions).find(|kind| !has_inverse(kind)) else {
+                let Some(kind) = step.changes().find(|kind| !has_inverse(kind)) else {
                     return;
                 };
                 let message = format!("its action `{}` has no inverse", kind.name());
@@ -550,14 +538,6 @@ impl Checker<'_> {
     fn kind(&mut self, kind: &Kind, path: &DocPath) {
         kind.validate(self, &path.key(kind.name()));
     }
-}
-
-/// Returns the kinds of the actions that may change something.
-pub(crate) fn changes(actions: &[Action]) -> impl Iterator<Item = &Kind> {
-    actions
-        .iter()
-        .map(|action| &action.kind)
-        .filter(|kind| !kind.looks())
 }
 
 /// True if an action has an inverse, once the names that depend on the attempt are filled in.

@@ -306,13 +306,32 @@ impl Step {
 
     /// True if it undoes the changes of other steps.
     pub fn runs_undo(&self) -> bool {
-        self.actions.iter().any(|action| action.kind.undoes())
+        self.action_kinds().any(Kind::undoes)
+    }
+
+    /// True if one of its actions starts a service.
+    pub fn starts_service(&self) -> bool {
+        self.action_kinds().any(Kind::starts_service)
+    }
+
+    /// True if one of its actions may change something.
+    pub fn has_changes(&self) -> bool {
+        self.changes().next().is_some()
+    }
+
+    /// Returns the actions that may change something.
+    pub fn changes(&self) -> impl Iterator<Item = &Kind> {
+        self.action_kinds().filter(|kind| !kind.looks())
+    }
+
+    pub fn action_kinds(&self) -> impl Iterator<Item = &Kind> {
+        self.actions.iter().map(|action| &action.kind)
     }
 
     /// Returns its actions and checks.
     pub fn kinds(&self) -> impl Iterator<Item = &Kind> {
-        let actions = self.actions.iter().map(|action| &action.kind);
-        actions.chain(self.gates.iter().map(|gate| &gate.kind))
+        self.action_kinds()
+            .chain(self.gates.iter().map(|gate| &gate.kind))
     }
 
     /// True if it stores outputs under this name.
@@ -504,6 +523,14 @@ pub enum Undo {
 }
 
 impl Undo {
+    /// Returns the runbook's own actions that undo the step.
+    pub fn actions(&self) -> &[Undoing] {
+        match self {
+            Self::Actions(actions) => actions,
+            Self::Inverse | Self::None(_) | Self::Unneeded(_) => &[],
+        }
+    }
+
     /// Returns the reason why the step itself is not undone.
     pub fn why_not(&self) -> Option<&str> {
         match self {

@@ -12,8 +12,7 @@ use super::{
     inventory::{SERVICE_VERBS, model::CLUSTER_ALWAYS},
     kind::{Kind, Reference},
     model::{
-        Condition, Confirm, GroupName, Input, InputKind, Register, Runbook, Step, Target, Undo,
-        With,
+        Condition, Confirm, GroupName, Input, InputKind, Register, Runbook, Step, Target, With,
     },
     problem::{DocPath, did_you_mean},
     shell,
@@ -257,11 +256,9 @@ impl<'a> Names<'a, '_> {
                 .written
                 .extend(gate.register.iter().map(Register::as_str));
         }
-        if let Undo::Actions(list) = &step.undo {
-            for (path, undoing) in path.list("undo", list) {
-                self.kind(&undoing.kind, &path, &scope);
-                self.condition(&undoing.when, &path.key("when"), &scope);
-            }
+        for (path, undoing) in path.list("undo", step.undo.actions()) {
+            self.kind(&undoing.kind, &path, &scope);
+            self.condition(&undoing.when, &path.key("when"), &scope);
         }
         self.condition(&step.by_hand_when, &path.key("by_hand_when"), &scope);
 
@@ -328,11 +325,8 @@ impl<'a> Names<'a, '_> {
         let known: Vec<&str> = self.steps.iter().map(|step| step.id.as_str()).collect();
         self.checker
             .known(id, &known, path, format_args!("there is no step `{id}`"));
-        self.steps
-            .iter()
-            .copied()
-            .enumerate()
-            .find(|(_, step)| step.id.0 == id)
+        let mut steps = self.steps.iter().copied().enumerate();
+        steps.find(|(_, step)| step.id.0 == id)
     }
 
     /// Returns a step that comes after the one at `at`, or reports that there is none.
@@ -471,18 +465,13 @@ impl<'a> Names<'a, '_> {
         };
         let id =
             template::between_braces(text.0.trim()).and_then(|name| name.strip_prefix("inputs."));
-        let Some((
-            _,
-            Input {
-                id,
-                kind: kind @ InputKind::Choice(_),
-                ..
-            },
-        )) = id.and_then(|id| self.inputs.get(id))
-        else {
+        let input = id
+            .and_then(|id| self.inputs.get(id))
+            .map(|(_, input)| *input);
+        let Some(input) = input.filter(|input| matches!(input.kind, InputKind::Choice(_))) else {
             return;
         };
-        let offered = kind.offers();
+        let (id, offered) = (&input.id, input.kind.offers());
         let values: Vec<&str> = values.iter().map(Text::as_str).collect();
         let may_be_true = values.iter().map(|value| value.trim()).any(|value| {
             value.is_empty()

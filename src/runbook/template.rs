@@ -101,7 +101,7 @@ pub fn names(text: &str) -> Result<Vec<Name>, TemplateError> {
 }
 
 /// Returns the text between `{{` at the beginning and `}}` at the end.
-pub(crate) fn between_braces(text: &str) -> Option<&str> {
+pub fn between_braces(text: &str) -> Option<&str> {
     Some(text.strip_prefix("{{")?.strip_suffix("}}")?.trim())
 }
 
@@ -135,9 +135,6 @@ pub enum LookupError {
     /// The command that should print it has run, but did not print it.
     #[error("was not printed by its command")]
     NotPrinted,
-    /// It has a value for each of several hosts, and the text does not say which host.
-    #[error("has a value for each of {0} hosts, and this text does not say which host")]
-    Several(usize),
 }
 
 /// The reason why a text could not be rendered.
@@ -293,7 +290,7 @@ fn typed(value: &str, open: Option<char>) -> String {
     if !value.is_empty() && is_plain {
         return value.to_owned();
     }
-    let quoted = quote(value).unwrap_or_else(|| value.to_owned());
+    let quoted = quote_for_display(value);
     match open {
         Some('\'') => quoted.replace('\'', r"'\''"),
         // The backslash comes first, because the others add more of them.
@@ -309,7 +306,7 @@ fn typed(value: &str, open: Option<char>) -> String {
 /// As [`render_known`], with the values quoted as in the real command.
 fn render_known_shell(text: &ShellText, lookup: &dyn Lookup) -> String {
     let filled = fill(text.as_str(), |name| match scalar(name, lookup) {
-        Ok(value) => Ok(quote(&value).unwrap_or(value)),
+        Ok(value) => Ok(quote_for_display(&value)),
         Err(_) => Ok(shown(name, lookup)),
     });
     filled.unwrap_or_else(|_| text.0.clone())
@@ -365,6 +362,11 @@ fn decided(
 /// Quotes a value as one word for a POSIX shell. Returns `None` if it contains a NUL byte.
 pub fn quote(value: &str) -> Option<String> {
     shlex::try_quote(value).ok().map(Into::into)
+}
+
+/// As [`quote`], but leaves a value with a NUL byte as it is. Never run the result.
+pub(crate) fn quote_for_display(value: &str) -> String {
+    quote(value).unwrap_or_else(|| value.to_owned())
 }
 
 fn fill(

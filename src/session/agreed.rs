@@ -54,18 +54,12 @@ impl Agreed {
         let step = state
             .current()
             .filter(|step| step.status == StepStatus::Ready && step.reopened.is_none())?;
-        let (_, model) = state.step_model(&step.id)?;
-        let with = self.covering(state, model)?;
+        let with = self.covering(state, state.model(&step.id)?)?;
         if state.held || !blocks(state, &step.id, now).is_empty() {
             return None;
         }
         let shown = match with {
-            With::Step(with) => {
-                let title = state
-                    .model(with)
-                    .map_or(with.as_str(), |model| model.title.as_str());
-                format!("confirmed together with \u{201c}{title}\u{201d}")
-            }
+            With::Step(id) => format!("confirmed together with “{}”", state.title(id)),
             With::Begin => "confirmed at the start of the session".to_owned(),
             With::Abandon => "confirmed with the abort".to_owned(),
         };
@@ -148,14 +142,9 @@ pub fn begin(state: &State) -> Vec<Command> {
 
 /// The last completed step before this one that a person answered. People mostly go back to change an answer.
 pub fn asked_before(state: &State, step: &StepId) -> Option<StepId> {
-    let earlier = state.steps.get(..state.position(step)?)?.iter().rev();
-    let mut done = earlier.filter(|step| step.is_done());
-    let asked = done.find(|step| {
-        state
-            .model(&step.id)
-            .is_some_and(|model| was_asked(state, model))
-    })?;
-    Some(asked.id.clone())
+    let earlier = state.steps_with_models().take(state.position(step)?);
+    let answered = earlier.filter(|(step, model)| step.is_done() && was_asked(state, model));
+    answered.last().map(|(step, _)| step.id.clone())
 }
 
 /// True if a person was asked. A step that was confirmed with another one may still have a person's answer.

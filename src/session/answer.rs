@@ -42,31 +42,21 @@ pub fn kept(kind: &InputKind, text: &str) -> Result<String, String> {
 
 fn choice(offered: &[&str], text: &str) -> Result<String, String> {
     let (lower, is_yes) = (text.to_ascii_lowercase(), yes_no::read(text));
-    // Templates write `true` for yes.
-    let found = offered
-        .iter()
-        .find(|known| **known == text)
+    let mut choices = offered.iter().copied();
+    let choice = (choices.clone().find(|choice| *choice == text))
         .or_else(|| {
-            offered
-                .iter()
-                .find(|known| phrase::is_same(&known.to_ascii_lowercase(), &lower))
+            choices
+                .clone()
+                .find(|choice| phrase::is_same(&choice.to_ascii_lowercase(), &lower))
         })
         // Templates write `true` for yes.
-        .or_else(|| {
-            offered
-                .iter()
-                .find(|known| is_yes.is_some() && yes_no::read(known) == is_yes)
-        });
-    match found {
-        Some(known) => Ok((*known).to_owned()),
-        None => {
-            let meant =
-                did_you_mean(text, offered.iter().copied()).map(|meant| format!(" ({meant})"));
-            Err(format!(
-                "`{text}` is not {}{}",
-                one_of(offered.iter().copied()),
-                meant.unwrap_or_default()
-            ))
-        }
-    }
+        .or_else(|| choices.find(|choice| is_yes.is_some() && yes_no::read(choice) == is_yes));
+    choice.map(str::to_owned).ok_or_else(|| {
+        let hint = did_you_mean(text, offered.iter().copied()).map(|hint| format!(" ({hint})"));
+        format!(
+            "`{text}` is not {}{}",
+            one_of(offered.iter().copied()),
+            hint.unwrap_or_default()
+        )
+    })
 }

@@ -1,10 +1,7 @@
 //! Files and directories that this session has renamed for good, and whether they are still there.
 
-use super::{Finding, KEPT_AT, RowStatus, State, UndoStatus};
-use runbook::{
-    kind::Role,
-    model::{HostName, Undo},
-};
+use super::{Context, Finding, KEPT_AT, RowStatus, State, UndoStatus};
+use runbook::{kind::Role, model::HostName};
 
 /// Something that was renamed and that no undo puts back.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,7 +35,7 @@ pub fn aside(state: &State) -> Vec<Aside> {
     moved
         .chain(replaced)
         .map(|(host, path)| Aside {
-            gone: gone(state, &host, &path),
+            gone: removed(state, &host, &path).or_else(|| missed(state, &host, &path)),
             host,
             path,
         })
@@ -58,15 +55,12 @@ pub fn kept_aside(state: &State) -> Vec<(HostName, String)> {
 /// copy from another host is no backup: it replaces what was lost.
 pub fn kept_copies(state: &State) -> Vec<(HostName, String)> {
     let mut copies = Vec::new();
-    for step in &state.steps {
-        let Some((_, model)) = state.step_model(&step.id) else {
-            continue;
-        };
-        if !matches!(model.undo, Undo::None(_) | Undo::Unneeded(_)) {
+    for (step, model) in state.steps_with_models() {
+        if model.undo.why_not().is_none() {
             continue;
         }
         for row in step.rows.iter().filter(|row| row.has_acted) {
-            let context = super::Context::new(state, &row.host);
+            let context = Context::new(state, &row.host);
             let done = match row.status {
                 RowStatus::Done { .. } | RowStatus::Verifying { .. } => model.actions.len(),
                 _ => row.next,
@@ -88,24 +82,19 @@ pub fn kept_copies(state: &State) -> Vec<(HostName, String)> {
     copies
 }
 
-fn gone(state: &State, host: &HostName, path: &str) -> Option<String> {
-    removed(state, host, path).or_else(|| missed(state, host, path))
-}
-
 /// The step that has removed it on this host.
 fn removed(state: &State, host: &HostName, path: &str) -> Option<String> {
-    let context = super::Context::new(state, host);
-    state.steps.iter().find_map(|step| {
-        let (row, (_, model)) = (step.row(host)?, state.step_model(&step.id)?);
-        let at = model
-            .actions
-            .iter()
-            .position(|action| match action.kind.role() {
-                Some(Role::Deletes(gone)) => context.text(gone).is_ok_and(|gone| gone == path),
-                _ => false,
-            })?;
-        let is_done = row.next > at || matches!(row.status, RowStatus::Done { .. });
-        is_done.then(|| format!("removed by \u{201c}{}\u{201d}", model.title))
+    let context = Context::new(state, host);
+    state.steps_with_models().find_map(|(step, model)| {
+        let row = step.row(host)?;
+        let at = model.action_kinds().position(|kind| match kind.role() {
+            Some(Role::Deletes(deleted)) => {
+                context.text(deleted).is_ok_and(|deleted| deleted == path)
+            }
+            _ => false,
+        })?;
+        let is_done = row.next > at || row.status.is_done();
+        is_done.then(|| format!("removed by “{}”", model.title))
     })
 }
 

@@ -200,8 +200,9 @@ impl State {
     /// Returns the outcomes of the completed steps, after a colon.
     pub(super) fn achieved(&self) -> String {
         let context = Context::here(self);
-        let done = self.all_steps().filter(|step| step.is_done());
-        let outcomes = done.filter_map(|step| self.model(&step.id)?.outcome.as_ref());
+        let outcomes = self
+            .done_models()
+            .filter_map(|model| model.outcome.as_ref());
         // Some outcomes may be empty.
         let said = outcomes.filter_map(|text| context.text(text).ok());
         let said: Vec<String> = said
@@ -248,19 +249,17 @@ impl State {
     }
 
     fn service_steps(&self) -> impl Iterator<Item = (&Step, &StepState)> {
-        self.all_steps().filter_map(|step| {
-            let (phase, model) = self.step_model(&step.id)?;
-            phase.serves.then_some((model, step))
-        })
+        self.steps_with_phases()
+            .filter_map(|(step, phase, model)| phase.serves.then_some((model, step)))
     }
 }
 
 /// Reports a failure once if a later check finds it again.
 fn add_look(mut told: Vec<ServiceLook>, check: ServiceLook) -> Vec<ServiceLook> {
-    let mut same = told.iter().filter(|one| {
+    let is_repeated = told.iter().any(|one| {
         (&one.host, one.finding, &one.seen) == (&check.host, check.finding, &check.seen)
     });
-    if check.finding == Finding::Holds || same.next().is_none() {
+    if check.finding == Finding::Holds || !is_repeated {
         told.push(check);
     }
     told
@@ -274,7 +273,7 @@ fn unchecked(model: &Step, step: &StepState) -> ServiceLook {
     let say = model.title.clone();
     ServiceLook {
         host: None,
-        seen: format!("\u{201c}{say}\u{201d} was {why}"),
+        seen: format!("“{say}” was {why}"),
         say,
         finding: Finding::Unknown,
     }
@@ -282,10 +281,7 @@ fn unchecked(model: &Step, step: &StepState) -> ServiceLook {
 
 /// The findings of a step on all hosts.
 pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
-    let rows = step
-        .rows
-        .iter()
-        .filter(|row| !matches!(row.status, RowStatus::LeftOut { .. }));
+    let rows = step.rows.iter().filter(|row| !row.status.is_left_out());
     let found: Vec<Finding> = rows.map(|row| worst(model, row)).collect();
     if found.iter().all(|one| *one == Finding::Holds) {
         Serves::Yes

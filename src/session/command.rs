@@ -1,7 +1,5 @@
 //! Commands for a session: by a person, by an answers file, or with the result of an action or a check.
 
-use serde_json::Value;
-
 use super::{AttemptId, Outcome, Purpose, Report, UndoId};
 use runbook::{
     inventory::Inventory,
@@ -178,7 +176,7 @@ pub enum Command {
 }
 
 /// An answer to a question, as it was given.
-#[derive(Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum Given {
     /// A text, a choice, a duration, a path, a host, or yes, no or unsure.
     Text(String),
@@ -188,25 +186,4 @@ pub enum Given {
     Secret,
     /// The answer is withdrawn.
     Nothing,
-}
-
-impl std::fmt::Debug for Given {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Text(text) => f.debug_tuple("Text").field(text).finish(),
-            Self::Pick(value) => f.debug_tuple("Pick").field(value).finish(),
-            Self::Secret => f.write_str("Secret"),
-            Self::Nothing => f.write_str("Nothing"),
-        }
-    }
-}
-
-/// A simple value as it appears in a template.
-pub(super) fn scalar_text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Number(number) => Some(number.to_string()),
-        Value::Bool(flag) => Some(flag.to_string()),
-        Value::Null | Value::Array(_) | Value::Object(_) => None,
-    }
 }

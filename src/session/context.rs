@@ -11,7 +11,7 @@ use super::{
 };
 use runbook::{
     Mode, compare,
-    kind::Kind,
+    kind::{Kind, Possible},
     model::{
         Choice, Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target,
     },
@@ -54,7 +54,7 @@ impl<'a> Context<'a> {
     pub fn kind(&self, kind: &Kind) -> Result<Kind, RenderError> {
         let mut kind = kind.clone();
         template::render_kind(&mut kind, self)?;
-        if let Some(possible) = kind.later_steps() {
+        if let Some(possible) = kind.get_mut::<Possible>() {
             possible.actions = later_actions(self.state, self.host, &possible.steps);
             let steps: Vec<&Step> = self
                 .state
@@ -86,6 +86,11 @@ impl<'a> Context<'a> {
     /// Returns whether a condition is true, if that is known. Without a condition, it is true.
     pub fn comes(&self, when: Option<&Condition>) -> Option<bool> {
         when.map_or(Some(true), |when| self.applies(when).ok())
+    }
+
+    /// Returns whether a condition is known to be true.
+    pub(super) fn is_true(&self, condition: &Condition) -> bool {
+        self.applies(condition).unwrap_or(false)
     }
 
     /// Returns whether a condition is true.
@@ -141,27 +146,22 @@ impl<'a> Context<'a> {
                         "the session is ending".to_owned()
                     }
                     ("{{ session.ending }}", [wanted]) => format!("the session was not {wanted}"),
-                    _ => self
-                        .is_now(text)
-                        .map_or_else(|unknown| unknown, |known| known + &wanted),
+                    _ => self.is_now(text, &wanted),
                 }
             }
             Condition::Compare { text, how, than } => {
                 let wanted = format!(", not {} {}", how.word(), self.show(than));
-                self.is_now(text)
-                    .map_or_else(|unknown| unknown, |known| known + &wanted)
+                self.is_now(text, &wanted)
             }
-            Condition::Known(text) => self.is_now(text).unwrap_or_else(|unknown| unknown),
+            Condition::Known(text) => self.is_now(text, ""),
             Condition::Not(part) => match &**part {
                 Condition::Mode(_) => self.mode_now(),
                 Condition::Is { text, .. }
                 | Condition::Compare { text, .. }
-                | Condition::Known(text) => self.is_now(text).unwrap_or_else(|unknown| unknown),
+                | Condition::Known(text) => self.is_now(text, ""),
                 Condition::Not(part) => self.why_not(part),
                 Condition::All(parts) | Condition::Any(parts) => {
-                    let parts = parts
-                        .iter()
-                        .filter(|part| self.applies(part).unwrap_or(false));
+                    let parts = parts.iter().filter(|part| self.is_true(part));
                     let parts: Vec<_> = parts
                         .map(|part| self.why_not(&Condition::Not(Box::new(part.clone()))))
                         .collect();
@@ -169,9 +169,7 @@ impl<'a> Context<'a> {
                 }
             },
             Condition::All(parts) | Condition::Any(parts) => {
-                let parts = parts
-                    .iter()
-                    .filter(|part| !self.applies(part).unwrap_or(false));
+                let parts = parts.iter().filter(|part| !self.is_true(part));
                 parts
                     .map(|part| self.why_not(part))
                     .collect::<Vec<_>>()
@@ -187,28 +185,21 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Describes a text and its current value. If the value is unknown, the error says so in words.
-    fn is_now(&self, text: &Text) -> Result<String, String> {
-        let name = text
-            .as_str()
-            .trim()
-            .strip_prefix("{{")
-            .and_then(|rest| rest.strip_suffix("}}"));
-        let path: Vec<&str> = name.unwrap_or_default().trim().split('.').collect();
+    /// Describes a text and its current value, followed by `suffix`; or else says that the value is unknown.
+    fn is_now(&self, text: &Text, suffix: &str) -> String {
+        let name = template::between_braces(text.as_str().trim());
+        let path: Vec<&str> = name.unwrap_or_default().split('.').collect();
         let runbook = self.state.runbook();
         let about = match path.as_slice() {
             ["inputs", id] => {
-                let input = runbook
-                    .inputs()
-                    .map(|(_, input)| input)
-                    .find(|input| input.id.as_str() == *id);
-                input.map(|input| format!("\u{201c}{}\u{201d} is", input.title))
+                let input = runbook.input(&InputId::from(*id));
+                input.map(|(_, input)| format!("“{}” is", input.title))
             }
             ["outputs", register, rest @ ..] => {
                 let step = runbook.all_steps().find(|step| step.has_register(register));
                 step.map(|step| {
                     format!(
-                        "\u{201c}{}\u{201d} found {}:",
+                        "“{}” found {}:",
                         step.title,
                         rest.join(" ").replace('_', " ")
                     )
@@ -221,13 +212,13 @@ impl<'a> Context<'a> {
         };
         let about = about.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
         match self.text(text) {
-            Ok(now) if now.is_empty() => Ok(format!("{about} nothing")),
-            Ok(now) => Ok(format!("{about} {now}")),
-            Err(_) if path.first() == Some(&"inputs") => Err(format!(
+            Ok(now) if now.is_empty() => format!("{about} nothing{suffix}"),
+            Ok(now) => format!("{about} {now}{suffix}"),
+            Err(_) if path.first() == Some(&"inputs") => format!(
                 "{} was not asked",
                 about.strip_suffix(" is").unwrap_or(&about)
-            )),
-            Err(_) => Err(format!("{about} not known")),
+            ),
+            Err(_) => format!("{about} not known"),
         }
     }
 
@@ -236,24 +227,19 @@ impl<'a> Context<'a> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
-        let default = input
-            .default
-            .as_ref()
-            .and_then(|text| self.text(text).ok())?;
+        let default = self.known(input.default.as_ref())?;
         match &input.kind {
             InputKind::Pick { value, .. } => {
                 let entries = self.choices(input);
-                let found = match default.as_str() {
+                let entry = match default.as_str() {
                     "first" => entries.first(),
-                    wanted => entries
+                    name => entries
                         .iter()
-                        .find(|entry| member(entry, value).as_deref() == Some(wanted)),
-                };
-                found.and_then(|entry| {
-                    Some(Answer::Picked {
-                        value: member(entry, value)?,
-                        entry: entry.clone(),
-                    })
+                        .find(|entry| member(entry, value).as_deref() == Some(name)),
+                }?;
+                Some(Answer::Picked {
+                    value: member(entry, value)?,
+                    entry: entry.clone(),
                 })
             }
             InputKind::Secret => None,
@@ -283,10 +269,7 @@ impl<'a> Context<'a> {
 
     /// Returns the text under which a choice is offered.
     pub fn shown(&self, choice: &Choice) -> String {
-        choice
-            .shown
-            .as_ref()
-            .and_then(|shown| self.text(shown).ok())
+        self.known(choice.shown.as_ref())
             .unwrap_or_else(|| choice.value.clone())
     }
 
@@ -304,7 +287,10 @@ impl<'a> Context<'a> {
     /// Returns the recommended answer among them.
     pub fn advised<'b>(&self, input: &'b Input) -> Option<&'b Choice> {
         self.offered(input).into_iter().find(|choice| {
-            choice.advised.is_some() && self.comes(choice.advised.as_ref()) == Some(true)
+            choice
+                .advised
+                .as_ref()
+                .is_some_and(|advised| self.is_true(advised))
         })
     }
 
@@ -364,13 +350,11 @@ impl<'a> Context<'a> {
 
     fn input(&self, id: &str, rest: &[&str]) -> Result<Value, LookupError> {
         let id = InputId::from(id);
-        let input = self
+        let (_, input) = self
             .state
             .runbook()
-            .inputs()
-            .map(|(_, input)| input)
-            .find(|input| input.id == id);
-        let input = input.ok_or(LookupError::Undefined)?;
+            .input(&id)
+            .ok_or(LookupError::Undefined)?;
         match (self.answer(input), rest) {
             (Some(Answer::Text(text)), []) => Ok(Value::String(text)),
             (Some(Answer::Picked { value, .. }), []) => Ok(Value::String(value)),
@@ -463,18 +447,8 @@ impl<'a> Context<'a> {
             "back" | "returned" => {
                 names(self.state.left_out.iter().filter(|one| one.answers_again()))
             }
-            "changed" => if self.state.has_changed_anything() {
-                "yes"
-            } else {
-                "no"
-            }
-            .to_owned(),
-            "no_way_back" => if self.state.past_return().is_some() {
-                "yes"
-            } else {
-                "no"
-            }
-            .to_owned(),
+            "changed" => yes_or_no(self.state.has_changed_anything()),
+            "no_way_back" => yes_or_no(self.state.past_return().is_some()),
             _ => return Err(LookupError::Undefined),
         }))
     }
@@ -483,26 +457,22 @@ impl<'a> Context<'a> {
 impl Lookup for Context<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.state.inventory();
-        match path {
-            ["cluster", name] => inventory.cluster_var(name).ok_or(LookupError::Undefined),
-            ["host", name] => self
-                .state
-                .runbook()
-                .host_var(inventory, self.host, name)
-                .ok_or(LookupError::Undefined),
-            ["service", name, doing] => inventory
-                .typed(self.host, name, doing)
-                .map(Value::String)
-                .ok_or(LookupError::Undefined),
-            ["hosts", group, var] => inventory
-                .every_host(group, var)
-                .ok_or(LookupError::Undefined),
-            ["inputs", id, rest @ ..] => self.input(id, rest),
-            ["outputs", register, rest @ ..] => self.output(register, rest),
-            ["session", name] => self.session(name),
-            _ => Err(LookupError::Undefined),
-        }
+        let value = match path {
+            ["cluster", name] => inventory.cluster_var(name),
+            ["host", name] => self.state.runbook().host_var(inventory, self.host, name),
+            ["service", name, doing] => inventory.typed(self.host, name, doing).map(Value::String),
+            ["hosts", group, var] => inventory.every_host(group, var),
+            ["inputs", id, rest @ ..] => return self.input(id, rest),
+            ["outputs", register, rest @ ..] => return self.output(register, rest),
+            ["session", name] => return self.session(name),
+            _ => None,
+        };
+        value.ok_or(LookupError::Undefined)
     }
+}
+
+fn yes_or_no(is_yes: bool) -> String {
+    if is_yes { "yes" } else { "no" }.to_owned()
 }
 
 /// Returns the names of hosts, or `none`.
@@ -516,17 +486,15 @@ fn names<'a>(hosts: impl Iterator<Item = &'a LeftOut>) -> String {
 }
 
 fn dig(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
-    let mut found = value;
-    for name in rest {
-        found = found.get(*name).ok_or(LookupError::NotYet)?;
-    }
-    Ok(found.clone())
+    let member = rest.iter().try_fold(value, |value, name| value.get(*name));
+    member.cloned().ok_or(LookupError::NotYet)
 }
 
 /// Returns false if an entry is marked as unfit.
 pub fn is_fit(entry: &Value) -> bool {
-    !matches!(entry.get("fit"), Some(Value::Bool(false)))
-        && entry.get("fit").and_then(Value::as_str) != Some("no")
+    entry
+        .get("fit")
+        .is_none_or(|fit| *fit != Value::Bool(false) && fit != "no")
 }
 
 /// Returns the problems that an unfit entry lists.
@@ -536,7 +504,7 @@ pub(super) fn why_unfit(entry: &Value) -> String {
         .and_then(Value::as_array)
         .into_iter()
         .flatten();
-    let said: Vec<String> = problems.filter_map(super::command::scalar_text).collect();
+    let said: Vec<String> = problems.filter_map(scalar_text).collect();
     if said.is_empty() {
         "it is not fit".to_owned()
     } else {
@@ -546,5 +514,15 @@ pub(super) fn why_unfit(entry: &Value) -> String {
 
 /// Returns a member of an entry as text.
 pub(super) fn member(entry: &Value, name: &str) -> Option<String> {
-    super::command::scalar_text(entry.get(name)?)
+    scalar_text(entry.get(name)?)
+}
+
+/// A simple value as it appears in a template.
+fn scalar_text(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Bool(flag) => Some(flag.to_string()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    }
 }

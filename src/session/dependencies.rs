@@ -1,7 +1,7 @@
 //! Results of earlier steps that later ones rely on.
 
 use super::{
-    GateState, Row, RowStatus, State, StepState, UndoEntry, UndoStatus,
+    Row, RowStatus, State, StepState, UndoEntry, UndoStatus,
     state::{Drift, Life},
 };
 use runbook::{
@@ -19,18 +19,17 @@ impl State {
         })
     }
 
-    /// The checks of completed steps on which a later step relies.
-    pub(super) fn relied_on_gates(
-        &self,
-    ) -> impl Iterator<Item = (&StepState, &Row, usize, &GateState)> {
+    /// True if a later step relies on a check of a completed one.
+    pub(super) fn relies_on_any_gate(&self) -> bool {
         self.gates_of(|step| self.is_relied_on(step))
+            .next()
+            .is_some()
     }
 
-    /// The same, with the checks on which those steps rely in turn. If one of them has to run again, its own start may
-    /// be outdated, too, such as a backup that was staged in a process that has ended.
-    pub(super) fn gates_to_recheck(
-        &self,
-    ) -> impl Iterator<Item = (&StepState, &Row, usize, &GateState)> {
+    /// The checks of completed steps on which a later step relies, with the checks on which those steps rely in turn.
+    /// If one of them has to run again, its own start may be outdated, too, such as a backup that was staged in a
+    /// process that has ended.
+    pub(super) fn gates_to_recheck(&self) -> impl Iterator<Item = (StepId, HostName, usize)> {
         let relied_on: Vec<&StepId> = self
             .all_steps()
             .filter(|step| self.is_relied_on(step))
@@ -48,7 +47,7 @@ impl State {
     fn gates_of(
         &self,
         counts: impl Fn(&StepState) -> bool,
-    ) -> impl Iterator<Item = (&StepState, &Row, usize, &GateState)> {
+    ) -> impl Iterator<Item = (StepId, HostName, usize)> {
         self.all_steps()
             .filter(move |step| counts(step))
             .flat_map(|step| {
@@ -59,7 +58,7 @@ impl State {
                         .iter()
                         .enumerate()
                         .filter(|(_, gate)| gate.counts());
-                    gates.map(move |(at, gate)| (step, row, at, gate))
+                    gates.map(move |(at, _)| (step.id.clone(), row.host.clone(), at))
                 })
             })
     }

@@ -1,8 +1,8 @@
 //! Actions whose results were lost, as after a crash of Firstlight, and that a check found to have happened. The next
 //! page says so, because the engineer may still believe that nothing has happened.
 
-use super::{Attempt, BY_WORD, State};
-use runbook::model::{HostName, LOCAL, StepId};
+use super::{Attempt, BY_WORD, State, irreversible::on_hosts};
+use runbook::model::{HostName, StepId};
 
 /// A step whose action was found to have happened.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,9 +42,11 @@ impl State {
     pub fn says_what_was_found_out(&self) -> Vec<String> {
         let said = self.found_out.iter().map(|one| {
             let title = self.title(&one.step);
-            let hosts: Vec<&str> = one.hosts.iter().map(HostName::as_str).filter(|host| *host != LOCAL).collect();
-            let on = if hosts.is_empty() { String::new() } else { format!(" on {}", hosts.join(", ")) };
-            format!("\u{201c}{title}\u{201d} HAS HAPPENED{on}. Its result was lost, so Firstlight checked: {}", one.how)
+            let on = on_hosts(&one.hosts);
+            format!(
+                "“{title}” HAS HAPPENED{on}. Its result was lost, so Firstlight checked: {}",
+                one.how
+            )
         });
         said.collect()
     }

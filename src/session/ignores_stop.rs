@@ -6,7 +6,7 @@ use super::{
 };
 use runbook::{
     kind::Kind,
-    model::{HostName, StepId},
+    model::{Action, HostName, StepId},
 };
 
 /// Marks the result of a stop command that the service ignored.
@@ -19,9 +19,7 @@ impl State {
         let RowStatus::Stopped { why, .. } = &row.status else {
             return None;
         };
-        let (_, model) = self
-            .step_model(step)
-            .filter(|_| why.contains(IGNORES_STOP))?;
+        let model = self.model(step).filter(|_| why.contains(IGNORES_STOP))?;
         let action = &model.actions.get(row.next)?.kind;
         if action.undoes() {
             // An abort stops again what the session had started.
@@ -55,7 +53,7 @@ impl Draft<'_> {
             model,
             host,
             next,
-            &runbook::model::Action {
+            &Action {
                 kind,
                 ..action.clone()
             },

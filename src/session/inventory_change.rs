@@ -95,10 +95,8 @@ pub(super) fn why_not_inventory(state: &State, new: &Inventory) -> Option<String
         );
     }
     let mut groups = new.groups.keys();
-    if old.groups.len() != new.groups.len()
-        || groups.any(|group| {
-            !old.groups.contains_key(group) || old.hosts_of(group) != new.hosts_of(group)
-        })
+    if old.groups.keys().ne(new.groups.keys())
+        || groups.any(|group| old.hosts_of(group) != new.hosts_of(group))
     {
         let why = "its groups have other hosts, but the session has already worked on the old ones: abort the session, which \
                    undoes its changes, and start a new one";
@@ -119,13 +117,9 @@ pub(super) fn first_step_to_repeat<'a>(state: &'a State, old: &Inventory) -> Opt
         .map(|(path, _)| Some(path.split_once("vars.")?.1))
         .collect();
     state
-        .all_steps()
-        .filter(|step| step.is_done())
-        .filter(|step| {
-            let mut kinds = state.model(&step.id).into_iter().flat_map(Step::kinds);
-            kinds.any(|kind| uses_any(kind, names.as_deref()))
-        })
-        .map(|step| &step.id)
+        .done_models()
+        .filter(|model| model.kinds().any(|kind| uses_any(kind, names.as_deref())))
+        .map(|model| &model.id)
         .find(|id| no_way_back(state, id).is_none())
 }
 
@@ -144,7 +138,7 @@ fn why_value_is_used(
 ) -> Option<String> {
     let what = changed_value(step, host, old, new)?;
     Some(format!(
-        "{what}, but \u{201c}{}\u{201d} has used the old value for a change on {host}: abort the session, which undoes it, and start a new one",
+        "{what}, but “{}” has used the old value for a change on {host}: abort the session, which undoes it, and start a new one",
         step.title
     ))
 }
@@ -161,12 +155,7 @@ fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory)
             host,
         },
     );
-    for kind in step
-        .actions
-        .iter()
-        .map(|action| &action.kind)
-        .filter(|kind| !kind.looks())
-    {
+    for kind in step.changes() {
         if let Some(setting) = kind.changed_setting(old, new) {
             return Some(format!("{setting} has changed"));
         }

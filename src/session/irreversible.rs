@@ -1,8 +1,8 @@
 //! Changes that Firstlight does not undo: the runbook says that there is no way back, or a person made them.
 
-use std::{collections::BTreeSet, fmt};
+use std::fmt;
 
-use super::{RowStatus, State, StepState, UndoStatus, state::Row, undo::PUT_BACK};
+use super::{Context, RowStatus, State, StepState, UndoStatus, state::Row, undo::PUT_BACK};
 use runbook::{
     CHANGES_NOTHING,
     kind::{Kind, Role},
@@ -22,18 +22,27 @@ pub struct Stays {
 
 impl fmt::Display for Stays {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let hosts: Vec<&str> = self
-            .hosts
-            .iter()
-            .map(HostName::as_str)
-            .filter(|host| *host != LOCAL)
-            .collect();
-        let on = if hosts.is_empty() {
-            String::new()
-        } else {
-            format!(" on {}", hosts.join(", "))
-        };
-        write!(to, "\u{201c}{}\u{201d}{on}: {}", self.title, self.how)
+        write!(
+            to,
+            "“{}”{}: {}",
+            self.title,
+            on_hosts(&self.hosts),
+            self.how
+        )
+    }
+}
+
+/// Returns ` on A, B`. The engineer's own machine is not named.
+pub(super) fn on_hosts(hosts: &[HostName]) -> String {
+    let hosts: Vec<&str> = hosts
+        .iter()
+        .map(HostName::as_str)
+        .filter(|host| *host != LOCAL)
+        .collect();
+    if hosts.is_empty() {
+        String::new()
+    } else {
+        format!(" on {}", hosts.join(", "))
     }
 }
 
@@ -44,22 +53,17 @@ impl State {
         if self.is_over() && self.ending().is_none() {
             return Vec::new();
         }
-        let steps = self
-            .all_steps()
-            .filter_map(|step| Some((step, self.step_model(&step.id)?)));
-        let own =
-            steps.filter(|(_, (phase, model))| !phase.always && !self.is_made_permanent(model));
-        let mut stays: Vec<Stays> = own
-            .filter_map(|(step, (_, model))| self.stays_of(step, model))
-            .collect();
-        stays.reverse();
-        stays
+        self.steps_with_phases()
+            .rev()
+            .filter(|(_, phase, model)| !phase.always && !self.is_made_permanent(model))
+            .filter_map(|(step, _, model)| self.stays_of(step, model))
+            .collect()
     }
 
     /// True once this session may have changed the cluster, even if the changes are undone: by an action, or by a
     /// person's work.
     pub fn has_changed_anything(&self) -> bool {
-        self.has_run_a_change() || !self.changed_by_hand().is_empty()
+        self.has_run_a_change() || self.was_changed_by_hand()
     }
 
     /// True once an action of this session may have changed the cluster.
@@ -75,7 +79,7 @@ impl State {
             .collect();
         let how = match &model.undo {
             Undo::None(why) if why == CHANGES_NOTHING => {
-                let by_hand = super::Context::here(self).show(&model.by_hand);
+                let by_hand = Context::here(self).show(&model.by_hand);
                 format!(
                     "it was done by hand, so undo it by hand ({})",
                     by_hand.trim()
@@ -104,21 +108,16 @@ impl State {
 
     /// True if a completed step makes the changes by this one permanent.
     fn is_made_permanent(&self, model: &Step) -> bool {
-        let done = self.all_steps().filter(|step| step.is_done());
-        done.filter_map(|step| self.step_model(&step.id))
-            .any(|(_, by)| by.settles.contains(&model.id))
+        self.done_models().any(|by| by.settles.contains(&model.id))
     }
 
     /// True if nothing is left of a step's changes on a host: a later step has started or stopped the same services, or
     /// the whole place of the change was restored.
     fn is_replaced(&self, model: &Step, host: &HostName) -> bool {
-        let mut changes = model
-            .actions
-            .iter()
-            .map(|action| &action.kind)
-            .filter(|kind| !kind.looks())
-            .peekable();
-        changes.peek().is_some() && changes.all(|kind| self.is_kind_replaced(model, host, kind))
+        model.has_changes()
+            && model
+                .changes()
+                .all(|kind| self.is_kind_replaced(model, host, kind))
     }
 
     fn is_kind_replaced(&self, model: &Step, host: &HostName, kind: &Kind) -> bool {
@@ -135,7 +134,7 @@ impl State {
             Some(Role::Creates { path, .. }) => Some(path),
             _ => kind.keeps(),
         };
-        let Some(Ok(place)) = place.map(|place| super::Context::new(self, host).text(place)) else {
+        let Some(Ok(place)) = place.map(|place| Context::new(self, host).text(place)) else {
             return false;
         };
         let mut earlier = self
@@ -156,29 +155,21 @@ impl State {
     /// True if the runbook has its own cleanup, which also takes care of the services. Services that it leaves stopped
     /// are reported separately ([`Self::left_stopped`]).
     fn has_own_cleanup(&self) -> bool {
-        let mut always = self
-            .runbook()
-            .phases
-            .iter()
-            .filter(|phase| phase.always)
-            .flat_map(|phase| &phase.steps);
-        always.any(|step| step.id.as_str() != PUT_BACK)
+        self.runbook()
+            .steps()
+            .any(|(phase, step)| phase.always && step.id.as_str() != PUT_BACK)
     }
 
-    /// Steps without actions in which a person changes something, according to the runbook.
-    pub(super) fn changed_by_hand(&self) -> BTreeSet<&str> {
-        let steps = self
-            .all_steps()
-            .filter_map(|step| Some((step, self.model(&step.id)?)));
-        let done = steps.filter(|(step, model)| {
+    /// True if a person has started a step without actions that changes something, according to the runbook.
+    fn was_changed_by_hand(&self) -> bool {
+        self.steps_with_models().any(|(step, model)| {
             is_done_by_person(model) && step.rows.iter().any(|row| has_changed(model, row))
-        });
-        done.map(|(_, model)| model.id.as_str()).collect()
+        })
     }
 }
 
 fn is_done_by_person(model: &Step) -> bool {
-    model.danger > Danger::Reads && model.actions.iter().all(|action| action.kind.looks())
+    model.danger > Danger::Reads && !model.has_changes()
 }
 
 /// Someone who confirmed a step without actions has done the work, or has started it.

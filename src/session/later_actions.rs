@@ -6,7 +6,7 @@ use super::{Context, State, StepState, state::StepStatus};
 use runbook::{
     inventory::OnHost,
     kind::{Foreknown, Kind, LaterAction, LaterCheck, NeededProgram},
-    model::{Condition, HostName, InputId, LOCAL, Step, Target, Undo},
+    model::{Condition, HostName, InputId, LOCAL, Step, Target},
     template::{self, Lookup, LookupError, render_known_kind},
 };
 
@@ -75,10 +75,6 @@ pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<N
 
 /// All actions and checks of a step on its hosts.
 fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
-    let undo = match &step.undo {
-        Undo::Actions(undoing) => undoing.as_slice(),
-        Undo::Inverse | Undo::None(_) | Undo::Unneeded(_) => &[],
-    };
     let doubt = step
         .in_doubt
         .iter()
@@ -91,7 +87,11 @@ fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
         .gates
         .iter()
         .map(|gate| (gate.when.as_ref(), &gate.kind));
-    let undo = undo.iter().map(|one| (one.when.as_ref(), &one.kind));
+    let undo = step
+        .undo
+        .actions()
+        .iter()
+        .map(|one| (one.when.as_ref(), &one.kind));
     actions
         .chain(gates)
         .chain(undo)

@@ -98,21 +98,13 @@ impl State {
                 "the runbook does not say how many {group} have to remain, so none can be excluded"
             ));
         };
-        let number = Context::here(self)
+        let all = self.inventory().hosts_of(group).len();
+        let text = Context::here(self)
             .text(remain)
             .map_err(|error| error.to_string());
-        let majority = self.inventory().hosts_of(group).len() / 2 + 1;
-        let number = number.map(|text| {
-            if text.trim() == "majority" {
-                majority.to_string()
-            } else {
-                text
-            }
-        });
-        let number = number.and_then(|text| {
-            text.trim()
-                .parse::<usize>()
-                .map_err(|_| format!("{text:?} is no number"))
+        let number = text.and_then(|text| match text.trim() {
+            "majority" => Ok(all / 2 + 1),
+            digits => digits.parse().map_err(|_| format!("{text:?} is no number")),
         });
         let remain = match number {
             Ok(number) => number.max(1),
@@ -122,7 +114,6 @@ impl State {
                 ));
             }
         };
-        let all = self.inventory().hosts_of(group).len();
         let living = self.hosts_of(group).len().saturating_sub(1);
         if living >= remain {
             return None;
@@ -153,14 +144,12 @@ impl State {
                 "an action is running on {host}: wait until it ends, or until its result is unknown"
             ));
         }
-        let (step, model) = self
-            .all_steps()
-            .filter(|step| step.status == StepStatus::Active)
-            .filter_map(|step| Some((step, self.model(&step.id)?)))
-            .find(|(_, model)| model.danger == Danger::PointOfNoReturn)?;
+        let (step, model) = self.steps_with_models().find(|(step, model)| {
+            step.status == StepStatus::Active && model.danger == Danger::PointOfNoReturn
+        })?;
         let row = step
             .row(host)
-            .filter(|row| row.has_acted || matches!(row.status, RowStatus::InDoubt { .. }))?;
+            .filter(|row| row.has_acted || row.status.is_in_doubt())?;
         let title = &model.title;
         let how = match row.status {
             RowStatus::InDoubt { .. } => {
@@ -169,7 +158,7 @@ impl State {
             _ => "first override its checks (o), if the other hosts show that it has happened",
         };
         Some(format!(
-            "\u{201c}{title}\u{201d} ran on {host} and must not run twice: {how}"
+            "“{title}” ran on {host} and must not run twice: {how}"
         ))
     }
 

@@ -129,7 +129,7 @@ impl State {
             _ => Redo::Step(hosts),
         };
         let why = format!(
-            "\u{201c}{}\u{201d} had to run again, and stopped the service that this step had started",
+            "“{}” had to run again, and stopped the service that this step had started",
             self.title(&first.step)
         );
         Some(redo.of(&step.id, why))
@@ -190,7 +190,7 @@ impl State {
     /// Returns the step of a question if it is running. It has only run checks, or else the answer could not change.
     fn begun_with_old_answer(&self, input: &Input) -> Option<Outdated> {
         let step = self.step(&self.runbook().input(&input.id)?.0?.id)?;
-        let why = format!("\u{201c}{}\u{201d} has a new answer", input.title);
+        let why = format!("“{}” has a new answer", input.title);
         (step.status == StepStatus::Active).then(|| Redo::WHOLE_STEP.of(&step.id, why))
     }
 
@@ -271,7 +271,7 @@ impl State {
             return None;
         };
         let why = format!(
-            "its findings are from before \u{201c}{}\u{201d} had to run again",
+            "its findings are from before “{}” had to run again",
             model.title
         );
         Some(redo.of(&from.id, why))

@@ -1,9 +1,9 @@
 //! The questions of a step, and which answers can still change.
 
-use super::{Answer, Context, RowStatus, State, StepStatus, context::secret_mark, state::Life};
+use super::{Context, State, StepStatus, context::secret_mark, state::Life};
 use runbook::{
     kind::Kind,
-    model::{Input, InputId, InputKind, Item, Step, Undo},
+    model::{Input, InputId, InputKind, Item, Step},
     template,
 };
 
@@ -63,22 +63,14 @@ impl State {
             None => self.life != Life::Opening,
             Some(step) => match step.status {
                 StepStatus::Locked | StepStatus::Ready => false,
-                StepStatus::Active => step.rows.iter().any(|row| {
-                    row.has_acted
-                        || matches!(
-                            row.status,
-                            RowStatus::Running { .. } | RowStatus::InDoubt { .. }
-                        )
-                }),
+                StepStatus::Active => step
+                    .rows
+                    .iter()
+                    .any(|row| row.has_acted || row.status.has_open_attempt()),
                 StepStatus::Closed(_) => true,
             },
         };
-        stands.then(|| {
-            format!(
-                "Firstlight has already acted on \u{201c}{}\u{201d}",
-                input.title
-            )
-        })
+        stands.then(|| format!("Firstlight has already acted on “{}”", input.title))
     }
 
     /// True if a question is open now.
@@ -88,10 +80,6 @@ impl State {
 
     /// True if an action or a check of a step uses a secret.
     pub(super) fn needs(&self, model: &Step, secret: &InputId) -> bool {
-        let undo = match &model.undo {
-            Undo::Actions(undoing) => undoing.as_slice(),
-            Undo::Inverse | Undo::None(_) | Undo::Unneeded(_) => &[],
-        };
         let put_back = self
             .still_changed()
             .filter(|_| model.runs_undo())
@@ -101,7 +89,7 @@ impl State {
             .kinds()
             .chain(&model.guard)
             .chain(doubt)
-            .chain(undo.iter().map(|one| &one.kind))
+            .chain(model.undo.actions().iter().map(|one| &one.kind))
             .chain(put_back)
             .any(|kind| names(kind, secret))
     }
@@ -124,12 +112,7 @@ fn names(kind: &Kind, secret: &InputId) -> bool {
 /// Why a step cannot continue without a secret.
 pub(super) fn is_lost(secret: &Input) -> String {
     format!(
-        "\u{201c}{}\u{201d} has to be entered again: it is never written down",
+        "“{}” has to be entered again: it is never written down",
         secret.title
     )
-}
-
-/// False for secrets: they are lost when the process ends.
-pub(super) fn is_kept(answer: &Answer) -> bool {
-    *answer != Answer::Secret
 }

@@ -9,7 +9,6 @@ use runbook::{
     describe::HostLookup,
     kind::{Role, catalog},
     model::{Danger, HostName, Step, StepId},
-    text::Text,
 };
 
 /// The time between two checks of an excluded host.
@@ -54,7 +53,7 @@ impl State {
         );
         let stop = self
             .main_service()
-            .and_then(|name| self.inventory().services.get(name.as_str()))
+            .and_then(|name| self.inventory().services.get(name))
             .map(|service| {
                 HostLookup {
                     inventory: self.inventory(),
@@ -109,23 +108,13 @@ impl State {
             return false;
         };
         let decides = model.actions.is_empty() && model.gates.is_empty();
-        !(phase.serves || decides) && (!phase.always || starts(model) || wants_all_stopped(model))
+        !(phase.serves || decides)
+            && (!phase.always || model.starts_service() || wants_all_stopped(model))
     }
 
-    pub(super) fn main_service(&self) -> Option<Text> {
-        self.runbook()
-            .needs
-            .services
-            .first()
-            .map(|name| Text::from(name.as_str()))
+    pub(super) fn main_service(&self) -> Option<&str> {
+        self.runbook().needs.services.first().map(String::as_str)
     }
-}
-
-fn starts(model: &Step) -> bool {
-    model
-        .actions
-        .iter()
-        .any(|action| action.kind.starts_service())
 }
 
 fn wants_all_stopped(model: &Step) -> bool {
@@ -156,19 +145,15 @@ impl Draft<'_> {
             return;
         }
         let kind = match self.state.main_service() {
-            Some(service) => (catalog().has_no_process)(service),
+            Some(service) => (catalog().has_no_process)(service.into()),
             None => (catalog().host_answers)(),
         };
-        let (purpose, host) = (
-            Purpose::Back {
+        self.effect(Effect::Check(CheckRequest {
+            purpose: Purpose::Back {
                 host: host.clone(),
                 missed,
             },
-            host.clone(),
-        );
-        self.effect(Effect::Check(CheckRequest {
-            purpose,
-            host,
+            host: host.clone(),
             kind,
             known: EarlierOutputs::new(),
             after_ms,

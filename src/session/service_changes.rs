@@ -63,17 +63,13 @@ impl Switched {
 impl State {
     /// Hosts on which a service stays blocked after the end of this session, until another session unblocks it.
     pub fn stays_held(&self) -> Vec<&HostName> {
-        let held = self.all_steps().filter(|step| {
-            let mut actions = self
-                .model(&step.id)
-                .into_iter()
-                .flat_map(|model| &model.actions);
+        let held = self.steps_with_models().filter(|(step, model)| {
             step.is_done()
-                && actions.any(|action| {
-                    matches!(action.kind.role(), Some(Role::Blocks { stays: true, .. }))
-                })
+                && model
+                    .action_kinds()
+                    .any(|kind| matches!(kind.role(), Some(Role::Blocks { stays: true, .. })))
         });
-        held.flat_map(|step| &step.rows)
+        held.flat_map(|(step, _)| &step.rows)
             .filter(|row| row.has_acted)
             .map(|row| &row.host)
             .collect()
@@ -99,11 +95,7 @@ impl State {
         let mut off: Vec<&Switched> = Vec::new();
         let mut since = None;
         let mut all_off = false;
-        for one in self
-            .switched
-            .iter()
-            .filter(|one| one.service == service.as_str())
-        {
+        for one in self.switched.iter().filter(|one| one.service == service) {
             off.retain(|known| known.host != one.host);
             off.extend((!one.on).then_some(one));
             let (group, ..) = self.inventory().host(&one.host)?;
@@ -151,7 +143,7 @@ impl State {
                 && self.is_left_out(&stop.host).is_none()
                 && !later.any(|later| later.on && later.is_same_service(stop))
         });
-        let (_, model) = self.step_model(&down.next()?.1.step)?;
+        let model = self.model(&down.next()?.1.step)?;
         let is_put_back = !self.still_changed().any(|entry| entry.step == model.id);
         (is_put_back && !self.started_after(&model.id)).then_some(model)
     }
@@ -159,26 +151,16 @@ impl State {
     /// True while flags are changed by this session. A leader with such flags must not be found by others.
     pub fn has_prepared(&self) -> bool {
         self.still_changed()
-            .filter_map(|entry| self.step_model(&entry.step))
-            .any(|(_, model)| {
-                model
-                    .actions
-                    .iter()
-                    .any(|action| action.kind.hides_service())
-            })
+            .filter_map(|entry| self.model(&entry.step))
+            .any(|model| model.action_kinds().any(|kind| kind.hides_service()))
     }
 
     /// True if a later step starts services. Its result may be lost after a crash, although the services run.
     fn started_after(&self, stop: &StepId) -> bool {
-        let later = self.all_steps().skip_while(|step| step.id != *stop).skip(1);
-        let begun = later.filter(|step| step.rows.iter().any(|row| row.next > 0));
-        let mut models = begun.filter_map(|step| self.model(&step.id));
-        models.any(|model| {
-            model
-                .actions
-                .iter()
-                .any(|action| action.kind.starts_service())
-        })
+        self.steps_with_models()
+            .skip_while(|(step, _)| step.id != *stop)
+            .skip(1)
+            .any(|(step, model)| step.rows.iter().any(|row| row.next > 0) && model.starts_service())
     }
 
     /// When this session had stopped a service on each host: pairs of start and end in milliseconds UTC.

@@ -15,7 +15,8 @@ use runbook::{
     inventory::{Inventory, Reach},
     kind::Kind,
     model::{
-        Confirm, Danger, HostName, InputId, ItemId, Phase, Register, Runbook, Step, StepId, Undo,
+        Confirm, Danger, Gate, HostName, InputId, ItemId, Phase, Register, Runbook, Step, StepId,
+        Undo,
     },
 };
 
@@ -266,6 +267,27 @@ pub enum RowStatus {
 }
 
 impl RowStatus {
+    pub(super) fn is_stopped(&self) -> bool {
+        matches!(self, Self::Stopped { .. })
+    }
+
+    pub(super) fn is_in_doubt(&self) -> bool {
+        matches!(self, Self::InDoubt { .. })
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        matches!(self, Self::Done { .. })
+    }
+
+    pub(super) fn is_left_out(&self) -> bool {
+        matches!(self, Self::LeftOut { .. })
+    }
+
+    /// True while an action is running or its result is unknown.
+    pub(super) fn has_open_attempt(&self) -> bool {
+        matches!(self, Self::Running { .. } | Self::InDoubt { .. })
+    }
+
     /// True while its checks run.
     pub fn is_verifying(&self) -> bool {
         matches!(self, Self::Verifying { .. })
@@ -467,7 +489,27 @@ impl State {
         self.step(step)?.row(host)
     }
 
-    /// The same by its position.
+    /// Returns a gate of a host in a step, with its row.
+    pub(super) fn gate(
+        &self,
+        step: &StepId,
+        host: &HostName,
+        gate: usize,
+    ) -> Option<(&Row, &GateState)> {
+        let row = self.row(step, host)?;
+        Some((row, row.gates.get(gate)?))
+    }
+
+    /// Returns a gate as the runbook defines it.
+    pub(super) fn gate_model(&self, step: &StepId, gate: usize) -> Option<&Gate> {
+        self.model(step)?.gates.get(gate)
+    }
+
+    pub(super) fn gate_register(&self, step: &StepId, gate: usize) -> Option<&Register> {
+        self.gate_model(step, gate)?.register.as_ref()
+    }
+
+    /// Returns the step of the runbook at this position, with its phase.
     pub(super) fn model_at(&self, at: usize) -> Option<(&Phase, &Step)> {
         let &(phase, step) = self.session.places.get(at)?;
         let phase = self.session.runbook.phases.get(phase)?;
@@ -495,8 +537,24 @@ impl State {
 
     /// Returns each step's state with its part of the runbook.
     pub(super) fn steps_with_models(&self) -> impl DoubleEndedIterator<Item = (&StepState, &Step)> {
-        let steps = self.steps.iter().enumerate();
-        steps.filter_map(|(at, step)| Some((&**step, self.model_at(at)?.1)))
+        self.steps_with_phases()
+            .map(|(step, _, model)| (step, model))
+    }
+
+    /// As [`Self::steps_with_models`], with the phase of each step.
+    pub(super) fn steps_with_phases(
+        &self,
+    ) -> impl DoubleEndedIterator<Item = (&StepState, &Phase, &Step)> {
+        self.steps.iter().enumerate().filter_map(|(at, step)| {
+            let (phase, model) = self.model_at(at)?;
+            Some((&**step, phase, model))
+        })
+    }
+
+    /// Returns the completed steps, as the runbook defines them.
+    pub(super) fn done_models(&self) -> impl Iterator<Item = &Step> {
+        self.steps_with_models()
+            .filter_map(|(step, model)| step.is_done().then_some(model))
     }
 
     /// True if the host saves the result of this attempt, so that Firstlight can ask for it later.
@@ -553,15 +611,11 @@ impl State {
     /// These actions count only after the step is complete, or after an abort.
     pub fn half_done(&self) -> impl Iterator<Item = (&Step, &Row)> {
         let steps = self
-            .all_steps()
-            .filter_map(|step| Some((step, self.step_model(&step.id)?)));
-        let own = steps
-            .filter(|(_, (phase, model))| !phase.always && matches!(model.undo, Undo::Actions(_)));
-        own.flat_map(|(step, (_, model))| {
+            .steps_with_phases()
+            .filter(|(_, phase, model)| !phase.always && matches!(model.undo, Undo::Actions(_)));
+        steps.flat_map(|(step, _, model)| {
             let stopped = step.rows.iter().filter(|row| {
-                row.has_acted
-                    && matches!(row.status, RowStatus::Stopped { .. })
-                    && !self.has_undo(&step.id, &row.host)
+                row.has_acted && row.status.is_stopped() && !self.has_undo(&step.id, &row.host)
             });
             stopped.map(move |row| (model, row))
         })
@@ -649,8 +703,7 @@ impl StepState {
 
     /// True if it runs or ran without this excluded host.
     pub(super) fn is_without(&self, host: &HostName) -> bool {
-        self.row(host)
-            .is_some_and(|row| matches!(row.status, RowStatus::LeftOut { .. }))
+        self.row(host).is_some_and(|row| row.status.is_left_out())
     }
 
     /// Returns the hosts whose rows pass a test.
@@ -669,12 +722,7 @@ impl StepState {
         let mut rows = self.rows.iter();
         self.status == StepStatus::Active
             && self.phrase_is_old
-            && rows.any(|row| {
-                matches!(
-                    row.status,
-                    RowStatus::Stopped { .. } | RowStatus::Verifying { .. }
-                )
-            })
+            && rows.any(|row| row.status.is_stopped() || row.status.is_verifying())
     }
 
     /// True if the engineer only said that the step was done by hand, and no check has confirmed it.

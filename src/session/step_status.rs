@@ -1,7 +1,8 @@
 //! Describes the progress of a step, and why it is blocked. All pages show these texts unchanged.
 
 use super::{
-    Closing, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus, cluster_health,
+    Closing, Context, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus,
+    cluster_health,
     gate::gate_view,
     questions::is_lost,
     state::{Life, Row},
@@ -60,23 +61,22 @@ fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepConditio
         return StepCondition::Blocked;
     }
     let any = |wanted: fn(&RowStatus) -> bool| step.rows.iter().any(|row| wanted(&row.status));
-    if any(|status| matches!(status, RowStatus::InDoubt { .. })) {
+    if any(RowStatus::is_in_doubt) {
         return StepCondition::InDoubt;
     }
-    if any(|status| matches!(status, RowStatus::Stopped { .. })) {
+    if any(RowStatus::is_stopped) {
         return StepCondition::Failed;
     }
     if any(|status| matches!(status, RowStatus::Running { .. } | RowStatus::Waiting)) {
         return StepCondition::Running;
     }
-    let Some((_, model)) = state.step_model(&step.id) else {
+    let Some(model) = state.model(&step.id) else {
         return StepCondition::Verifying;
     };
-    let overdue = step.rows.iter().any(|row| {
-        row_gates(model, row, now)
-            .iter()
-            .any(|gate| gate.overdue && !gate.open)
-    });
+    let overdue = step
+        .rows
+        .iter()
+        .any(|row| row_gates(model, row, now).iter().any(|gate| gate.overdue));
     if overdue {
         StepCondition::Blocked
     } else {
@@ -86,14 +86,9 @@ fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepConditio
 
 /// All checks of a host at this moment; empty before they start.
 pub fn row_gates(model: &Step, row: &Row, now: Stamp) -> Vec<GateView> {
-    let since = match &row.status {
-        RowStatus::Verifying { since } => *since,
-        RowStatus::Waiting
-        | RowStatus::Running { .. }
-        | RowStatus::Stopped { .. }
-        | RowStatus::InDoubt { .. }
-        | RowStatus::LeftOut { .. }
-        | RowStatus::Done { .. } => now,
+    let since = match row.status {
+        RowStatus::Verifying { since } => since,
+        _ => now,
     };
     model
         .gates
@@ -110,7 +105,7 @@ pub fn awaits_recheck(state: &State, model: &Step) -> bool {
 
 /// The reasons why a step is blocked, each with its host if it concerns only one. Empty if the step can continue.
 pub fn blocks(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, String)> {
-    let (Some(step), Some((_, model))) = (state.step(id), state.step_model(id)) else {
+    let (Some(step), Some(model)) = (state.step(id), state.model(id)) else {
         return Vec::new();
     };
     match &step.status {
@@ -154,7 +149,7 @@ pub(super) fn out_of_turn(state: &State, id: &StepId) -> Option<String> {
 }
 
 fn title(state: &State, id: &StepId) -> String {
-    format!("\u{201c}{}\u{201d}", state.title(id))
+    format!("“{}”", state.title(id))
 }
 
 fn locked_reason(state: &State, id: &StepId) -> String {
@@ -219,11 +214,10 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
 /// Lists the missing answers and confirmations of the current step.
 pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<String> {
     let mut missing = Vec::new();
-    let acts = model.actions.iter().any(|action| !action.kind.looks());
     missing.extend(
         state
             .says_who_runs_again()
-            .filter(|_| acts && state.waits_for_returned_host(&step.id)),
+            .filter(|_| model.has_changes() && state.waits_for_returned_host(&step.id)),
     );
     missing.extend(state.left_out_target(model).map(|left_out| {
         format!(
@@ -241,16 +235,13 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
             more => format!("tick {more} boxes"),
         });
     }
-    let context = super::Context::here(state);
+    let context = Context::here(state);
     missing.extend(not_known(state, model, &context));
     let lost: Vec<&Input> = state.lost_secrets(model).collect();
     for input in model.inputs.iter().filter(|input| !lost.contains(input)) {
-        let asked = input
-            .when
-            .as_ref()
-            .is_none_or(|when| context.applies(when).unwrap_or(true));
+        let asked = context.comes(input.when.as_ref()) != Some(false);
         if asked && !input.optional && context.answer(input).is_none() {
-            missing.push(format!("\u{201c}{}\u{201d} is not answered", input.title));
+            missing.push(format!("“{}” is not answered", input.title));
         }
     }
     missing.extend(lost.into_iter().map(is_lost));
@@ -267,7 +258,7 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
 }
 
 /// Adds that it will never be known whether a step is needed, or whether the session should have ended before it.
-fn not_known(state: &State, model: &Step, context: &super::Context<'_>) -> Vec<String> {
+fn not_known(state: &State, model: &Step, context: &Context<'_>) -> Vec<String> {
     if state.life != Life::Walking {
         return Vec::new();
     }
@@ -276,12 +267,10 @@ fn not_known(state: &State, model: &Step, context: &super::Context<'_>) -> Vec<S
         .as_ref()
         .and_then(|when| context.never_known(when));
     let needed = needed.map(|why| format!("it is unknown whether this step is needed: {why}"));
-    let done = state.all_steps().filter(|step| step.is_done());
-    let ended = done.filter_map(|step| {
-        let (_, earlier) = state.step_model(&step.id)?;
+    let ended = state.done_models().filter_map(|earlier| {
         let why = context.never_known(&earlier.ends.as_ref()?.when)?;
         Some(format!(
-            "it is unknown whether the session ends with \u{201c}{}\u{201d}: {why}",
+            "it is unknown whether the session ends with “{}”: {why}",
             earlier.title
         ))
     });
@@ -337,12 +326,9 @@ pub fn clocks(state: &State) -> Vec<Clock> {
 }
 
 fn known(state: &State, clock: &runbook::model::Clock) -> Option<Clock> {
-    let context = super::Context::here(state);
+    let context = Context::here(state);
     let at_ms = context.text(&clock.at).ok()?.trim().parse().ok()?;
-    let means = clock
-        .means
-        .as_ref()
-        .and_then(|means| context.text(means).ok());
+    let means = context.known(clock.means.as_ref());
     Some(Clock {
         title: clock.title.clone(),
         at_ms,

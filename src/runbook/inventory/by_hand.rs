@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{Inventory, Managed, Manager, Reach, SshReach};
 use crate::{
     model::HostName,
-    template::{self, Lookup, LookupError},
+    template::{self, Lookup, LookupError, quote_for_display},
 };
 
 /// The actions on a service for which there is a command to type.
@@ -100,7 +100,7 @@ impl Inventory {
                 _ => {}
             }
             match (word, &self.ssh.config) {
-                ("scp", Some(config)) => format!("scp -F {}", quoted(config)),
+                ("scp", Some(config)) => format!("scp -F {}", quote_for_display(config)),
                 _ => shown.unwrap_or_else(|| word.to_owned()),
             }
         });
@@ -117,7 +117,9 @@ impl Inventory {
     fn ssh_destination(&self, name: &str) -> Option<String> {
         let reach = self.reach_of(name)?;
         let config = self.ssh.config.as_ref();
-        let config = config.map_or_else(String::new, |config| format!("-F {} ", quoted(config)));
+        let config = config.map_or_else(String::new, |config| {
+            format!("-F {} ", quote_for_display(config))
+        });
         let port = reach
             .port
             .map_or_else(String::new, |port| format!("-p {port} "));
@@ -135,20 +137,16 @@ impl Inventory {
     }
 }
 
-fn quoted(word: &str) -> String {
-    template::quote(word).unwrap_or_else(|| word.to_owned())
-}
-
 /// Returns the lines that block or unblock a start with a file.
 fn hold_lines(managed: &Managed, hold: bool, file: &str, sudo: &str) -> String {
     let reload = managed
         .reload()
         .iter()
-        .map(|word| quoted(word.as_str()))
+        .map(|word| quote_for_display(word.as_str()))
         .collect::<Vec<_>>()
         .join(" ");
-    let dir = quoted(file.rsplit_once('/').map_or("/", |(dir, _)| dir));
-    let file = quoted(file);
+    let dir = quote_for_display(file.rsplit_once('/').map_or("/", |(dir, _)| dir));
+    let file = quote_for_display(file);
     match (managed.manager, hold) {
         // Every systemd version knows this condition, but assertions only since version 218. A runtime mask would not
         // work, because a unit in /etc is stronger.

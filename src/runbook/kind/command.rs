@@ -133,7 +133,7 @@ impl Spec for Command {
             let with = if env.is_empty() { "" } else { " with " };
             let line =
                 command_line(once(name.as_str()).chain(args.filter(|_| self.script.is_some())));
-            return format!("\u{201c}{line}\u{201d}{with}{env}");
+            return format!("“{line}”{with}{env}");
         }
         let line = match (&self.shell, &self.script) {
             (Some(shell), _) => shell.as_str().trim_end().to_owned(),
@@ -158,40 +158,35 @@ impl Spec for Command {
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
         match (&self.shell, self.argv.first()) {
             (None, None) if self.r#use.is_some() => {}
-            (None, None) => checker.report(
+            (None, None) => checker.error(
                 path,
                 "there is nothing to run: add `argv`, `shell` or `script`",
-                None,
             ),
-            (Some(_), Some(_)) => checker.report(
-                path,
-                "`argv` and `shell` exclude each other; keep one",
-                None,
-            ),
+            (Some(_), Some(_)) => {
+                checker.error(path, "`argv` and `shell` exclude each other; keep one");
+            }
             (Some(shell), None) => checker.filled(shell.as_str(), &path.key("shell")),
             (None, Some(program)) => checker.filled(program.as_str(), &path.key("argv").index(0)),
         }
         if !self.args.is_empty() {
-            checker.report(
+            checker.advise(
                 &path.key("args"),
                 "only a script takes `args`",
-                Some("write them into `argv`".to_owned()),
+                "write them into `argv`",
             );
         }
         if !self.prints.is_empty() && self.capture != Capture::Json {
-            checker.report(
+            checker.advise(
                 &path.key("prints"),
                 "only a JSON object has members",
-                Some("write `capture: json`".to_owned()),
+                "write `capture: json`",
             );
         }
         for name in self.env.keys() {
-            let well_formed = !name.is_empty() && !name.contains(['=', '\0']);
-            if !well_formed {
-                checker.report(
+            if name.is_empty() || name.contains(['=', '\0']) {
+                checker.error(
                     &path.key("env").key(name),
                     format!("`{name}` is not a name for a variable"),
-                    None,
                 );
             }
         }

@@ -124,11 +124,6 @@ impl Kind {
         .into()
     }
 
-    /// Returns the later steps that this check predicts. The session fills in what it knows about them.
-    pub fn later_steps(&mut self) -> Option<&mut Possible> {
-        self.get_mut()
-    }
-
     /// True if it predicts later steps.
     pub fn predicts_steps(&self) -> bool {
         self.get::<Possible>().is_some()
@@ -176,25 +171,21 @@ impl Spec for Possible {
         if self.steps.is_empty() {
             return "the programs that later steps need are installed".to_owned();
         }
-        let steps: Vec<String> = self
-            .steps
-            .iter()
-            .map(|step| format!("\u{201c}{step}\u{201d}"))
-            .collect();
+        let steps: Vec<String> = self.steps.iter().map(|step| format!("“{step}”")).collect();
         format!("these later steps can be done now: {}", steps.join(", "))
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        let path = path.key("steps");
         if self.steps.is_empty() {
-            checker.report(&path, "there is no step: add its id to `steps`", None);
+            checker.error(
+                &path.key("steps"),
+                "there is no step: add its id to `steps`",
+            );
         }
-        let steps = self
-            .steps
-            .iter()
-            .enumerate()
-            .map(|(at, step)| (path.index(at), step.as_str()));
-        checker.unique("step", steps);
+        checker.unique(
+            "step",
+            path.list("steps", self.steps.iter().map(String::as_str)),
+        );
     }
 
     fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {

@@ -4,7 +4,10 @@
 //! programs count then, because a program that is reported as missing stops the procedure.
 
 use super::Command;
-use crate::text::{ShellText, Text};
+use crate::{
+    checker::is_made_of,
+    text::{ShellText, Text},
+};
 
 /// Parts of a shell line that may handle a missing program, or that give a word another meaning.
 const COPES: [&str; 7] = ["||", "<<", "()", "command -v", "which ", "case ", "type "];
@@ -138,10 +141,7 @@ fn command_word<'a>(word: &'a str, first: &mut bool) -> Option<&'a str> {
         return None;
     }
     *first = false;
-    let is_plain = word
-        .chars()
-        .all(|char| char.is_ascii_alphanumeric() || "_./+-".contains(char));
-    (is_plain && !word.starts_with('-')).then_some(word)
+    (is_made_of(word, "_./+-") && !word.starts_with('-')).then_some(word)
 }
 
 #[cfg(test)]

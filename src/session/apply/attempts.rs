@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::{Applied, ApplyError};
 use crate::{
     AttemptId, BY_WORD, Event, Finding, Outcome, Report, Stamp, Switched,
@@ -34,10 +36,10 @@ impl State {
         };
         let row = self.row_mut(step, &row_host)?;
         if !matches!(row.status, RowStatus::Waiting | RowStatus::Stopped { .. }) {
-            return Err(ApplyError::Step {
-                step: step.clone(),
-                what: "a row starts an action while another is open",
-            });
+            return Err(ApplyError::step(
+                step,
+                "a row starts an action while another is open",
+            ));
         }
         row.status = RowStatus::Running {
             attempt: *attempt,
@@ -67,15 +69,9 @@ impl State {
     }
 
     fn single_row(&self, step: &StepId) -> Result<HostName, ApplyError> {
-        let rows = self
-            .step(step)
-            .map(|step| step.rows.as_slice())
-            .unwrap_or_default();
-        let missing = ApplyError::Step {
-            step: step.clone(),
-            what: "it has no row",
-        };
-        rows.first().map(|row| row.host.clone()).ok_or(missing)
+        let row = self.step(step).and_then(|step| step.rows.first());
+        let row = row.ok_or_else(|| ApplyError::step(step, "it has no row"))?;
+        Ok(row.host.clone())
     }
 
     pub(super) fn attempt_finished(
@@ -89,13 +85,13 @@ impl State {
         }
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         match outcome {
-            Outcome::Done(report) => self.attempt_done(&attempt, report, at)?,
+            Outcome::Done(report) => self.attempt_done(attempt, report, at)?,
             Outcome::Refused { why } => {
                 self.begin_recheck();
                 self.stop_row(&attempt, format!("refused, nothing was done: {why}"), false)?;
             }
             Outcome::Failed { why } => {
-                self.mark_acted(&attempt, &serde_json::Value::Null)?;
+                self.mark_acted(&attempt, &Value::Null)?;
                 // A failed action may have made a part of its change.
                 self.register_undo(&attempt, false);
                 self.begin_recheck();
@@ -109,21 +105,21 @@ impl State {
         Ok(())
     }
 
-    fn mark_acted(&mut self, attempt: &Attempt, outputs: &serde_json::Value) -> Applied {
+    fn mark_acted(&mut self, attempt: &Attempt, outputs: &Value) -> Applied {
         let acted = !attempt.kind.looks() && !attempt.kind.changed_nothing(outputs);
         self.row_mut(&attempt.step, &attempt.row)?.has_acted |= acted;
         Ok(())
     }
 
-    fn attempt_done(&mut self, attempt: &Attempt, report: &Report, at: Stamp) -> Applied {
-        self.mark_acted(attempt, &report.outputs)?;
+    fn attempt_done(&mut self, mut attempt: Attempt, report: &Report, at: Stamp) -> Applied {
+        self.mark_acted(&attempt, &report.outputs)?;
         if report.finding != Finding::Holds && attempt.undoes.is_none() {
             let word = if report.finding == Finding::Fails {
                 "does not hold"
             } else {
                 "unknown"
             };
-            return self.stop_row(attempt, format!("{word}: {}", report.seen), false);
+            return self.stop_row(&attempt, format!("{word}: {}", report.seen), false);
         }
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
@@ -144,18 +140,12 @@ impl State {
                 Finding::Holds => UndoStatus::Undone { at, seen },
                 Finding::Fails | Finding::Unknown => UndoStatus::Left { at, seen },
             };
-        } else if !attempt.kind.changed_nothing(&report.outputs) {
-            let inverse = attempt
+        } else if !idle {
+            attempt.inverse = attempt
                 .kind
                 .inverse_after(&report.outputs)
-                .or_else(|| attempt.inverse.clone());
-            self.register_undo(
-                &Attempt {
-                    inverse,
-                    ..attempt.clone()
-                },
-                false,
-            );
+                .or(attempt.inverse);
+            self.register_undo(&attempt, false);
         }
         let row = self.row_mut(&attempt.step, &attempt.row)?;
         row.status = RowStatus::Waiting;
@@ -166,12 +156,7 @@ impl State {
         Ok(())
     }
 
-    pub(crate) fn set_outputs(
-        &mut self,
-        register: &Register,
-        host: &HostName,
-        outputs: &serde_json::Value,
-    ) {
+    pub(crate) fn set_outputs(&mut self, register: &Register, host: &HostName, outputs: &Value) {
         let found = Arc::make_mut(&mut self.outputs)
             .entry(register.clone())
             .or_default();
@@ -205,7 +190,7 @@ impl State {
         id: AttemptId,
         happened: bool,
         how: &str,
-        outputs: &serde_json::Value,
+        outputs: &Value,
         at: Stamp,
     ) -> Applied {
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
@@ -217,7 +202,7 @@ impl State {
                 outputs.clone()
             };
             let report = Report::holds(format!("it had happened: {how}")).with_outputs(outputs);
-            return self.attempt_done(&attempt, &report, at);
+            return self.attempt_done(attempt, &report, at);
         }
         // If nobody could check, it may still have happened.
         let has_look = self

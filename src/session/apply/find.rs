@@ -8,12 +8,8 @@ use runbook::model::{HostName, StepId};
 
 impl State {
     pub(super) fn step_mut(&mut self, id: &StepId) -> Result<&mut StepState, ApplyError> {
-        let at = self.position(id);
-        let step = at.and_then(|at| self.steps.get_mut(at));
-        step.map(Arc::make_mut).ok_or_else(|| ApplyError::Step {
-            step: id.clone(),
-            what: "it is not in the runbook",
-        })
+        let step = self.position(id).and_then(|at| self.steps.get_mut(at));
+        step.map(Arc::make_mut).ok_or_else(|| unknown_step(id))
     }
 
     pub(super) fn row_mut(
@@ -38,12 +34,13 @@ impl State {
         host: &HostName,
         gate: usize,
     ) -> Result<&mut GateState, ApplyError> {
-        let missing = ApplyError::Step {
-            step: step.clone(),
-            what: "it has no such gate",
-        };
-        self.row_mut(step, host)?.gates.get_mut(gate).ok_or(missing)
+        let gate = self.row_mut(step, host)?.gates.get_mut(gate);
+        gate.ok_or_else(|| ApplyError::step(step, "it has no such gate"))
     }
+}
+
+pub(super) fn unknown_step(id: &StepId) -> ApplyError {
+    ApplyError::step(id, "it is not in the runbook")
 }
 
 impl Row {

@@ -53,10 +53,7 @@ impl State {
         else {
             return Ok(());
         };
-        let register = self
-            .model(step)
-            .and_then(|model| model.gates.get(*gate)?.register.clone());
-        if let Some(register) = register
+        if let Some(register) = self.gate_register(step, *gate).cloned()
             && *finding == Finding::Holds
         {
             self.set_outputs(&register, host, outputs);
@@ -128,10 +125,7 @@ impl State {
 
     /// The same decision also asks for these checks.
     pub(super) fn begin_recheck(&mut self) {
-        let gates = self
-            .gates_to_recheck()
-            .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate));
-        self.rechecking = gates.collect();
+        self.rechecking = self.gates_to_recheck().collect();
     }
 
     /// Old findings do not count after a gap: all running checks start again, with their full time.

@@ -19,32 +19,24 @@ impl State {
                 what: "it is left out a second time",
             });
         }
-        let there: Vec<_> = self
+        let on_host = self
             .attempts
-            .iter()
-            .filter(|(_, one)| &one.host == host)
-            .map(|(id, _)| *id)
-            .collect();
-        let mut in_doubt = Vec::new();
-        for id in there {
-            let Some(attempt) = self.attempts.remove(&id) else {
-                continue;
-            };
+            .extract_if(.., |_, attempt| &attempt.host == host);
+        let in_doubt: Vec<_> = on_host.map(|(_, attempt)| attempt).collect();
+        for attempt in &in_doubt {
             if attempt.undoes.is_some() {
                 // An undo may run on another host than its step. The step then continues with the next change.
                 self.row_mut(&attempt.step, &attempt.row)?.status = RowStatus::Waiting;
             } else {
-                self.register_undo(&attempt, true);
+                self.register_undo(attempt, true);
                 self.row_mut(&attempt.step, &attempt.row)?.has_acted |= !attempt.kind.looks();
             }
-            in_doubt.push(attempt);
         }
         self.rechecking.retain(|(_, row, _)| row != host);
         self.drift.retain(|drift| &drift.host != host);
-        let reason = reason.to_owned();
         self.left_out.push(LeftOut {
             host: host.clone(),
-            reason,
+            reason: reason.to_owned(),
             at,
             in_doubt,
             back: None,
@@ -79,7 +71,7 @@ impl State {
             let status = RowStatus::LeftOut { reason };
             match step.rows.iter_mut().find(|row| row.host == host) {
                 // Completed rows stay completed.
-                Some(row) if matches!(row.status, RowStatus::Done { .. }) => {}
+                Some(row) if row.status.is_done() => {}
                 Some(row) => (row.status, row.report) = (status, report),
                 None => step.rows.push(Row {
                     status,

@@ -14,9 +14,8 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use super::{
-    AttemptId, Event, SEE_TO_IT, Stamp, UndoId,
+    Answer, AttemptId, Event, SEE_TO_IT, Stamp, UndoId,
     left_out::REPAIR_IT,
-    questions,
     state::{Closing, Ending, Life, Note, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, InputId, StepId};
@@ -61,14 +60,20 @@ pub enum ApplyError {
     Over,
 }
 
+impl ApplyError {
+    fn step(id: &StepId, what: &'static str) -> Self {
+        Self::Step {
+            step: id.clone(),
+            what,
+        }
+    }
+}
+
 type Applied = Result<(), ApplyError>;
 
 impl State {
     /// Builds the state from a complete record.
-    pub fn fold<I>(events: I) -> Result<Self, ApplyError>
-    where
-        I: IntoIterator<Item = (Stamp, Event)>,
-    {
+    pub fn fold(events: impl IntoIterator<Item = (Stamp, Event)>) -> Result<Self, ApplyError> {
         let mut events = events.into_iter();
         let Some((at, Event::Opened(opened))) = events.next() else {
             return Err(ApplyError::NotOpened);
@@ -280,7 +285,7 @@ impl State {
                 self.attempts
                     .values_mut()
                     .for_each(|attempt| attempt.asked = false);
-                Arc::make_mut(&mut self.answers).retain(|_, answer| questions::is_kept(answer));
+                Arc::make_mut(&mut self.answers).retain(|_, answer| *answer != Answer::Secret);
                 self.drift.clear();
                 self.begin_recheck();
                 self.verify_anew(at);
@@ -298,9 +303,9 @@ impl State {
         Ok(())
     }
 
-    fn answered(&mut self, input: &InputId, answer: Option<&super::Answer>) {
+    fn answered(&mut self, input: &InputId, answer: Option<&Answer>) {
         let told = Arc::make_mut(&mut self.told_secrets);
-        if answer == Some(&super::Answer::Secret) {
+        if answer == Some(&Answer::Secret) {
             told.insert(input.clone())
         } else {
             told.remove(input)

@@ -34,12 +34,14 @@ impl State {
                 new
             }
         };
-        let steps = session.runbook.phases.iter().flat_map(|phase| &phase.steps);
+        let steps = session
+            .runbook
+            .all_steps()
+            .map(|step| Arc::new(StepState::new(step.id.clone())))
+            .collect();
         Ok(Self {
             driver: format!("{} on {}", session.opened.operator, session.opened.machine),
-            steps: steps
-                .map(|step| Arc::new(StepState::new(step.id.clone())))
-                .collect(),
+            steps,
             session,
             life: Life::Opening,
             acknowledged: Arc::default(),

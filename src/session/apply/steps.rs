@@ -2,22 +2,19 @@
 
 use std::sync::Arc;
 
-use super::{Applied, ApplyError};
+use super::{Applied, ApplyError, find::unknown_step};
 use crate::{
     Stamp,
-    state::{Closing, Row, RowStatus, State, StepState, StepStatus},
+    state::{Closing, Row, State, StepState, StepStatus},
 };
-use runbook::model::{Confirm, Danger, HostName, Register, StepId, Target};
+use runbook::model::{Confirm, Danger, HostName, Register, Step, StepId, Target};
 
 impl State {
     pub(super) fn step_ready(&mut self, id: &StepId, at: Stamp) -> Applied {
         let seq = self.seq + 1;
         let step = self.step_mut(id)?;
         if step.status != StepStatus::Locked {
-            return Err(ApplyError::Step {
-                step: id.clone(),
-                what: "its turn comes a second time",
-            });
+            return Err(ApplyError::step(id, "its turn comes a second time"));
         }
         step.status = StepStatus::Ready;
         step.ready = Some(at);
@@ -28,10 +25,7 @@ impl State {
     pub(super) fn step_started(&mut self, id: &StepId, hosts: &[HostName], at: Stamp) -> Applied {
         let step = self.step_mut(id)?;
         if step.status != StepStatus::Ready {
-            return Err(ApplyError::Step {
-                step: id.clone(),
-                what: "it is started without being ready",
-            });
+            return Err(ApplyError::step(id, "it is started without being ready"));
         }
         step.status = StepStatus::Active;
         step.started = Some(at);
@@ -45,11 +39,11 @@ impl State {
         self.leave_rows_out(id)?;
         // Findings on the old host no longer count.
         let model = self
-            .step_model(id)
-            .filter(|(_, model)| matches!(model.on, Target::Host(_)));
+            .model(id)
+            .filter(|model| matches!(model.on, Target::Host(_)));
         let registers: Vec<Register> = model
             .into_iter()
-            .flat_map(|(_, model)| model.registers())
+            .flat_map(Step::registers)
             .cloned()
             .collect();
         for register in &registers {
@@ -61,10 +55,7 @@ impl State {
     }
 
     pub(super) fn step_reopened(&mut self, id: &StepId, why: &str, hosts: &[HostName]) -> Applied {
-        let at = self.position(id).ok_or(ApplyError::Step {
-            step: id.clone(),
-            what: "it is not in the runbook",
-        })?;
+        let at = self.position(id).ok_or_else(|| unknown_step(id))?;
         let seq = self.seq + 1;
         for (place, step) in self.steps.iter_mut().enumerate() {
             if place == at {
@@ -97,7 +88,7 @@ impl State {
     /// not run twice.
     fn settle_again(&mut self, id: &StepId, hosts: &[HostName]) {
         let runbook = self.session.runbook.clone();
-        for ((_, model), step) in runbook.steps().zip(&mut self.steps) {
+        for (model, step) in runbook.all_steps().zip(&mut self.steps) {
             if step.status != StepStatus::Active
                 || !model.settles.contains(id)
                 || model.danger == Danger::PointOfNoReturn
@@ -106,12 +97,7 @@ impl State {
             }
             for row in &mut Arc::make_mut(step).rows {
                 let is_there = hosts.is_empty() || hosts.contains(&row.host);
-                if is_there
-                    && matches!(
-                        row.status,
-                        RowStatus::Done { .. } | RowStatus::Verifying { .. }
-                    )
-                {
+                if is_there && (row.status.is_done() || row.status.is_verifying()) {
                     row.reset();
                 }
             }
@@ -120,18 +106,15 @@ impl State {
 
     /// Forgets the answers and findings of later steps. They stay in the record, but may not fit the new answers.
     pub(super) fn went_back(&mut self, id: &StepId) -> Applied {
-        let at = self.position(id).ok_or_else(|| ApplyError::Step {
-            step: id.clone(),
-            what: "it is not in the runbook",
-        })?;
+        let at = self.position(id).ok_or_else(|| unknown_step(id))?;
         let runbook = self.session.runbook.clone();
         // An earlier step may have an output of the same name, which counts again.
         let before: Vec<&Register> = runbook
-            .steps()
+            .all_steps()
             .take(at)
-            .flat_map(|(_, step)| step.registers())
+            .flat_map(Step::registers)
             .collect();
-        for ((_, step), state) in runbook.steps().zip(&self.steps).skip(at) {
+        for (step, state) in runbook.all_steps().zip(&self.steps).skip(at) {
             step.inputs
                 .iter()
                 .for_each(|input| drop(Arc::make_mut(&mut self.answers).remove(&input.id)));
@@ -152,10 +135,7 @@ impl State {
     pub(super) fn close(&mut self, id: &StepId, at: Stamp, how: Closing) -> Applied {
         let step = self.step_mut(id)?;
         if step.is_closed() {
-            return Err(ApplyError::Step {
-                step: id.clone(),
-                what: "it is closed a second time",
-            });
+            return Err(ApplyError::step(id, "it is closed a second time"));
         }
         step.status = StepStatus::Closed(how);
         step.closed = Some(at);
@@ -165,7 +145,7 @@ impl State {
     /// After a resume, another person may drive the session, so phrases are typed again.
     pub(super) fn forget_phrases(&mut self) {
         let runbook = self.session.runbook.clone();
-        for ((_, model), step) in runbook.steps().zip(&mut self.steps) {
+        for (model, step) in runbook.all_steps().zip(&mut self.steps) {
             if step.status == StepStatus::Active
                 && step.confirmed
                 && matches!(model.confirm, Confirm::Phrase(_))

@@ -7,7 +7,7 @@ use crate::{
 };
 use runbook::{
     kind::Kind,
-    model::{Action, Danger, HostName, Register, Step, StepId, Undo},
+    model::{Action, Danger, HostName, Register, Step, StepId},
 };
 
 impl Draft<'_> {
@@ -54,11 +54,7 @@ impl Draft<'_> {
     /// Runs all actions of a host again, or its checks if there are none.
     pub(super) fn start_over(&mut self, id: &StepId, host: &HostName) -> Decided {
         let model = self.model(id)?;
-        if model
-            .actions
-            .first()
-            .is_some_and(|action| action.kind.undoes())
-        {
+        if model.action_kinds().next().is_some_and(Kind::undoes) {
             return not_yet(
                 "an undone change is not undone twice; Firstlight still runs the checks",
             );
@@ -87,10 +83,16 @@ impl Draft<'_> {
         at: usize,
         action: &Action,
     ) -> Decided {
-        let mut order = self.order(model, host, action.kind.clone());
-        if let Err(refusal) = self.render_order(model, &mut order) {
-            return self.refuse_attempt(self.order(model, host, action.kind.clone()), at, &refusal);
-        }
+        let order = match self.render_order(model, host, &action.kind) {
+            Ok(order) => order,
+            Err(refusal) => {
+                return self.refuse_attempt(
+                    self.order(model, host, action.kind.clone()),
+                    at,
+                    &refusal,
+                );
+            }
+        };
         self.record_start(
             &order,
             at,
@@ -115,30 +117,32 @@ impl Draft<'_> {
         }
     }
 
-    /// Fills in the values of an action, and adds its safety checks and the outputs that they need.
-    fn render_order(&self, model: &Step, order: &mut ActionRequest) -> Decided {
-        let ActionRequest {
-            attempt,
-            step,
-            host,
-            kind,
-            guards,
-            known,
-            ..
-        } = order;
-        *kind = self.rendered(step, host, kind)?;
-        kind.settle_names(&format!("{}-{attempt}", self.state.session.opened.session));
-        if !kind.looks() {
-            guards.extend(self.programs_guard(step, host));
+    /// Creates the next attempt with its values filled in, its safety checks, and the outputs that they need.
+    fn render_order(
+        &self,
+        model: &Step,
+        host: &HostName,
+        kind: &Kind,
+    ) -> Result<ActionRequest, Refusal> {
+        let step = &model.id;
+        let mut order = self.order(model, host, self.rendered(step, host, kind)?);
+        let session = &self.state.session.opened.session;
+        order
+            .kind
+            .settle_names(&format!("{session}-{}", order.attempt));
+        if !order.kind.looks() {
+            order.guards.extend(self.programs_guard(step, host));
             for guard in &model.guard {
-                if self.state.guard_counts(model, host, guard, kind) {
-                    guards.push(self.rendered(step, host, guard)?);
+                if self.state.guard_counts(model, host, guard, &order.kind) {
+                    order.guards.push(self.rendered(step, host, guard)?);
                 }
             }
         }
-        *known = self.known_on(host, kind);
-        known.extend(guards.iter().flat_map(|guard| self.known_for(guard)));
-        Ok(())
+        order.known = self.known_on(host, &order.kind);
+        for guard in &order.guards {
+            order.known.extend(self.known_for(guard));
+        }
+        Ok(order)
     }
 
     /// Records an action that cannot start because a value is missing. The host can try again when the value is there.
@@ -199,19 +203,17 @@ impl Draft<'_> {
         let mut undo = Vec::new();
         // If an action found everything done already, it is not undone: a service that was down before is not started.
         let acted = self.state.row(id, host).is_some_and(|row| row.has_acted);
-        let acted = acted || model.actions.iter().all(|action| action.kind.looks());
-        if let Undo::Actions(undoing) = &model.undo
-            && acted
-        {
-            for one in undoing {
-                let counts = one
-                    .when
-                    .as_ref()
-                    .map(|when| Context::new(&self.state, host).applies(when))
-                    .transpose();
-                if counts.map_err(cannot_render("whether it can be undone"))? != Some(false) {
-                    undo.push(self.rendered(id, host, &one.kind)?);
-                }
+        if !acted && model.has_changes() {
+            return Ok(undo);
+        }
+        let context = Context::new(&self.state, host);
+        for action in model.undo.actions() {
+            let applies = action
+                .when
+                .as_ref()
+                .map_or(Ok(true), |when| context.applies(when));
+            if applies.map_err(cannot_render("whether it can be undone"))? {
+                undo.push(self.rendered(id, host, &action.kind)?);
             }
         }
         Ok(undo)

@@ -204,7 +204,7 @@ impl Draft<'_> {
         let context = Context::here(&self.state);
         if let Some(end) = &model.ends
             && self.state.life == Life::Walking
-            && context.applies(&end.when).unwrap_or(false)
+            && context.is_true(&end.when)
         {
             let outcome = context.show(&end.outcome);
             self.emit(Event::EndedEarly {

@@ -6,20 +6,18 @@ use super::{Decided, Draft, Refusal, cannot_render};
 use crate::{
     Context, Effect, Event, Evidence, Finding, GateOrder, Purpose, Report, RowStatus, gate_view,
 };
-use runbook::{
-    model::{HostName, Register, Step, StepId},
-    template::RenderError,
-};
+use runbook::model::{Gate, HostName, Step, StepId};
 
 /// The longest description of a check without a text in the runbook.
 const SAY_MAX: usize = 120;
 
 impl Draft<'_> {
     pub(super) fn begin_gates(&mut self, id: &StepId, model: &Step, host: &HostName) -> Decided {
-        let mut gates = Vec::new();
-        for gate in &model.gates {
-            gates.push(self.gate_order(id, host, gate)?);
-        }
+        let gates = model
+            .gates
+            .iter()
+            .map(|gate| self.gate_order(id, host, gate));
+        let gates = gates.collect::<Result<_, _>>()?;
         let undo = self.own_undo(id, model, host)?;
         self.emit(Event::RowVerifying {
             step: id.clone(),
@@ -33,47 +31,38 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn gate_order(
-        &self,
-        id: &StepId,
-        host: &HostName,
-        gate: &runbook::model::Gate,
-    ) -> Result<GateOrder, Refusal> {
+    fn gate_order(&self, id: &StepId, host: &HostName, gate: &Gate) -> Result<GateOrder, Refusal> {
         let context = Context::new(&self.state, host);
-        if let Some(Err(why)) = gate
-            .when
-            .as_ref()
-            .map(|when| context.applies(when))
-            .filter(|found| found.as_ref().is_err_and(RenderError::never))
-        {
-            return Err(cannot_render("whether a check is needed")(why));
+        let mut not_needed = None;
+        if let Some(when) = &gate.when {
+            match context.applies(when) {
+                Ok(true) => {}
+                Err(error) if error.never() => {
+                    return Err(cannot_render("whether a check is needed")(error));
+                }
+                Ok(false) | Err(_) => not_needed = Some(context.why_not(when)),
+            }
         }
-        let not_needed = match &gate.when {
-            Some(when) if !context.applies(when).unwrap_or(false) => Some(context.why_not(when)),
-            Some(_) | None => None,
-        };
         let by_hand = self
             .state
             .row(id, host)
             .is_some_and(|row| row.by_hand.is_some());
-        let (kind, not_needed) = match (&not_needed, self.rendered(id, host, &gate.kind)) {
-            (Some(_), _) => (gate.kind.clone(), not_needed),
-            (None, Ok(kind)) => (kind, None),
-            // The step was done by hand, so the output of its action will never be known.
-            (None, Err(Refusal::Render { why, .. })) if by_hand => (
-                gate.kind.clone(),
-                Some(format!(
-                    "the step was done by hand, so this cannot be checked ({why})"
-                )),
-            ),
-            (None, Err(refusal)) => return Err(refusal),
-        };
+        let mut kind = gate.kind.clone();
+        if not_needed.is_none() {
+            match self.rendered(id, host, &kind) {
+                Ok(rendered) => kind = rendered,
+                // The step was done by hand, so the output of its action will never be known.
+                Err(Refusal::Render { why, .. }) if by_hand => {
+                    not_needed = Some(format!(
+                        "the step was done by hand, so this cannot be checked ({why})"
+                    ));
+                }
+                Err(refusal) => return Err(refusal),
+            }
+        }
         let say = match &gate.say {
             Some(say) => context.show(say),
-            None => runbook::plan::describe(&kind)
-                .chars()
-                .take(SAY_MAX)
-                .collect(),
+            None => kind.describe().chars().take(SAY_MAX).collect(),
         };
         Ok(GateOrder {
             kind,
@@ -84,10 +73,7 @@ impl Draft<'_> {
 
     /// Asks for a check, unless the checks of this host are over or it is not needed.
     pub(super) fn check_gate(&mut self, id: &StepId, host: &HostName, gate: usize, after_ms: u64) {
-        let Some(row) = self.state.row(id, host) else {
-            return;
-        };
-        let Some(state) = row.gates.get(gate) else {
+        let Some((row, state)) = self.state.gate(id, host, gate) else {
             return;
         };
         if !state.counts() || !row.status.is_verifying() {
@@ -101,7 +87,7 @@ impl Draft<'_> {
         };
         let mut check = self.check(purpose, host, state.order.kind.clone(), after_ms);
         // Some checks take long, such as the digest of a large file, so the runbook can allow more time.
-        if let Some(gate) = self.state.model(id).and_then(|model| model.gates.get(gate)) {
+        if let Some(gate) = self.state.gate_model(id, gate) {
             check.timeout_ms = check.timeout_ms.max(gate.within_ms);
         }
         self.effect(Effect::Check(check));
@@ -128,7 +114,7 @@ impl Draft<'_> {
             || phase.serves
                 && self.state.rechecking.is_empty()
                 && self.state.drifted().is_none()
-                && (row.looked_back.is_some() || self.state.relied_on_gates().next().is_none());
+                && (row.looked_back.is_some() || !self.state.relies_on_any_gate());
         let mut evidence = Vec::new();
         for (gate, state) in model.gates.iter().zip(&row.gates) {
             let view = gate_view(gate, state, since, self.now);
@@ -181,19 +167,19 @@ impl Draft<'_> {
         epoch: u32,
         report: &Report,
     ) -> Decided {
-        let Some(row) = self.state.row(step, host) else {
+        let Some((row, state)) = self.state.gate(step, host, gate) else {
             return Ok(());
         };
         if row.epoch != epoch || !row.status.is_verifying() {
             return Ok(());
         }
-        let Some(state) = row.gates.get(gate) else {
-            return Ok(());
+        let register = self.state.gate_register(step, gate);
+        // Only outputs that the runbook uses are kept, so that the journal stays small.
+        let outputs = match register {
+            Some(_) if report.finding == Finding::Holds => report.outputs.clone(),
+            Some(_) | None => Value::Null,
         };
-        let outputs = self.gate_outputs(step, gate, report);
-        let known = self
-            .gate_register(step, gate)
-            .and_then(|register| self.state.outputs.get(register)?.get(host));
+        let known = register.and_then(|register| self.state.outputs.get(register)?.get(host));
         let unchanged = state
             .seen
             .as_ref()
@@ -219,8 +205,7 @@ impl Draft<'_> {
         }
         let every = self
             .state
-            .model(step)
-            .and_then(|model| model.gates.get(gate))
+            .gate_model(step, gate)
             .map_or(1_000, |gate| gate.every_ms);
         if self.state.has_its_turn(step) {
             self.recheck_if_overdue(step, host, gate)?;
@@ -228,17 +213,5 @@ impl Draft<'_> {
         }
         self.check_gate(step, host, gate, every);
         Ok(())
-    }
-
-    pub(super) fn gate_register(&self, step: &StepId, gate: usize) -> Option<&Register> {
-        self.state.model(step)?.gates.get(gate)?.register.as_ref()
-    }
-
-    /// Keeps only the outputs of a check that the runbook uses, so that the journal stays small.
-    fn gate_outputs(&self, step: &StepId, gate: usize, report: &Report) -> Value {
-        match self.gate_register(step, gate) {
-            Some(_) if report.finding == Finding::Holds => report.outputs.clone(),
-            Some(_) | None => Value::Null,
-        }
     }
 }

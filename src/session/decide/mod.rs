@@ -52,7 +52,7 @@ pub enum Refusal {
     #[error("say why, in a few words: it goes into the record")]
     NoReason,
     /// The typed phrase is wrong.
-    #[error("this is not the phrase \u{201c}{phrase}\u{201d}; nothing was started")]
+    #[error("this is not the phrase “{phrase}”; nothing was started")]
     WrongPhrase {
         /// The right phrase.
         phrase: String,
@@ -103,11 +103,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
             } => {}
             // These checks started before the end, and their results are no longer needed.
             Command::Looked { .. } | Command::ClockJumped { .. } => {
-                return Ok(Decision {
-                    events: draft.events,
-                    effects: draft.effects,
-                    next: draft.state,
-                });
+                return Ok(draft.into_decision());
             }
             _ => return Err(Refusal::Over),
         }
@@ -119,11 +115,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
     } else {
         draft.advance()?;
     }
-    Ok(Decision {
-        events: draft.events,
-        effects: draft.effects,
-        next: draft.state,
-    })
+    Ok(draft.into_decision())
 }
 
 pub(super) type Decided = Result<(), Refusal>;
@@ -139,6 +131,14 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
+    fn into_decision(self) -> Decision {
+        Decision {
+            events: self.events,
+            effects: self.effects,
+            next: self.state,
+        }
+    }
+
     pub(super) fn emit(&mut self, event: Event) -> Decided {
         if self.events.len() >= EVENTS_MAX {
             return Err(Refusal::Defect(

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Decided, Draft, Refusal, cannot_render, no_row, no_step, not_yet, require_reason};
+use super::{Decided, Draft, Refusal, cannot_render, no_row, not_yet, require_reason};
 use crate::{
     Answer, AttemptId, BY_WORD, Command, Context, Event, Given, UndoId,
     context::{is_fit, member, why_unfit},
@@ -71,7 +71,7 @@ impl Draft<'_> {
             .iter()
             .find(|input| !input.optional && context.answer(input).is_none());
         if let Some(input) = missing {
-            return not_yet(format!("\u{201c}{}\u{201d} is not answered", input.title));
+            return not_yet(format!("“{}” is not answered", input.title));
         }
         self.emit(Event::Began)
     }
@@ -82,13 +82,9 @@ impl Draft<'_> {
         self.state.answer_stands(id).map_or(Ok(()), not_yet)?;
         let context = Context::here(&self.state);
         if let Some(when) = &input.when
-            && !context.applies(when).unwrap_or(false)
+            && !context.is_true(when)
         {
-            let why = format!(
-                "\u{201c}{}\u{201d} is not asked: {}",
-                input.title,
-                context.why_not(when)
-            );
+            let why = format!("“{}” is not asked: {}", input.title, context.why_not(when));
             return not_yet(why);
         }
         let answer = self.check_answer(input, given);
@@ -190,18 +186,13 @@ impl Draft<'_> {
                 return Ok(Some(Answer::Picked { value: text, entry }));
             }
             InputKind::Choice(choices) => {
-                let asked = choices.iter().find(|choice| choice.value == text);
+                let choice = choices.iter().find(|choice| choice.value == text);
                 let context = Context::here(&self.state);
-                let offered = context
-                    .offered(input)
-                    .iter()
-                    .any(|choice| choice.value == text);
-                if let Some(when) = asked
-                    .and_then(|choice| choice.when.as_ref())
-                    .filter(|_| !offered)
+                if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
+                    && !context.is_true(when)
                 {
                     return Err(format!(
-                        "\u{201c}{text}\u{201d} is not offered: {}",
+                        "“{text}” is not offered: {}",
                         context.why_not(when)
                     ));
                 }
@@ -222,10 +213,7 @@ impl Draft<'_> {
         if !model.checklist.iter().any(|entry| &entry.id == item) {
             return Err(Refusal::NoSuch(format!("checklist item {item}")));
         }
-        let ticked = self
-            .state
-            .step(step)
-            .is_some_and(|step| step.ticked.contains(item));
+        let ticked = self.step(step)?.ticked.contains(item);
         self.emit_unless(
             ticked == on,
             Event::Ticked {
@@ -284,12 +272,9 @@ impl Draft<'_> {
             })?;
         }
         if claimed {
-            let hosts = self.step(id)?.hosts_where(|row| {
-                !matches!(
-                    row.status,
-                    RowStatus::Done { .. } | RowStatus::Running { .. } | RowStatus::InDoubt { .. }
-                )
-            });
+            let hosts = self
+                .step(id)?
+                .hosts_where(|row| !row.status.is_done() && !row.status.has_open_attempt());
             return self.restart_rows(id, hosts);
         }
         if again {
@@ -304,7 +289,7 @@ impl Draft<'_> {
     /// Continues on stopped hosts. If there are none, hosts with failed checks start again.
     fn continue_with_phrase(&mut self, id: &StepId) -> Decided {
         let (step, model) = (self.step(id)?, self.model(id)?);
-        let stopped = step.hosts_where(|row| matches!(row.status, RowStatus::Stopped { .. }));
+        let stopped = step.hosts_where(|row| row.status.is_stopped());
         if !stopped.is_empty() {
             return stopped
                 .iter()
@@ -324,7 +309,7 @@ impl Draft<'_> {
         let mut hosts = self.hosts_of(model)?;
         hosts.retain(|host| {
             let row = self.state.row(&model.id, host);
-            !row.is_some_and(|row| matches!(row.status, RowStatus::Done { .. }))
+            !row.is_some_and(|row| row.status.is_done())
         });
         Ok(hosts)
     }
@@ -374,7 +359,7 @@ impl Draft<'_> {
                 Command::ByHand { host: None, .. } => true,
                 _ => false,
             };
-            is_asked && matches!(row.status, RowStatus::InDoubt { .. })
+            is_asked && row.status.is_in_doubt()
         });
         out_of_turn(&self.state, id).filter(|_| !settles)
     }
@@ -382,10 +367,7 @@ impl Draft<'_> {
     pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> Decided {
         let step = self.step(id)?;
         let row = step.row(host).ok_or_else(|| no_row(id, host))?;
-        let claimed = self
-            .state
-            .model(id)
-            .is_some_and(|model| step.is_only_claimed(model));
+        let claimed = step.is_only_claimed(self.model(id)?);
         match &row.status {
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if claimed => {
                 not_yet(BY_HAND_ONLY)
@@ -411,12 +393,7 @@ impl Draft<'_> {
             return not_yet(why);
         }
         let step = self.step(id)?;
-        let open = step.rows.iter().any(|row| {
-            matches!(
-                row.status,
-                RowStatus::Running { .. } | RowStatus::InDoubt { .. }
-            )
-        });
+        let open = step.rows.iter().any(|row| row.status.has_open_attempt());
         if !matches!(step.status, StepStatus::Ready | StepStatus::Active) || open {
             return not_yet(
                 "only the current step can be skipped, and only while none of its actions is running",
@@ -430,9 +407,7 @@ impl Draft<'_> {
     }
 
     pub(super) fn go_back(&mut self, id: &StepId, reason: &str) -> Decided {
-        if self.state.step(id).is_none() {
-            return Err(no_step(id));
-        }
+        self.step(id)?;
         no_way_back(&self.state, id).map_or(Ok(()), not_yet)?;
         require_reason(reason)?;
         self.emit(Event::WentBack {
@@ -458,8 +433,7 @@ impl Draft<'_> {
         let step = self.step(id)?;
         match step.status {
             StepStatus::Ready => {
-                let missing = not_ready(&self.state, step, model).into_iter().next();
-                if let Some(why) = missing {
+                if let Some(why) = not_ready(&self.state, step, model).into_iter().next() {
                     return not_yet(why);
                 }
                 let hosts = self.hosts_to_do(model)?;

@@ -73,7 +73,7 @@ impl Draft<'_> {
                 .looked_back
                 .is_none_or(|at| self.now.since(since) > 2 * at.since(since))
             && self.state.rechecking.is_empty()
-            && self.state.relied_on_gates().next().is_some();
+            && self.state.relies_on_any_gate();
         if !is_due {
             return Ok(());
         }
@@ -129,10 +129,7 @@ impl Draft<'_> {
 
     /// Checks the results of earlier steps again, if later ones rely on them.
     pub(super) fn recheck(&mut self) {
-        let relied_on = self.state.gates_to_recheck();
-        let gates: Vec<_> = relied_on
-            .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate))
-            .collect();
+        let gates: Vec<_> = self.state.gates_to_recheck().collect();
         for (step, host, gate) in gates {
             self.recheck_step(&step, &host, gate, 0);
         }
@@ -146,18 +143,14 @@ impl Draft<'_> {
         gate: usize,
         report: &Report,
     ) -> Option<(StepId, HostName, HostName)> {
-        let register = self.gate_register(step, gate)?;
+        let register = self.state.gate_register(step, gate)?;
         let mut then = self.state.clone();
         then.set_outputs(register, host, &report.outputs);
         then.moved().into_iter().next()
     }
 
     fn recheck_step(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
-        if let Some(state) = self
-            .state
-            .row(step, host)
-            .and_then(|row| row.gates.get(gate))
-        {
+        if let Some((_, state)) = self.state.gate(step, host, gate) {
             let purpose = Purpose::StillSo {
                 step: step.clone(),
                 host: host.clone(),

@@ -62,7 +62,7 @@ impl Draft<'_> {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
-        let told = self.in_doubt_rule(&attempt.step.clone());
+        let told = self.in_doubt_rule(&attempt.step);
         let has_other_side = told.as_ref().is_some_and(|rule| rule.did_not.is_some());
         match report.finding {
             Finding::Holds => {
@@ -178,19 +178,13 @@ impl Draft<'_> {
             .state
             .model(&attempt.step)
             .map_or(LOOK_TIMEOUT_MS, |step| step.timeout_ms);
-        let (step, host, kind) = (
-            attempt.step.clone(),
-            attempt.host.clone(),
-            attempt.kind.clone(),
-        );
-        let known = self.known_on(&host, &kind);
         let order = ActionRequest {
             attempt: id,
-            step,
-            host,
-            kind,
+            step: attempt.step.clone(),
+            host: attempt.host.clone(),
+            kind: attempt.kind.clone(),
             guards: Vec::new(),
-            known,
+            known: self.known_on(&attempt.host, &attempt.kind),
             timeout_ms,
         };
         self.effect(Effect::Reattach(order));
@@ -243,12 +237,7 @@ impl Draft<'_> {
         } else {
             self.in_doubt_rule(&attempt.step).map(|rule| rule.happened)
         };
-        let Some(kind) = attempt
-            .kind
-            .did_it_happen()
-            .filter(|_| ruled.is_none())
-            .or(ruled)
-        else {
+        let Some(kind) = ruled.or_else(|| attempt.kind.did_it_happen()) else {
             if attempt.asked {
                 return Ok(());
             }

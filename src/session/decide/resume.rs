@@ -120,10 +120,9 @@ impl Draft<'_> {
             return Ok(());
         }
         let old = self.state.inventory().clone();
-        let (operator, name) = (operator.to_owned(), name.to_owned());
         self.emit(Event::InventoryTaken {
-            operator,
-            name,
+            operator: operator.to_owned(),
+            name: name.to_owned(),
             inventory: Box::new(new.clone()),
             differs,
         })?;
