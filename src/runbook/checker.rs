@@ -18,14 +18,13 @@ const ID_CHARS_MAX: usize = 48;
 /// The longest time in a runbook, in milliseconds: 30 days. A longer time is probably a wrong unit.
 const TIME_MS_MAX: u64 = 30 * 24 * 3_600_000;
 
-/// Collects problems with their places.
+/// Collects problems with their positions.
 pub struct Checker<'a> {
     file: &'a str,
     /// The document's structure. Without it, problems have no line numbers.
     node: Option<&'a Node>,
     /// The document's values, for what the model does not keep: which keys were written, and the texts of times.
     pub(crate) values: Value,
-    /// The problems so far.
     pub problems: Problems,
 }
 
@@ -70,7 +69,7 @@ impl<'a> Checker<'a> {
     pub(crate) fn written(&self, path: &DocPath) -> Option<&Value> {
         path.0
             .iter()
-            .try_fold(&self.values, |value, seg| match seg {
+            .try_fold(&self.values, |value, segment| match segment {
                 Seg::Key(key) => value.get(&**key),
                 Seg::Index(at) => value.get(at),
             })
@@ -204,9 +203,9 @@ impl<'a> Checker<'a> {
 
     /// Reports an id that is used twice.
     pub fn unique<'t>(&mut self, what: &str, ids: impl IntoIterator<Item = (DocPath, &'t str)>) {
-        let mut seen = BTreeSet::new();
+        let mut used = BTreeSet::new();
         for (path, id) in ids {
-            if !seen.insert(id) {
+            if !used.insert(id) {
                 self.error(
                     &path,
                     format!("`{id}` is already the name of another {what}"),
@@ -229,9 +228,9 @@ impl<'a> Checker<'a> {
     /// Checks the written part of an address with `http`.
     pub fn url(&mut self, url: &Text, path: &DocPath) {
         let literal = url.as_str().split("{{").next().unwrap_or_default();
-        let fits = "http://".starts_with(literal) && literal.len() < url.as_str().len()
+        let is_http = "http://".starts_with(literal) && literal.len() < url.as_str().len()
             || literal.starts_with("http://");
-        if !fits {
+        if !is_http {
             let suggestion = literal
                 .starts_with("https://")
                 .then(|| "write `http://`: https is not supported here".to_owned());

@@ -36,16 +36,19 @@ impl Comparison {
 pub fn compared(
     text: &Text,
     how: Comparison,
-    than: &Text,
+    right: &Text,
     lookup: &dyn Lookup,
 ) -> Result<bool, RenderError> {
-    let (found, than) = (
+    let (left, right) = (
         template::render(text, lookup)?,
-        template::render(than, lookup)?,
+        template::render(right, lookup)?,
     );
-    match order(&found, &than) {
+    match order(&left, &right) {
         Some(order) => Ok(how.is(order)),
-        None => Err(RenderError::NotComparable { found, than }),
+        None => Err(RenderError::NotComparable {
+            found: left,
+            than: right,
+        }),
     }
 }
 
@@ -59,20 +62,20 @@ pub fn known(text: &Text, lookup: &dyn Lookup) -> Result<bool, RenderError> {
 }
 
 /// Returns the order of two values, or `None` if their types differ.
-pub fn order(found: &str, than: &str) -> Option<Ordering> {
-    let (found, than) = (found.trim(), than.trim());
-    if let (Ok(found), Ok(than)) = (found.parse::<i128>(), than.parse::<i128>()) {
-        return Some(found.cmp(&than));
+pub fn order(left: &str, right: &str) -> Option<Ordering> {
+    let (left, right) = (left.trim(), right.trim());
+    if let (Ok(left), Ok(right)) = (left.parse::<i128>(), right.parse::<i128>()) {
+        return Some(left.cmp(&right));
     }
-    if let (Some(found), Some(than)) = (decimal(found), decimal(than)) {
-        return found.partial_cmp(&than);
+    if let (Some(left), Some(right)) = (decimal(left), decimal(right)) {
+        return left.partial_cmp(&right);
     }
     // `3.10` is a decimal if the other value is one. A version is recognised by its third number or its `v`.
-    if let (Some(found), Some(than)) = (release::read(found), release::read(than)) {
-        return Some(found.cmp(&than));
+    if let (Some(left), Some(right)) = (release::read(left), release::read(right)) {
+        return Some(left.cmp(&right));
     }
-    match (duration::read(found), duration::read(than)) {
-        (Ok(found), Ok(than)) => Some(found.cmp(&than)),
+    match (duration::read(left), duration::read(right)) {
+        (Ok(left), Ok(right)) => Some(left.cmp(&right)),
         _ => None,
     }
 }

@@ -81,12 +81,12 @@ pub fn dangers(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         })
         .map(|(path, _)| path)
         .collect();
-    let mut found = lint(name, bytes, runbook);
-    found.0.retain(|problem| {
+    let mut problems = lint(name, bytes, runbook);
+    problems.0.retain(|problem| {
         problem.severity == Severity::Error
             && dangerous.iter().any(|path| path.holds(&problem.path))
     });
-    found
+    problems
 }
 
 fn has_items_or_inputs(step: &Step) -> bool {
@@ -95,14 +95,14 @@ fn has_items_or_inputs(step: &Step) -> bool {
 
 /// A phase with `serves: true` must be the last one, and may only check.
 fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
-    for (at, phase) in runbook
+    for (index, phase) in runbook
         .phases
         .iter()
         .enumerate()
         .filter(|(_, phase)| phase.serves)
     {
-        let path = DocPath::root().key("phases").index(at);
-        if at + 1 != runbook.phases.len() {
+        let path = DocPath::root().key("phases").index(index);
+        if index + 1 != runbook.phases.len() {
             checker.error(
                 &path.key("serves"),
                 "another phase comes after it: only the last phase can have `serves`",
@@ -128,7 +128,7 @@ fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
 /// A clean-up with `undo: everything` also restores the files that they replaced. Without a clean-up, they count as
 /// unfinished: the next session on the cluster is refused, because it could take them for the original state.
 fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
-    let open = (steps(runbook).zip(runbook.steps()))
+    let undoable = (steps(runbook).zip(runbook.steps()))
         .map(|((path, step), (phase, _))| (path, step, phase.always))
         .filter(|(_, step, _)| step.undo.why_not().is_none() && !runbook.is_settled(&step.id));
     if let Some((_, cleanup)) = runbook
@@ -139,7 +139,7 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
             "the renamed file replaces the new one at the end, because `{}` undoes everything",
             cleanup.id
         );
-        for (path, step, _) in open {
+        for (path, step, _) in undoable {
             if step
                 .action_kinds()
                 .any(|kind| kind.role() == Some(Role::SetsAside))
@@ -153,7 +153,7 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
         }
         return;
     }
-    let (paths, ids): (Vec<_>, Vec<_>) = open
+    let (paths, ids): (Vec<_>, Vec<_>) = undoable
         .filter(|(_, _, always)| !always)
         .map(|(path, step, _)| (path, step.id.as_str()))
         .unzip();
@@ -174,10 +174,14 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
 /// `danger` must cover the actions, and a step that destroys something needs a guard.
 fn danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     for (path, action) in path.list("do", &step.actions) {
-        let (least, why) = action.kind.least_danger();
-        if step.danger < least {
+        let (minimum, why) = action.kind.least_danger();
+        if step.danger < minimum {
             let message = format!("`danger` is too low for this action, which {why}");
-            checker.advise(&path, message, &format!("write `danger: {}`", word(least)));
+            checker.advise(
+                &path,
+                message,
+                &format!("write `danger: {}`", word(minimum)),
+            );
         }
     }
     if step.danger < Danger::Destroys {

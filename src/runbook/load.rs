@@ -19,9 +19,9 @@ use super::{
     names,
     problem::{DocPath, Problem, Problems, Seg, did_you_mean, one_of},
     raw::{self, FORMAT},
-    reuse,
     schema::runbook_schema,
     shape::{self, Shape},
+    shared_parts,
 };
 
 /// The longest time for one action, in milliseconds, if the step does not say.
@@ -106,7 +106,7 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
         shape,
     } = read(name, bytes, what, runbook_schema())?;
     let mut checker = Checker::new(name, &node);
-    reuse::insert_shared(&mut value, &mut checker);
+    shared_parts::insert_shared(&mut value, &mut checker);
     // Shared gates must be readable even if no step uses them.
     let readable = value.get("checks").is_none_or(|checks| {
         checker
@@ -134,35 +134,35 @@ pub fn load_runbook(name: &str, bytes: &[u8]) -> Result<Runbook, Problems> {
 pub fn merge(shape: Shape, later: Problems) -> Problems {
     let mut problems = shape.problems;
     let repaired: Vec<DocPath> = shape.repaired.iter().flat_map(touched).collect();
-    let own = later.0.into_iter().filter(|problem| {
+    let unrelated = later.0.into_iter().filter(|problem| {
         !repaired
             .iter()
             .any(|path| path.holds(&problem.path) || problem.path.holds(path))
     });
-    problems.0.extend(own);
+    problems.0.extend(unrelated);
     problems.settle();
     problems
 }
 
 /// Returns a repaired path, and the paths whose check depends on it.
 fn touched(path: &DocPath) -> Vec<DocPath> {
-    let mut all = vec![path.clone()];
-    if let Some((Seg::Key(last), above)) = path.0.split_last()
+    let mut paths = vec![path.clone()];
+    if let Some((Seg::Key(last), parent)) = path.0.split_last()
         && &**last == "type"
     {
         // The type of an input decides which keys it can have.
-        all.push(DocPath(above.to_vec()));
+        paths.push(DocPath(parent.to_vec()));
     }
     let actions = path
         .0
         .iter()
-        .position(|seg| matches!(seg, Seg::Key(key) if &**key == "do"));
+        .position(|segment| matches!(segment, Seg::Key(key) if &**key == "do"));
     if let Some(step) = actions.and_then(|at| path.0.get(..at)) {
         // The actions of a step decide how dangerous it is and how it is undone.
         let step = DocPath(step.to_vec());
-        all.extend([step.key("danger"), step.key("undo")]);
+        paths.extend([step.key("danger"), step.key("undo")]);
     }
-    all
+    paths
 }
 
 /// True if a repair removed something that names may refer to. Problems about names would then be wrong.
@@ -466,7 +466,7 @@ impl Checker<'_> {
     }
 
     fn undo(&mut self, step: &mut Step, path: &DocPath) {
-        let (own, is_written) = (path.key("undo"), self.has_key(path, "undo"));
+        let (undo_path, is_written) = (path.key("undo"), self.has_key(path, "undo"));
         let only_reads = !step.has_changes();
         match &step.undo {
             Undo::Inverse if !is_written && only_reads => {
@@ -478,25 +478,25 @@ impl Checker<'_> {
                 };
                 let message = format!("its action `{}` has no inverse", kind.name());
                 if is_written {
-                    self.advise(&own, message, WRITE_UNDO);
+                    self.advise(&undo_path, message, WRITE_UNDO);
                 } else {
                     self.advise(path, format!("`undo` is missing: {message}"), WRITE_UNDO);
                 }
             }
-            Undo::Actions(list) => {
-                if list.is_empty() {
-                    self.advise(&own, "the list is empty", WRITE_UNDO);
+            Undo::Actions(actions) => {
+                if actions.is_empty() {
+                    self.advise(&undo_path, "the list is empty", WRITE_UNDO);
                 }
-                for (path, undoing) in path.list("undo", list) {
-                    self.kind(&undoing.kind, &path);
-                    if undoing.kind.undoes() {
+                for (path, action) in path.list("undo", actions) {
+                    self.kind(&action.kind, &path);
+                    if action.kind.undoes() {
                         self.error(&path, "an undo cannot contain another one");
                     }
-                    self.when(undoing.when.as_ref(), &path);
+                    self.when(action.when.as_ref(), &path);
                 }
             }
-            Undo::None(reason) => self.plain(reason, &own.key("none")),
-            Undo::Unneeded(reason) => self.plain(reason, &own.key("unneeded")),
+            Undo::None(reason) => self.plain(reason, &undo_path.key("none")),
+            Undo::Unneeded(reason) => self.plain(reason, &undo_path.key("unneeded")),
         }
     }
 

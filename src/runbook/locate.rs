@@ -51,8 +51,8 @@ impl Node {
     /// Returns the node at this path, or the nearest one above it.
     pub fn nearest(&self, path: &DocPath) -> &Node {
         let mut node = self;
-        for seg in &path.0 {
-            match node.child(seg) {
+        for segment in &path.0 {
+            match node.child(segment) {
                 Some(child) => node = child,
                 None => break,
             }
@@ -61,22 +61,23 @@ impl Node {
     }
 
     /// Returns the path, relative to this node, of the first scalar with this text.
-    pub(crate) fn find_scalar(&self, wanted: &str) -> Option<Vec<Seg>> {
+    pub(crate) fn find_scalar(&self, needle: &str) -> Option<Vec<Seg>> {
         let (first, rest) = match &self.content {
-            Content::Scalar { text, .. } => return (text == wanted).then(Vec::new),
-            Content::List(items) => (items.iter().enumerate()).find_map(|(at, item)| {
-                item.find_scalar(wanted).map(|rest| (Seg::Index(at), rest))
+            Content::Scalar { text, .. } => return (text == needle).then(Vec::new),
+            Content::List(items) => (items.iter().enumerate()).find_map(|(index, item)| {
+                item.find_scalar(needle)
+                    .map(|rest| (Seg::Index(index), rest))
             })?,
             Content::Map(entries) => entries.iter().find_map(|entry| {
-                let rest = entry.value.find_scalar(wanted)?;
+                let rest = entry.value.find_scalar(needle)?;
                 Some((Seg::Key(entry.key.as_str().into()), rest))
             })?,
         };
         Some([vec![first], rest].concat())
     }
 
-    fn child(&self, seg: &Seg) -> Option<&Node> {
-        match (&self.content, seg) {
+    fn child(&self, segment: &Seg) -> Option<&Node> {
+        match (&self.content, segment) {
             (Content::Map(entries), Seg::Key(key)) => entries
                 .iter()
                 .find(|entry| entry.key == **key)

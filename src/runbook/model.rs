@@ -336,7 +336,7 @@ impl Step {
 
     /// True if it stores outputs under this name.
     pub fn has_register(&self, name: &str) -> bool {
-        self.registers().any(|own| own.as_str() == name)
+        self.registers().any(|register| register.as_str() == name)
     }
 
     /// Returns the names under which it stores outputs.
@@ -604,7 +604,7 @@ impl Pattern {
     /// The regular expression is invalid.
     pub fn fits(&self, text: &str) -> Result<bool, String> {
         regex_lite::Regex::new(&format!("^(?:{})$", self.0))
-            .map(|found| found.is_match(text))
+            .map(|regex| regex.is_match(text))
             .map_err(|why| format!("`{}` is not a regular expression: {why}", self.0))
     }
 }

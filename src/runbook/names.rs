@@ -58,9 +58,9 @@ pub(crate) fn check(runbook: &Runbook, checker: &mut Checker<'_>) {
     };
     names.collect();
     names.outside_of_steps();
-    for (at, (path, step)) in steps(runbook).enumerate() {
-        names.step(at, step, &path);
-        names.other_steps(at, step, &path);
+    for (position, (path, step)) in steps(runbook).enumerate() {
+        names.step(position, step, &path);
+        names.other_steps(position, step, &path);
     }
 }
 
@@ -114,16 +114,18 @@ impl<'a> Names<'a, '_> {
         for input in &self.runbook.inputs {
             self.inputs.entry(&input.id.0).or_insert((None, input));
         }
-        for (at, step) in self.runbook.all_steps().enumerate() {
+        for (position, step) in self.runbook.all_steps().enumerate() {
             for input in &step.inputs {
-                self.inputs.entry(&input.id.0).or_insert((Some(at), input));
+                self.inputs
+                    .entry(&input.id.0)
+                    .or_insert((Some(position), input));
             }
             let actions = step.actions.iter().map(|action| &action.register);
             let registers = actions.chain(step.gates.iter().map(|gate| &gate.register));
             for (kind, register) in step.kinds().zip(registers) {
                 if let Some(register) = register {
                     let writer = Writer {
-                        step: at,
+                        step: position,
                         on: &step.on,
                         outputs: kind.outputs(),
                     };
@@ -194,9 +196,9 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Checks the texts of a step, in the order in which their values become known.
-    fn step(&mut self, at: usize, step: &'a Step, path: &DocPath) {
+    fn step(&mut self, position: usize, step: &'a Step, path: &DocPath) {
         let mut scope = Scope {
-            step: Some(at),
+            step: Some(position),
             ..Scope::default()
         };
         self.condition(&step.when, &path.key("when"), &scope);
@@ -256,19 +258,19 @@ impl<'a> Names<'a, '_> {
                 .written
                 .extend(gate.register.iter().map(Register::as_str));
         }
-        for (path, undoing) in path.list("undo", step.undo.actions()) {
-            self.kind(&undoing.kind, &path, &scope);
-            self.condition(&undoing.when, &path.key("when"), &scope);
+        for (path, action) in path.list("undo", step.undo.actions()) {
+            self.kind(&action.kind, &path, &scope);
+            self.condition(&action.when, &path.key("when"), &scope);
         }
         self.condition(&step.by_hand_when, &path.key("by_hand_when"), &scope);
 
-        let mut typed = Scope {
+        let mut by_hand_scope = Scope {
             by_hand: true,
             ..scope.clone()
         };
-        self.text([&step.by_hand], &path.key("by_hand"), &typed);
-        typed.step = Some(self.steps.len());
-        self.text(&step.on_return, &path.key("on_return"), &typed);
+        self.text([&step.by_hand], &path.key("by_hand"), &by_hand_scope);
+        by_hand_scope.step = Some(self.steps.len());
+        self.text(&step.on_return, &path.key("on_return"), &by_hand_scope);
 
         scope.row = Row::None;
         self.text([&step.why], &path.key("why"), &scope);
@@ -281,15 +283,15 @@ impl<'a> Names<'a, '_> {
     }
 
     /// Checks the steps that this one names: each must exist and come in the right order.
-    fn other_steps(&mut self, at: usize, step: &Step, path: &DocPath) {
+    fn other_steps(&mut self, position: usize, step: &Step, path: &DocPath) {
         if let Some(id) = &step.holds_until {
-            self.later_step(at, &id.0, &path.key("holds_until"));
+            self.later_step(position, &id.0, &path.key("holds_until"));
         }
         if let Some(id) = &step.again_from {
             // A step that asks a question can name an earlier step, to find the current choices again.
-            let is_earlier = self.steps.iter().take(at).any(|step| &step.id == id);
+            let is_earlier = self.steps.iter().take(position).any(|step| &step.id == id);
             if step.inputs.is_empty() || !is_earlier {
-                self.later_step(at, &id.0, &path.key("again_from"));
+                self.later_step(position, &id.0, &path.key("again_from"));
             }
         }
         let mut earlier = path.list("settles", &step.settles);
@@ -312,7 +314,7 @@ impl<'a> Names<'a, '_> {
         for (path, id) in earlier {
             if self
                 .find_step(&id.0, &path)
-                .is_some_and(|(found, _)| found >= at)
+                .is_some_and(|(other_position, _)| other_position >= position)
             {
                 self.checker
                     .error(&path, format!("step `{id}` does not come before this one"));
@@ -329,10 +331,10 @@ impl<'a> Names<'a, '_> {
         steps.find(|(_, step)| step.id.0 == id)
     }
 
-    /// Returns a step that comes after the one at `at`, or reports that there is none.
-    fn later_step(&mut self, at: usize, id: &str, path: &DocPath) -> Option<&'a Step> {
-        let (found, step) = self.find_step(id, path)?;
-        if found <= at {
+    /// Returns a step that comes after the one at `position`, or reports that there is none.
+    fn later_step(&mut self, position: usize, id: &str, path: &DocPath) -> Option<&'a Step> {
+        let (other_position, step) = self.find_step(id, path)?;
+        if other_position <= position {
             self.checker
                 .error(path, format!("step `{id}` does not come after this one"));
             return None;
@@ -479,8 +481,9 @@ impl<'a> Names<'a, '_> {
                 || offered.iter().any(|choice| meaning::is_same(choice, value))
         });
         if !offered.is_empty() && !may_be_true {
-            let (wanted, choices) = (values.join("` or `"), offered.join(", "));
-            let message = format!("`inputs.{id}` cannot be `{wanted}`: its choices are {choices}");
+            let (expected, choices) = (values.join("` or `"), offered.join(", "));
+            let message =
+                format!("`inputs.{id}` cannot be `{expected}`: its choices are {choices}");
             let suggestion = values
                 .first()
                 .and_then(|value| did_you_mean(value, offered));

@@ -48,7 +48,7 @@ pub struct Plan {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Block {
-    /// The title of the whole (1), a phase (2) or a step (3).
+    /// The title of the plan (1), a phase (2) or a step (3).
     Heading(usize, String),
     Paragraph(String),
     /// A label with a text.
@@ -60,7 +60,7 @@ enum Block {
 }
 
 impl Plan {
-    /// The SHA-256 of [`Plan::text`], in lower-case hex.
+    /// The SHA-256 of [`RunbookPlan::text`], in lower-case hex.
     pub fn digest(&self) -> &str {
         &self.digest
     }
@@ -141,11 +141,11 @@ impl Block {
     }
 }
 
-/// Returns a text with `first` in front of it, and its other lines indented as far.
-fn indented(first: &str, text: &str) -> String {
-    let below = " ".repeat(first.chars().count());
-    let lines = text.trim_end().lines().enumerate().map(|(at, line)| {
-        let before = if at == 0 { first } else { &below };
+/// Returns a text with `prefix` in front of it, and its other lines indented as far.
+fn indented(prefix: &str, text: &str) -> String {
+    let indent = " ".repeat(prefix.chars().count());
+    let lines = text.trim_end().lines().enumerate().map(|(index, line)| {
+        let before = if index == 0 { prefix } else { &indent };
         format!("{before}{line}").trim_end().to_owned() + "\n"
     });
     lines.collect()
@@ -157,19 +157,19 @@ fn one_line(text: &str) -> String {
 
 /// Escapes a text so that Markdown shows it literally.
 fn escape(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
+    let mut escaped = String::with_capacity(text.len());
     for char in text.chars() {
         if matches!(char, '\\' | '`' | '*' | '_' | '<' | '[' | ']' | '#' | '|') {
-            out.push('\\');
+            escaped.push('\\');
         }
-        out.push(char);
+        escaped.push(char);
     }
-    out
+    escaped
 }
 
 /// Makes the plan of a procedure, for a cluster if one is given.
 pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValues) -> Plan {
-    let all = Row {
+    let step_context = Row {
         runbook,
         inventory,
         known,
@@ -177,7 +177,7 @@ pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValue
     };
     let [plain, blocks] = [false, true].map(|explains| {
         Planner {
-            all,
+            all: step_context,
             explains,
             blocks: Vec::new(),
         }
@@ -191,8 +191,8 @@ pub fn plan(runbook: &Runbook, inventory: Option<&Inventory>, known: &KnownValue
     }
 }
 
-fn step_heading(phase_at: usize, at: usize, step: &Step) -> String {
-    let heading = format!("{phase_at}.{at} {}", step.title);
+fn step_heading(phase_number: usize, step_number: usize, step: &Step) -> String {
+    let heading = format!("{phase_number}.{step_number} {}", step.title);
     match step.danger {
         Danger::Reads => heading,
         _ => format!("{heading}  [{}]", step.danger_label()),
@@ -210,12 +210,12 @@ struct Planner<'a> {
 
 impl<'a> Planner<'a> {
     fn whole(mut self) -> Vec<Block> {
-        let all = self.all;
-        let runbook = all.runbook;
+        let step_context = self.all;
+        let runbook = step_context.runbook;
         self.blocks.push(Block::Heading(1, runbook.title.clone()));
         self.blocks.push(Block::Paragraph(runbook.summary.clone()));
         let mut about = vec![format!("runbook {}", runbook.id)];
-        if let Some(inventory) = all.inventory {
+        if let Some(inventory) = step_context.inventory {
             let practice = if inventory.practice {
                 " (practice)"
             } else {
@@ -223,27 +223,40 @@ impl<'a> Planner<'a> {
             };
             about.push(format!("cluster {}{practice}", inventory.cluster));
         }
-        about.extend(all.known.mode.map(|mode| format!("mode {}", mode.word())));
+        about.extend(
+            step_context
+                .known
+                .mode
+                .map(|mode| format!("mode {}", mode.word())),
+        );
         self.list("for", about);
         self.list(
             "consequences to acknowledge",
-            runbook.consequences.iter().map(|item| all.show(&item.text)),
+            runbook
+                .consequences
+                .iter()
+                .map(|item| step_context.show(&item.text)),
         );
         self.list(
             "asked first",
-            runbook.inputs.iter().map(|input| all.question(input)),
+            runbook
+                .inputs
+                .iter()
+                .map(|input| step_context.question(input)),
         );
         if self.explains {
             // An overview with one line for each step, because the details fill many pages.
-            let lines = (1..).zip(&runbook.phases).flat_map(|(phase_at, phase)| {
-                (1..).zip(&phase.steps).map(move |(at, step)| {
-                    step_heading(phase_at, at, step)
-                        + step.when.as_ref().map_or("", |_| ", if needed")
-                })
-            });
+            let lines = (1..)
+                .zip(&runbook.phases)
+                .flat_map(|(phase_number, phase)| {
+                    (1..).zip(&phase.steps).map(move |(step_number, step)| {
+                        step_heading(phase_number, step_number, step)
+                            + step.when.as_ref().map_or("", |_| ", if needed")
+                    })
+                });
             self.list("steps", lines);
         }
-        for (phase_at, phase) in (1..).zip(&runbook.phases) {
+        for (phase_number, phase) in (1..).zip(&runbook.phases) {
             let always = match (phase.serves, phase.always) {
                 (true, _) => " (always; its result comes first in the report)",
                 (false, true) => " (always)",
@@ -251,10 +264,10 @@ impl<'a> Planner<'a> {
             };
             self.blocks.push(Block::Heading(
                 2,
-                format!("{phase_at}. {}{always}", phase.title),
+                format!("{phase_number}. {}{always}", phase.title),
             ));
-            for (at, step) in (1..).zip(&phase.steps) {
-                self.step(step_heading(phase_at, at, step), step);
+            for (step_number, step) in (1..).zip(&phase.steps) {
+                self.step(step_heading(phase_number, step_number, step), step);
             }
         }
         if !runbook.commands.is_empty() {
@@ -297,30 +310,33 @@ impl<'a> Planner<'a> {
     }
 
     fn step(&mut self, heading: String, step: &Step) {
-        let (all, before) = (self.all, self.blocks.len());
+        let (step_context, first_block) = (self.all, self.blocks.len());
         self.blocks.push(Block::Heading(3, heading));
-        self.field("why", all.show(&step.why));
-        self.field("expect", all.show(&step.expect));
+        self.field("why", step_context.show(&step.why));
+        self.field("expect", step_context.show(&step.expect));
         if let Some(when) = &step.when {
-            let (label, condition) = all.only(when);
+            let (label, condition) = step_context.only(when);
             self.field(label, condition);
         }
-        self.field("where", all.place(step));
+        self.field("where", step_context.place(step));
         match &step.confirm {
             Confirm::None => {}
-            Confirm::Key => self.field("confirm", all.one_key(&step.with)),
+            Confirm::Key => self.field("confirm", step_context.one_key(&step.with)),
             Confirm::Phrase(phrase) => {
-                self.field("confirm", format!("type \"{}\"", all.show(phrase)));
+                self.field("confirm", format!("type \"{}\"", step_context.show(phrase)));
             }
         }
         self.list(
             "tick",
-            step.checklist
-                .iter()
-                .map(|item| all.show(&item.text) + &all.when(" (", item.when.as_ref(), ")")),
+            step.checklist.iter().map(|item| {
+                step_context.show(&item.text) + &step_context.when(" (", item.when.as_ref(), ")")
+            }),
         );
-        self.list("asked", step.inputs.iter().map(|input| all.question(input)));
-        let rows = all.rows(&step.on);
+        self.list(
+            "asked",
+            step.inputs.iter().map(|input| step_context.question(input)),
+        );
+        let rows = step_context.rows(&step.on);
         self.each_row("refused unless", &rows, Block::List, &|row| {
             step.guard.iter().map(|kind| row.kind(kind)).collect()
         });
@@ -351,8 +367,8 @@ impl<'a> Planner<'a> {
                 "may end here",
                 format!(
                     "if {}: {}",
-                    all.condition(&ends.when),
-                    all.show(&ends.outcome)
+                    step_context.condition(&ends.when),
+                    step_context.show(&ends.outcome)
                 ),
             );
         }
@@ -360,8 +376,8 @@ impl<'a> Planner<'a> {
             self.field("skip", "allowed, with a reason".to_owned());
         }
         if self.explains {
-            let text = text_of(self.blocks.get(before..).unwrap_or_default());
-            self.list("values in <>", sources(all.runbook, step, &text));
+            let text = text_of(self.blocks.get(first_block..).unwrap_or_default());
+            self.list("values in <>", sources(step_context.runbook, step, &text));
         }
     }
 
@@ -398,12 +414,14 @@ fn sources(runbook: &Runbook, step: &Step, text: &str) -> Vec<String> {
     lines.collect()
 }
 
-fn source(runbook: &Runbook, user: &Step, name: &str) -> Option<String> {
+fn source(runbook: &Runbook, using_step: &Step, name: &str) -> Option<String> {
     Some(match *name.split('.').collect::<Vec<_>>() {
         ["outputs", register, ..] => {
             // Several steps can use one register. The last one before this step counts.
-            let earlier = runbook.all_steps().take_while(|step| step.id != user.id);
-            let step = [user]
+            let earlier = runbook
+                .all_steps()
+                .take_while(|step| step.id != using_step.id);
+            let step = [using_step]
                 .into_iter()
                 .chain(earlier)
                 .filter(|step| step.has_register(register))
@@ -432,7 +450,7 @@ impl Lookup for Row<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.inventory.ok_or(LookupError::NotYet);
         let host = self.host.ok_or(LookupError::NotYet);
-        let found = match path {
+        let value = match path {
             ["cluster", var] => inventory?.cluster_var(var),
             ["host", "name"] => Some(host?.as_str().into()),
             ["host", var] => self.runbook.host_var(inventory?, host?, var),
@@ -442,7 +460,7 @@ impl Lookup for Row<'_> {
             ["session", "mode"] => Some(self.known.mode.ok_or(LookupError::NotYet)?.word().into()),
             _ => return Err(LookupError::NotYet),
         };
-        found.ok_or(LookupError::Undefined)
+        value.ok_or(LookupError::Undefined)
     }
 }
 
@@ -494,7 +512,7 @@ impl<'a> Row<'a> {
         if with.is_empty() {
             return "one key".to_owned();
         }
-        let before = with.iter().map(|with| match with {
+        let confirmations = with.iter().map(|with| match with {
             With::Begin => "the beginning".to_owned(),
             With::Abandon => "an abandon".to_owned(),
             With::Step(id) => format!(
@@ -502,8 +520,8 @@ impl<'a> Row<'a> {
                 self.runbook.step(id).map_or(&id.0, |step| &step.title)
             ),
         });
-        let before = before.collect::<Vec<_>>().join(" or ");
-        format!("together with {before}; one key if anything is not as expected")
+        let confirmations = confirmations.collect::<Vec<_>>().join(" or ");
+        format!("together with {confirmations}; one key if anything is not as expected")
     }
 
     fn hosts_of(&self, group: &GroupName) -> impl Iterator<Item = &'a HostName> {
@@ -588,7 +606,7 @@ impl<'a> Row<'a> {
         if let Undo::Actions(list) = &step.undo {
             return list
                 .iter()
-                .map(|one| self.kind(&one.kind) + &self.when(" (", one.when.as_ref(), ")"))
+                .map(|action| self.kind(&action.kind) + &self.when(" (", action.when.as_ref(), ")"))
                 .collect();
         }
         let inverses = step.actions.iter().rev().filter_map(|action| {
@@ -602,9 +620,9 @@ impl<'a> Row<'a> {
 
     /// Returns the commands to type, or `None` if there is nothing to do on this host.
     fn by_hand(&self, step: &Step, explains: bool) -> Option<String> {
-        let mut typed = template::render_typed(&step.by_hand, self);
+        let mut commands = template::render_typed(&step.by_hand, self);
         if explains && let Some(inventory) = self.inventory {
-            typed = inventory.with_destinations(&typed);
+            commands = inventory.with_destinations(&commands);
         }
         // If no action runs on a host, nothing has to be done there by hand either.
         let first = step.actions.first().and_then(|action| action.when.as_ref());
@@ -615,18 +633,18 @@ impl<'a> Row<'a> {
         });
         let when = step.by_hand_when.as_ref().or(shared);
         match when.map_or(Some(true), |when| self.holds(when)) {
-            Some(holds) => holds.then_some(typed),
-            None => Some(self.when("# ", when, ":\n") + &typed),
+            Some(is_true) => is_true.then_some(commands),
+            None => Some(self.when("# ", when, ":\n") + &commands),
         }
     }
 
     /// Returns whether a condition is true, if that is already known.
     fn holds(&self, condition: &Condition) -> Option<bool> {
         let mode = self.known.mode;
-        let holds = template::holds(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
+        let is_true = template::holds(condition, mode.unwrap_or(Mode::Recovery), self).ok()?;
         let is_certain =
-            mode.is_some() || template::holds(condition, Mode::Training, self) == Ok(holds);
-        is_certain.then_some(holds)
+            mode.is_some() || template::holds(condition, Mode::Training, self) == Ok(is_true);
+        is_certain.then_some(is_true)
     }
 
     /// Describes a condition between two texts. Empty if there is no condition.

@@ -12,7 +12,7 @@ use std::{
 /// mislead more often than help.
 const SUGGEST_MIN: f64 = 0.8;
 
-/// A place in a file. Lines and columns count from 1, columns in characters.
+/// A position in a file. Lines and columns count from 1, columns in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     pub line: usize,
@@ -60,7 +60,9 @@ impl DocPath {
     /// Returns each item of the list at `key`, with its path.
     pub(crate) fn list<T>(&self, key: &str, items: impl IntoIterator<Item = T>) -> Vec<(Self, T)> {
         let (list, items) = (self.key(key), items.into_iter().enumerate());
-        items.map(|(at, item)| (list.index(at), item)).collect()
+        items
+            .map(|(position, item)| (list.index(position), item))
+            .collect()
     }
 
     /// True if `other` is this path or is below it.
@@ -71,9 +73,9 @@ impl DocPath {
 
 impl Display for DocPath {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        for (at, seg) in self.0.iter().enumerate() {
-            match seg {
-                Seg::Key(key) if at == 0 => f.write_str(key)?,
+        for (position, segment) in self.0.iter().enumerate() {
+            match segment {
+                Seg::Key(key) if position == 0 => f.write_str(key)?,
                 Seg::Key(key) => write!(f, ".{key}")?,
                 Seg::Index(index) => write!(f, "[{index}]")?,
             }
@@ -82,7 +84,6 @@ impl Display for DocPath {
     }
 }
 
-/// The severity of a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     /// The document is refused.
@@ -97,7 +98,7 @@ pub struct Problem {
     pub severity: Severity,
     /// The file's name as the caller gave it.
     pub file: String,
-    /// The place; `None` if the document has no source, such as a checked runbook.
+    /// `None` if the document has no source, such as a checked runbook.
     pub place: Option<Place>,
     pub path: DocPath,
     /// The message, which begins in lower case.
@@ -166,7 +167,7 @@ impl Problems {
             .any(|problem| problem.severity == Severity::Error)
     }
 
-    /// Sorts by place and removes duplicates.
+    /// Sorts by position and removes duplicates.
     pub fn settle(&mut self) {
         self.0
             .sort_by(|a, b| (a.place, &a.path).cmp(&(b.place, &b.path)));

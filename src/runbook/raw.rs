@@ -43,8 +43,8 @@ pub(crate) fn one() -> usize {
 }
 
 /// Skips a time such as `90s`. `load` reads it, because it can report a wrong one with its place.
-pub(crate) fn time<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
-    IgnoredAny::deserialize(from).map(|_| 0)
+pub(crate) fn time<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
+    IgnoredAny::deserialize(deserializer).map(|_| 0)
 }
 
 /// The earlier confirmations that include a step.
@@ -57,8 +57,8 @@ pub(crate) enum Together {
     Any(Vec<StepId>),
 }
 
-pub(crate) fn with<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<With>, D::Error> {
-    let ids = match Together::deserialize(from)? {
+pub(crate) fn with<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<With>, D::Error> {
+    let ids = match Together::deserialize(deserializer)? {
         Together::One(id) => vec![id],
         Together::Any(ids) => ids,
     };
@@ -81,10 +81,13 @@ pub(crate) struct Evidence {
 }
 
 pub(crate) fn evidence<'de, D: Deserializer<'de>>(
-    from: D,
+    deserializer: D,
 ) -> Result<Vec<(String, StepId)>, D::Error> {
-    let list = Vec::<Evidence>::deserialize(from)?;
-    Ok(list.into_iter().map(|one| (one.r#as, one.step)).collect())
+    let list = Vec::<Evidence>::deserialize(deserializer)?;
+    Ok(list
+        .into_iter()
+        .map(|entry| (entry.r#as, entry.step))
+        .collect())
 }
 
 /// The type of an answer.
@@ -149,7 +152,7 @@ enum ChoiceForm {
 
 impl From<InputKeys> for InputKind {
     fn from(keys: InputKeys) -> Self {
-        let from = keys.from.unwrap_or_default();
+        let deserializer = keys.from.unwrap_or_default();
         let value = keys.value.unwrap_or_default();
         match keys.r#type {
             InputType::Text => Self::Text(keys.pattern.map(Pattern)),
@@ -161,14 +164,14 @@ impl From<InputKeys> for InputKind {
                 Self::Choice(choices.collect())
             }
             InputType::Pick => Self::Pick {
-                from,
+                from: deserializer,
                 list: keys.list.unwrap_or_default(),
                 show: keys.show.unwrap_or_else(|| vec![value.clone()]),
                 value,
                 only_fit: keys.only_fit == Some(true),
             },
             InputType::Rows => Self::Rows {
-                from,
+                from: deserializer,
                 table: keys.table.unwrap_or_default(),
             },
             InputType::Duration => Self::Duration,
@@ -273,8 +276,8 @@ pub(crate) fn values(text: &str, node: &Node) -> Result<Value, (Place, String)> 
         });
         (place, format!("not valid YAML: {error}"))
     })?;
-    let differs = "two YAML readers understand this differently: write it in a simpler form";
-    to_json(yaml, node).map_err(|place| (place, differs.to_owned()))
+    let message = "two YAML readers understand this differently: write it in a simpler form";
+    to_json(yaml, node).map_err(|place| (place, message.to_owned()))
 }
 
 /// The error is the place where the two readers disagree.

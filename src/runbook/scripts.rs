@@ -18,22 +18,22 @@ pub fn missing(bytes: &[u8]) -> Vec<String> {
     if !text.contains("script") {
         return Vec::new();
     }
-    let mut named = BTreeSet::new();
+    let mut script_names = BTreeSet::new();
     if let Ok(node) = locate("", bytes)
         && let Ok(value) = raw::values(text, &node)
         && value.get("scripts").is_none()
     {
-        names(&value, &mut named);
+        names(&value, &mut script_names);
     }
-    named.into_iter().collect()
+    script_names.into_iter().collect()
 }
 
-fn names(value: &Value, named: &mut BTreeSet<String>) {
+fn names(value: &Value, script_names: &mut BTreeSet<String>) {
     match value {
-        Value::Array(items) => items.iter().for_each(|item| names(item, named)),
+        Value::Array(items) => items.iter().for_each(|item| names(item, script_names)),
         Value::Object(map) => {
-            named.extend(map.get("script").and_then(Value::as_str).map(str::to_owned));
-            map.values().for_each(|value| names(value, named));
+            script_names.extend(map.get("script").and_then(Value::as_str).map(str::to_owned));
+            map.values().for_each(|value| names(value, script_names));
         }
         _ => {}
     }

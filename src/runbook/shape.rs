@@ -71,7 +71,7 @@ impl<'a> Walker<'a> {
         *spot.value = self.filler(spot.schema, FILLER_DEPTH);
     }
 
-    fn expected(&mut self, spot: Spot<'a, '_>, wanted: &str) {
+    fn expected(&mut self, spot: Spot<'a, '_>, expected: &str) {
         let found = match &spot.node.content {
             Content::Map(_) => "a map".to_owned(),
             Content::List(_) => "a list".to_owned(),
@@ -80,7 +80,7 @@ impl<'a> Walker<'a> {
             }
             Content::Scalar { text, .. } => format!("`{}`", clip(text)),
         };
-        self.refuse(spot, format!("expected {wanted}, found {found}"), None);
+        self.refuse(spot, format!("expected {expected}, found {found}"), None);
     }
 
     fn resolve(&self, schema: &'a Value) -> &'a Value {
@@ -121,20 +121,28 @@ impl<'a> Walker<'a> {
     }
 
     fn alternatives(&mut self, branches: &[&'a Value], mut spot: Spot<'a, '_>) {
-        let mut fitting = branches.to_vec();
-        fitting.retain(|branch| accepts(branch, spot.node));
+        let mut matching = branches.to_vec();
+        matching.retain(|branch| accepts(branch, spot.node));
         // A wrong value is repaired to this form.
-        spot.schema = fitting.first().or(branches.first()).unwrap_or(&spot.schema);
-        if fitting.is_empty() {
-            let mut wanted: Vec<&str> = branches.iter().copied().map(noun).collect();
-            wanted.dedup();
-            self.expected(spot, &wanted.join(" or "));
-        } else if fitting.len() > 1 && fitting.iter().all(|branch| types_of(branch) == ["object"]) {
-            self.tagged(&fitting, spot);
-        } else if let Some(schema) = fitting.iter().find(|branch| words_of(branch).is_none()) {
+        spot.schema = matching
+            .first()
+            .or(branches.first())
+            .unwrap_or(&spot.schema);
+        if matching.is_empty() {
+            let mut expected: Vec<&str> = branches.iter().copied().map(noun).collect();
+            expected.dedup();
+            self.expected(spot, &expected.join(" or "));
+        } else if matching.len() > 1 && matching.iter().all(|branch| types_of(branch) == ["object"])
+        {
+            self.tagged(&matching, spot);
+        } else if let Some(schema) = matching.iter().find(|branch| words_of(branch).is_none()) {
             self.walk(Spot { schema, ..spot });
         } else {
-            let words: Vec<&str> = fitting.into_iter().filter_map(words_of).flatten().collect();
+            let words: Vec<&str> = matching
+                .into_iter()
+                .filter_map(words_of)
+                .flatten()
+                .collect();
             let others = branches
                 .iter()
                 .copied()
@@ -185,7 +193,7 @@ impl<'a> Walker<'a> {
             path,
         } = spot;
         let Value::Object(map) = value else { return };
-        let free = schema
+        let additional = schema
             .get("additionalProperties")
             .filter(|schema| schema.is_object());
         let mut unknown = Vec::new();
@@ -195,7 +203,7 @@ impl<'a> Walker<'a> {
             value: node,
         } in entries
         {
-            match (property(schema, key).or(free), map.get_mut(key)) {
+            match (property(schema, key).or(additional), map.get_mut(key)) {
                 (Some(schema), Some(value)) => self.walk(Spot {
                     schema,
                     value,
@@ -210,10 +218,12 @@ impl<'a> Walker<'a> {
                         .into_iter()
                         .flat_map(Map::keys)
                         .map(String::as_str);
-                    let meant = nearest(key, known.filter(|key| !has_key(entries, key)));
+                    let intended = nearest(key, known.filter(|key| !has_key(entries, key)));
                     // The key was misspelt, so it is not reported as missing, too.
-                    self.shape.repaired.extend(meant.map(|key| path.key(key)));
-                    let suggestion = meant.map(|key| format!("did you mean `{key}`?"));
+                    self.shape
+                        .repaired
+                        .extend(intended.map(|key| path.key(key)));
+                    let suggestion = intended.map(|key| format!("did you mean `{key}`?"));
                     self.report(
                         *key_place,
                         path.key(key),
@@ -231,8 +241,8 @@ impl<'a> Walker<'a> {
             self.require(schema, map, key, node.place, &path);
         }
         let Some(sets) = key_sets(schema) else { return };
-        let firsts = sets.iter().filter_map(|set| set.first().copied());
-        let present: Vec<&str> = firsts
+        let first_keys = sets.iter().filter_map(|set| set.first().copied());
+        let present: Vec<&str> = first_keys
             .clone()
             .filter(|key| map.contains_key(*key))
             .collect();
@@ -248,7 +258,7 @@ impl<'a> Walker<'a> {
             }
             [] => {
                 if unknown.is_empty() {
-                    let message = format!("one of these keys is missing: {}", one_of(firsts));
+                    let message = format!("one of these keys is missing: {}", one_of(first_keys));
                     self.report(node.place, path, message, None);
                 } else {
                     self.shape.repaired.push(path);
@@ -296,12 +306,12 @@ impl<'a> Walker<'a> {
         let (Value::Array(values), Some(schema)) = (spot.value, items) else {
             return;
         };
-        for (at, (value, node)) in values.iter_mut().zip(nodes).enumerate() {
+        for (index, (value, node)) in values.iter_mut().zip(nodes).enumerate() {
             self.walk(Spot {
                 schema,
                 value,
                 node,
-                path: spot.path.index(at),
+                path: spot.path.index(index),
             });
         }
     }
@@ -315,10 +325,10 @@ impl<'a> Walker<'a> {
             Content::Scalar { text, .. } => {
                 others.dedup();
                 let listed = one_of(words.to_vec());
-                let wanted = [vec![listed.as_str()], others].concat().join(" or ");
+                let expected = [vec![listed.as_str()], others].concat().join(" or ");
                 self.refuse(
                     spot,
-                    format!("`{}` is not {wanted}", clip(text)),
+                    format!("`{}` is not {expected}", clip(text)),
                     did_you_mean(text, words.to_vec()),
                 );
             }
@@ -331,7 +341,7 @@ impl<'a> Walker<'a> {
             return self.expected(spot, "`true` or `false`");
         };
         match yes_no::read(text) {
-            Some(meant) => *spot.value = meant.into(),
+            Some(value) => *spot.value = value.into(),
             None => self.refuse(
                 spot,
                 format!("`{}` is not `true` or `false`", clip(text)),
@@ -341,22 +351,22 @@ impl<'a> Walker<'a> {
     }
 
     fn integer(&mut self, spot: Spot<'a, '_>) {
-        let (least, most) = bounds(spot.schema);
-        let given = match &spot.node.content {
+        let (min, max) = bounds(spot.schema);
+        let parsed = match &spot.node.content {
             Content::Scalar { plain: true, .. } => spot.value.as_number().and_then(Number::as_i128),
             // A template may have quoted the number.
             Content::Scalar { text, .. } => text.parse::<i64>().ok().map(i128::from),
             _ => None,
         };
-        match given {
-            Some(number) if (least..=most).contains(&number) => {
+        match parsed {
+            Some(number) if (min..=max).contains(&number) => {
                 if let Ok(number) = i64::try_from(number) {
                     *spot.value = number.into();
                 }
             }
             Some(number) => self.refuse(
                 spot,
-                format!("{number} is not between {least} and {most}"),
+                format!("{number} is not between {min} and {max}"),
                 None,
             ),
             None => self.expected(spot, "a whole number"),
@@ -480,11 +490,11 @@ fn words_of(schema: &Value) -> Option<Vec<&str>> {
 }
 
 fn accepts(schema: &Value, node: &Node) -> bool {
-    let wanted = types_of(schema);
+    let types = types_of(schema);
     match &node.content {
-        Content::Map(_) => wanted.contains(&"object"),
-        Content::List(_) => wanted.contains(&"array"),
-        Content::Scalar { .. } => wanted
+        Content::Map(_) => types.contains(&"object"),
+        Content::List(_) => types.contains(&"array"),
+        Content::Scalar { .. } => types
             .iter()
             .any(|name| !matches!(*name, "object" | "array")),
     }
@@ -503,12 +513,12 @@ fn noun(schema: &Value) -> &'static str {
 
 /// Returns the smallest and the largest value of an integer.
 fn bounds(schema: &Value) -> (i128, i128) {
-    let (least, most) = match schema.get("format").and_then(Value::as_str) {
+    let (min, max) = match schema.get("format").and_then(Value::as_str) {
         Some("int32") => (i32::MIN.into(), i32::MAX.into()),
         Some("uint16") => (0, u16::MAX.into()),
         Some("uint64") => (0, u64::MAX.into()),
         _ => (i64::MIN, i64::MAX.into()),
     };
     let minimum = schema.get("minimum").and_then(Value::as_i64);
-    (least.max(minimum.unwrap_or(least)).into(), most)
+    (min.max(minimum.unwrap_or(min)).into(), max)
 }

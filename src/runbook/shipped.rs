@@ -9,7 +9,6 @@ pub struct Embedded {
     pub name: &'static str,
     /// The file's name, for messages.
     pub file: &'static str,
-    /// Its text.
     pub yaml: &'static str,
     /// The scripts that it runs, by their names.
     pub scripts: &'static [(&'static str, &'static str)],

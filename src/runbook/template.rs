@@ -145,11 +145,7 @@ pub enum RenderError {
     Template(#[from] TemplateError),
     /// A name has no value.
     #[error("`{name}` {why}")]
-    NoValue {
-        name: String,
-        /// The reason.
-        why: LookupError,
-    },
+    NoValue { name: String, why: LookupError },
     /// The value is a list, a map or empty.
     #[error("`{name}` is {what}, not a single value: name one of its members")]
     NotAScalar {
@@ -241,22 +237,22 @@ pub fn render_typed(text: &Text, lookup: &dyn Lookup) -> String {
     let Ok(parts) = parse(text.as_str()) else {
         return text.0.clone();
     };
-    let (mut out, mut open) = (String::new(), None);
+    let (mut rendered, mut open) = (String::new(), None);
     for part in parts {
         match part {
             Part::Literal(literal) => {
                 open = open_quote(open, &literal);
-                out.push_str(&literal);
+                rendered.push_str(&literal);
             }
             Part::Placeholder(name) => match scalar(&name, lookup) {
                 Ok(value) if name.parts().first() != Some(&"service") => {
-                    out.push_str(&typed(&value, open));
+                    rendered.push_str(&typed(&value, open));
                 }
-                _ => out.push_str(&shown(&name, lookup)),
+                _ => rendered.push_str(&shown(&name, lookup)),
             },
         }
     }
-    out
+    rendered
 }
 
 /// Returns the quote that is still open after a piece of a shell line.
@@ -324,7 +320,7 @@ pub fn render_known_kind(kind: &mut Kind, lookup: &dyn Lookup) {
 /// decides `all`, one true part decides `any`.
 pub fn holds(condition: &Condition, mode: Mode, lookup: &dyn Lookup) -> Result<bool, RenderError> {
     match condition {
-        Condition::Mode(wanted) => Ok(*wanted == mode),
+        Condition::Mode(expected) => Ok(*expected == mode),
         Condition::Is { text, values } => {
             let text = render(text, lookup)?;
             for value in values {
@@ -344,19 +340,19 @@ pub fn holds(condition: &Condition, mode: Mode, lookup: &dyn Lookup) -> Result<b
 
 fn decided(
     parts: &[Condition],
-    by: bool,
+    deciding_value: bool,
     mode: Mode,
     lookup: &dyn Lookup,
 ) -> Result<bool, RenderError> {
-    let mut unknown = None;
+    let mut first_error = None;
     for part in parts {
         match holds(part, mode, lookup) {
-            Ok(value) if value == by => return Ok(by),
+            Ok(value) if value == deciding_value => return Ok(deciding_value),
             Ok(_) => {}
-            Err(error) => unknown = unknown.or(Some(error)),
+            Err(error) => first_error = first_error.or(Some(error)),
         }
     }
-    unknown.map_or(Ok(!by), Err)
+    first_error.map_or(Ok(!deciding_value), Err)
 }
 
 /// Quotes a value as one word for a POSIX shell. Returns `None` if it contains a NUL byte.
@@ -373,17 +369,17 @@ fn fill(
     text: &str,
     mut value: impl FnMut(&Name) -> Result<String, RenderError>,
 ) -> Result<String, RenderError> {
-    let mut out = String::with_capacity(text.len());
+    let mut rendered = String::with_capacity(text.len());
     for part in parse(text)? {
         match part {
-            Part::Literal(literal) => out.push_str(&literal),
-            Part::Placeholder(name) => out.push_str(&value(&name)?),
+            Part::Literal(literal) => rendered.push_str(&literal),
+            Part::Placeholder(name) => rendered.push_str(&value(&name)?),
         }
-        if out.len() > RENDERED_BYTES_MAX {
+        if rendered.len() > RENDERED_BYTES_MAX {
             return Err(RenderError::TooLong);
         }
     }
-    Ok(out)
+    Ok(rendered)
 }
 
 fn scalar(name: &Name, lookup: &dyn Lookup) -> Result<String, RenderError> {

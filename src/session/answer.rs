@@ -12,10 +12,8 @@ const NO_ROWS: [&str; 4] = ["none", "nothing", "no", "-"];
 
 /// Converts an answer, so that all texts and conditions see the same value.
 ///
-/// # Errors
-/// Returns the answer to store, or the problem with it and a correct form. This does not check whether a path or a
-/// host exists.
-pub fn kept(kind: &InputKind, text: &str) -> Result<String, String> {
+/// # Errors The problem with the answer, and a correct form. This does not check whether a path or a host exists.
+pub fn kept_answer(kind: &InputKind, text: &str) -> Result<String, String> {
     if *kind == InputKind::Secret {
         return Ok(text.trim().to_owned());
     }
@@ -41,13 +39,13 @@ pub fn kept(kind: &InputKind, text: &str) -> Result<String, String> {
 }
 
 fn choice(offered: &[&str], text: &str) -> Result<String, String> {
-    let (lower, is_yes) = (text.to_ascii_lowercase(), yes_no::read(text));
+    let (lowercase, is_yes) = (text.to_ascii_lowercase(), yes_no::read(text));
     let mut choices = offered.iter().copied();
     let choice = (choices.clone().find(|choice| *choice == text))
         .or_else(|| {
             choices
                 .clone()
-                .find(|choice| phrase::is_same(&choice.to_ascii_lowercase(), &lower))
+                .find(|choice| phrase::is_same(&choice.to_ascii_lowercase(), &lowercase))
         })
         // Templates write `true` for yes.
         .or_else(|| choices.find(|choice| is_yes.is_some() && yes_no::read(choice) == is_yes));

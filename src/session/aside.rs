@@ -3,7 +3,7 @@
 use super::{Context, Finding, KEPT_AT, RowStatus, State, UndoStatus};
 use runbook::{kind::Role, model::HostName};
 
-/// Something that was renamed and that no undo puts back.
+/// A file or directory that was renamed and that no undo restores.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Aside {
     pub host: HostName,
@@ -16,7 +16,7 @@ pub struct Aside {
 /// Everything that was renamed for good, oldest first.
 pub fn aside(state: &State) -> Vec<Aside> {
     // An interrupted rename that had not happened has left nothing. It ran again, under another name.
-    let for_good = state
+    let settled = state
         .undo
         .iter()
         .filter(|entry| matches!(entry.status, UndoStatus::Settled { .. }) && !entry.is_part);
@@ -28,7 +28,7 @@ pub fn aside(state: &State) -> Vec<Aside> {
         }
         _ => None,
     });
-    let moved = for_good.filter_map(|entry| match entry.kind.role()? {
+    let moved = settled.filter_map(|entry| match entry.kind.role()? {
         Role::Restores { from, .. } => Some((entry.host.clone(), from?.as_str().to_owned())),
         _ => None,
     });
@@ -46,8 +46,8 @@ pub fn aside(state: &State) -> Vec<Aside> {
 pub fn kept_aside(state: &State) -> Vec<(HostName, String)> {
     aside(state)
         .into_iter()
-        .filter(|one| one.gone.is_none())
-        .map(|one| (one.host, one.path))
+        .filter(|file| file.gone.is_none())
+        .map(|file| (file.host, file.path))
         .collect()
 }
 
@@ -61,18 +61,18 @@ pub fn kept_copies(state: &State) -> Vec<(HostName, String)> {
         }
         for row in step.rows.iter().filter(|row| row.has_acted) {
             let context = Context::new(state, &row.host);
-            let done = match row.status {
+            let finished_actions = match row.status {
                 RowStatus::Done { .. } | RowStatus::Verifying { .. } => model.actions.len(),
                 _ => row.next,
             };
-            for action in model.actions.iter().take(done) {
+            for action in model.actions.iter().take(finished_actions) {
                 let runs = context.comes(action.when.as_ref()).unwrap_or(false);
                 if let Some(Role::Creates {
-                    path: to,
+                    path: destination,
                     is_backup: true,
                 }) = action.kind.role()
                     && runs
-                    && let Ok(path) = context.text(to)
+                    && let Ok(path) = context.text(destination)
                 {
                     copies.push((row.host.clone(), path));
                 }
@@ -82,54 +82,58 @@ pub fn kept_copies(state: &State) -> Vec<(HostName, String)> {
     copies
 }
 
-/// The step that has removed it on this host.
+/// Names the step that has removed a path on this host.
 fn removed(state: &State, host: &HostName, path: &str) -> Option<String> {
     let context = Context::new(state, host);
     state.steps_with_models().find_map(|(step, model)| {
         let row = step.row(host)?;
-        let at = model.action_kinds().position(|kind| match kind.role() {
+        let index = model.action_kinds().position(|kind| match kind.role() {
             Some(Role::Deletes(deleted)) => {
                 context.text(deleted).is_ok_and(|deleted| deleted == path)
             }
             _ => false,
         })?;
-        let is_done = row.next > at || row.status.is_done();
+        let is_done = row.next > index || row.status.is_done();
         is_done.then(|| format!("removed by “{}”", model.title))
     })
 }
 
-/// The last check of it, if that did not find it.
+/// Says that a path is gone if the last check of it did not find it.
 fn missed(state: &State, host: &HostName, path: &str) -> Option<String> {
     let rows = state
         .steps
         .iter()
         .filter_map(|step| Some((step, step.row(host)?)));
-    let looks = rows.flat_map(|(step, row)| {
+    let checks = rows.flat_map(|(step, row)| {
         row.gates
             .iter()
             .enumerate()
-            .map(move |(at, gate)| (step, at, gate))
+            .map(move |(index, gate)| (step, index, gate))
     });
-    let looks = looks.filter_map(|(step, at, gate)| {
-        let Role::ExpectsPath { path: of, exists } = gate.order.kind.role()? else {
+    let checks = checks.filter_map(|(step, index, gate)| {
+        let Role::ExpectsPath {
+            path: checked_path,
+            exists,
+        } = gate.order.kind.role()?
+        else {
             return None;
         };
-        if of.as_str() != path {
+        if checked_path.as_str() != path {
             return None;
         }
-        // A later check counts more.
-        let again = state
+        // A recheck replaces the first finding.
+        let recheck = state
             .drift
             .iter()
-            .find(|one| one.step == step.id && &one.host == host && one.gate == at);
-        let seen = gate.seen.as_ref()?;
-        let finding = again.map_or(seen.finding, |again| again.finding);
+            .find(|drift| drift.step == step.id && &drift.host == host && drift.gate == index);
+        let observation = gate.seen.as_ref()?;
+        let finding = recheck.map_or(observation.finding, |recheck| recheck.finding);
         (finding != Finding::Unknown).then_some((
-            again.is_some(),
-            seen.last.utc_ms,
+            recheck.is_some(),
+            observation.last.utc_ms,
             (finding == Finding::Holds) == exists,
         ))
     });
-    let (.., is_there) = looks.max_by_key(|(again, at, _)| (*again, *at))?;
-    (!is_there).then(|| "someone else has removed it".to_owned())
+    let (.., is_present) = checks.max_by_key(|(is_recheck, time, _)| (*is_recheck, *time))?;
+    (!is_present).then(|| "someone else has removed it".to_owned())
 }

@@ -7,17 +7,15 @@ use runbook::{
     model::{HostName, LOCAL, Step},
 };
 
-/// Most reasons in one line.
+/// The largest number of reasons in one line.
 const REASONS_MAX: usize = 3;
 
 /// Whether the cluster is up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Serves {
-    /// It is up.
     Yes,
     /// It is up, but parts of it are down.
     InPart,
-    /// It is down.
     No,
     /// There was no check, or the checks had no clear result.
     Unknown,
@@ -26,7 +24,6 @@ pub enum Serves {
 /// The state of the cluster with the checks behind it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Service {
-    /// Whether it is up.
     pub serves: Serves,
     /// The checks of all hosts, in the runbook's order.
     pub looks: Vec<ServiceLook>,
@@ -76,57 +73,59 @@ impl Service {
 
     /// True if all checks of the whole cluster passed, even if single hosts are unknown.
     pub fn is_seen_to_serve(&self) -> bool {
-        let mut whole = self
+        let mut cluster_checks = self
             .looks
             .iter()
             .filter(|check| check.host.is_none())
             .peekable();
-        whole.peek().is_some() && whole.all(|check| check.finding == Finding::Holds)
+        cluster_checks.peek().is_some()
+            && cluster_checks.all(|check| check.finding == Finding::Holds)
     }
 
     /// The first few problems; empty if there are none.
     pub fn reasons(&self) -> String {
-        let mut told: Vec<(Vec<&str>, &str)> = Vec::new();
+        let mut reasons: Vec<(Vec<&str>, &str)> = Vec::new();
         // Failures before unknown results.
-        let looks = [Finding::Fails, Finding::Unknown]
+        let checks = [Finding::Fails, Finding::Unknown]
             .into_iter()
             .flat_map(|finding| {
                 self.looks
                     .iter()
                     .filter(move |check| check.finding == finding)
             });
-        for check in looks {
+        for check in checks {
             let host = check.host.as_ref().map(HostName::as_str);
             // The first failure on a host usually causes the others, such as a closed port without its process.
-            if host.is_some_and(|host| told.iter().any(|(hosts, _)| hosts.contains(&host))) {
+            if host.is_some_and(|host| reasons.iter().any(|(hosts, _)| hosts.contains(&host))) {
                 continue;
             }
             // The report has the details in brackets.
-            let aside = check
+            let details = check
                 .seen
                 .strip_suffix(')')
-                .and_then(|seen| seen.split_once(" ("));
-            let aside =
-                aside.filter(|(_, aside)| check.finding == Finding::Fails && !aside.contains('('));
-            let seen = aside.map_or(check.seen.as_str(), |(seen, _)| seen);
-            match told
+                .and_then(|message| message.split_once(" ("));
+            let details = details
+                .filter(|(_, details)| check.finding == Finding::Fails && !details.contains('('));
+            let message = details.map_or(check.seen.as_str(), |(message, _)| message);
+            match reasons
                 .iter_mut()
-                .find(|(hosts, known)| !hosts.is_empty() && *known == seen)
+                .find(|(hosts, reason)| !hosts.is_empty() && *reason == message)
             {
                 Some((hosts, _)) => hosts.extend(host),
-                None => told.push((host.into_iter().collect(), seen)),
+                None => reasons.push((host.into_iter().collect(), message)),
             }
         }
-        let more = match told.len().saturating_sub(REASONS_MAX) {
+        let more = match reasons.len().saturating_sub(REASONS_MAX) {
             0 => String::new(),
             more => format!("; and {more} more"),
         };
-        told.iter()
+        reasons
+            .iter()
             .take(REASONS_MAX)
-            .map(|(hosts, seen)| match hosts.as_slice() {
-                [host] if seen.starts_with(host) => (*seen).to_owned(),
-                [] => (*seen).to_owned(),
-                hosts => format!("{}: {seen}", hosts.join(", ")),
+            .map(|(hosts, message)| match hosts.as_slice() {
+                [host] if message.starts_with(host) => (*message).to_owned(),
+                [] => (*message).to_owned(),
+                hosts => format!("{}: {message}", hosts.join(", ")),
             })
             .collect::<Vec<_>>()
             .join("; ")
@@ -142,10 +141,10 @@ impl Service {
         let Some(reasons) = rest.strip_prefix(" (") else {
             return rest.strip_prefix("; ");
         };
-        let mut open = 1;
-        let end = reasons.char_indices().find(|(_, sign)| {
-            open += i32::from(*sign == '(') - i32::from(*sign == ')');
-            open == 0
+        let mut depth = 1;
+        let end = reasons.char_indices().find(|(_, char)| {
+            depth += i32::from(*char == '(') - i32::from(*char == ')');
+            depth == 0
         });
         reasons.get(end?.0 + 1..)?.strip_prefix("; ")
     }
@@ -166,33 +165,33 @@ impl State {
     pub fn service(&self) -> Option<Service> {
         let mut steps = self.service_steps().peekable();
         steps.peek()?;
-        let mut looks = Vec::new();
-        let mut all = Vec::new();
+        let mut checks = Vec::new();
+        let mut step_results = Vec::new();
         for (model, step) in steps {
             match &step.status {
                 StepStatus::Closed(Closing::NotNeeded { .. }) => {}
                 StepStatus::Closed(Closing::Done) => {
-                    all.push(step_result(model, step));
-                    looks.extend(step.rows.iter().flat_map(|row| looks_of(model, row)));
+                    step_results.push(step_result(model, step));
+                    checks.extend(step.rows.iter().flat_map(|row| looks_of(model, row)));
                 }
                 StepStatus::Closed(Closing::Skipped { .. })
                 | StepStatus::Locked
                 | StepStatus::Ready
                 | StepStatus::Active => {
-                    all.push(Serves::Unknown);
-                    looks.push(unchecked(model, step));
+                    step_results.push(Serves::Unknown);
+                    checks.push(unchecked(model, step));
                 }
             }
         }
-        looks.extend(self.left_out_looks());
-        let looks = looks.into_iter().fold(Vec::new(), add_look);
-        let serves = [Serves::No, Serves::Unknown, Serves::InPart, Serves::Yes]
+        checks.extend(self.left_out_looks());
+        let checks = checks.into_iter().fold(Vec::new(), add_look);
+        let availability = [Serves::No, Serves::Unknown, Serves::InPart, Serves::Yes]
             .into_iter()
-            .find(|one| all.contains(one));
+            .find(|result| step_results.contains(result));
         let cluster = self.inventory().cluster.clone();
         Some(Service {
-            serves: serves.unwrap_or(Serves::Unknown),
-            looks,
+            serves: availability.unwrap_or(Serves::Unknown),
+            looks: checks,
             cluster,
         })
     }
@@ -204,15 +203,15 @@ impl State {
             .done_models()
             .filter_map(|model| model.outcome.as_ref());
         // Some outcomes may be empty.
-        let said = outcomes.filter_map(|text| context.text(text).ok());
-        let said: Vec<String> = said
+        let texts = outcomes.filter_map(|text| context.text(text).ok());
+        let texts: Vec<String> = texts
             .map(|text| text.trim_end_matches('.').to_owned())
             .filter(|text| !text.is_empty())
             .collect();
-        if said.is_empty() {
+        if texts.is_empty() {
             String::new()
         } else {
-            format!(": {}", said.join(", "))
+            format!(": {}", texts.join(", "))
         }
     }
 
@@ -229,10 +228,11 @@ impl State {
         {
             return true;
         }
-        let mut before = self
+        let mut earlier_steps = self
             .service_steps()
-            .take_while(|(_, one)| one.id != step.id);
-        before.any(|(model, one)| one.is_done() && step_result(model, one) == Serves::No)
+            .take_while(|(_, earlier)| earlier.id != step.id);
+        earlier_steps
+            .any(|(model, earlier)| earlier.is_done() && step_result(model, earlier) == Serves::No)
     }
 
     fn looks_for_stopped(&self, model: &Step, step: &StepState) -> bool {
@@ -241,8 +241,12 @@ impl State {
                 return false;
             };
             step.rows.iter().all(|row| {
-                let mut own = self.switched.iter().filter(|one| one.host == row.host);
-                own.rfind(|one| one.service == service.as_str())
+                let mut changes = self
+                    .switched
+                    .iter()
+                    .filter(|change| change.host == row.host);
+                changes
+                    .rfind(|change| change.service == service.as_str())
                     .is_some_and(|last| !last.on)
             })
         })
@@ -255,14 +259,14 @@ impl State {
 }
 
 /// Reports a failure once if a later check finds it again.
-fn add_look(mut told: Vec<ServiceLook>, check: ServiceLook) -> Vec<ServiceLook> {
-    let is_repeated = told.iter().any(|one| {
-        (&one.host, one.finding, &one.seen) == (&check.host, check.finding, &check.seen)
+fn add_look(mut checks: Vec<ServiceLook>, check: ServiceLook) -> Vec<ServiceLook> {
+    let is_repeated = checks.iter().any(|earlier| {
+        (&earlier.host, earlier.finding, &earlier.seen) == (&check.host, check.finding, &check.seen)
     });
     if check.finding == Finding::Holds || !is_repeated {
-        told.push(check);
+        checks.push(check);
     }
-    told
+    checks
 }
 
 fn unchecked(model: &Step, step: &StepState) -> ServiceLook {
@@ -270,24 +274,24 @@ fn unchecked(model: &Step, step: &StepState) -> ServiceLook {
         StepStatus::Closed(Closing::Skipped { reason }) => format!("skipped: {reason}"),
         _ => "not checked".to_owned(),
     };
-    let say = model.title.clone();
+    let title = model.title.clone();
     ServiceLook {
         host: None,
-        seen: format!("“{say}” was {why}"),
-        say,
+        seen: format!("“{title}” was {why}"),
+        say: title,
         finding: Finding::Unknown,
     }
 }
 
-/// The findings of a step on all hosts.
+/// Combines the findings of a step on all included hosts.
 pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
     let rows = step.rows.iter().filter(|row| !row.status.is_left_out());
-    let found: Vec<Finding> = rows.map(|row| worst(model, row)).collect();
-    if found.iter().all(|one| *one == Finding::Holds) {
+    let findings: Vec<Finding> = rows.map(|row| worst_of(model, row)).collect();
+    if findings.iter().all(|finding| *finding == Finding::Holds) {
         Serves::Yes
-    } else if found.iter().all(|one| *one == Finding::Fails) {
+    } else if findings.iter().all(|finding| *finding == Finding::Fails) {
         Serves::No
-    } else if found.contains(&Finding::Holds) && found.contains(&Finding::Fails) {
+    } else if findings.contains(&Finding::Holds) && findings.contains(&Finding::Fails) {
         Serves::InPart
     } else {
         Serves::Unknown
@@ -295,19 +299,19 @@ pub(super) fn step_result(model: &Step, step: &StepState) -> Serves {
 }
 
 /// The worst finding of the checks on a host.
-pub fn worst(model: &Step, row: &Row) -> Finding {
-    let found: Vec<Finding> = looks_of(model, row).map(|check| check.finding).collect();
+pub fn worst_of(model: &Step, row: &Row) -> Finding {
+    let findings: Vec<Finding> = looks_of(model, row).map(|check| check.finding).collect();
     match row.status {
-        RowStatus::Done { .. } if found.contains(&Finding::Fails) => Finding::Fails,
-        RowStatus::Done { .. } if !found.contains(&Finding::Unknown) => Finding::Holds,
+        RowStatus::Done { .. } if findings.contains(&Finding::Fails) => Finding::Fails,
+        RowStatus::Done { .. } if !findings.contains(&Finding::Unknown) => Finding::Holds,
         _ => Finding::Unknown,
     }
 }
 
 fn looks_of<'a>(model: &'a Step, row: &'a Row) -> impl Iterator<Item = ServiceLook> + 'a {
     let host = Some(&row.host).filter(|host| host.as_str() != LOCAL);
-    // The record does not have repeated findings, but the end of the checks: the finding was the same until then.
-    let done = match row.status {
+    // The journal has no repeated findings. A finding stayed the same until the row was completed.
+    let done_at = match row.status {
         RowStatus::Done { at } => Some(at),
         _ => None,
     };
@@ -317,13 +321,13 @@ fn looks_of<'a>(model: &'a Step, row: &'a Row) -> impl Iterator<Item = ServiceLo
         .iter()
         .zip(&row.gates)
         .filter(|(_, gate)| gate.order.not_needed.is_none())
-        .map(move |(gate, state)| {
-            let (finding, seen) = match &state.seen {
+        .map(move |(gate, gate_state)| {
+            let (finding, seen) = match &gate_state.seen {
                 None => (Finding::Unknown, "not checked".to_owned()),
                 // The finding changes all the time.
                 Some(seen)
                     if seen.finding == Finding::Holds
-                        && done.unwrap_or(seen.last).since(seen.since) < gate.stable_for_ms =>
+                        && done_at.unwrap_or(seen.last).since(seen.since) < gate.stable_for_ms =>
                 {
                     (
                         Finding::Fails,
@@ -334,7 +338,7 @@ fn looks_of<'a>(model: &'a Step, row: &'a Row) -> impl Iterator<Item = ServiceLo
             };
             ServiceLook {
                 host: host.cloned(),
-                say: state.order.say.clone(),
+                say: gate_state.order.say.clone(),
                 finding,
                 seen,
             }

@@ -11,18 +11,12 @@ use runbook::{
 pub enum Command {
     /// Accept a consequence.
     Acknowledge {
-        /// The consequence.
         item: ItemId,
         /// Its text on the screen.
         shown: String,
     },
     /// Answer a question.
-    Answer {
-        /// The question.
-        input: InputId,
-        /// The answer.
-        given: Given,
-    },
+    Answer { input: InputId, given: Given },
     /// Start the session.
     Begin,
     /// Tick or untick a checklist item.
@@ -48,21 +42,12 @@ pub enum Command {
     Kill {
         step: StepId,
         host: HostName,
-        /// The engineer's reason.
         reason: String,
     },
     /// Go back to a completed step. Possible until something has been changed since.
-    GoBack {
-        step: StepId,
-        /// The engineer's reason.
-        reason: String,
-    },
+    GoBack { step: StepId, reason: String },
     /// Skip a step.
-    Skip {
-        step: StepId,
-        /// The engineer's reason.
-        reason: String,
-    },
+    Skip { step: StepId, reason: String },
     /// Say that a step was done by hand. Its checks still run.
     ByHand {
         step: StepId,
@@ -77,14 +62,12 @@ pub enum Command {
         host: HostName,
         /// The number of the check, counted from 0.
         gate: usize,
-        /// The engineer's reason.
         reason: String,
     },
     /// Write a note into the record.
     Note { text: String },
     /// Say whether an action with an unknown result has happened.
     ResolveDoubt {
-        /// The attempt to run it.
         attempt: AttemptId,
         /// True if it has happened.
         happened: bool,
@@ -92,34 +75,19 @@ pub enum Command {
         reason: String,
     },
     /// Check again whether an action has happened.
-    LookAgain {
-        /// The attempt to run it.
-        attempt: AttemptId,
-    },
+    LookAgain { attempt: AttemptId },
     /// Say that a change was undone by hand, or should stay.
     UndoByHand {
-        /// The change.
         entry: UndoId,
         /// The engineer's explanation.
         reason: String,
     },
     /// Abort: skip the remaining steps, except those of the phases that always run.
-    Abandon {
-        /// The engineer's reason.
-        reason: String,
-    },
+    Abandon { reason: String },
     /// Exclude a dead host.
-    ExcludeHost {
-        host: HostName,
-        /// The engineer's reason.
-        reason: String,
-    },
+    ExcludeHost { host: HostName, reason: String },
     /// Include an excluded host again.
-    IncludeHost {
-        host: HostName,
-        /// The engineer's reason.
-        reason: String,
-    },
+    IncludeHost { host: HostName, reason: String },
     /// Say that an excluded host is repaired. Possible after the end, too.
     MarkRepaired {
         host: HostName,
@@ -131,19 +99,14 @@ pub enum Command {
     /// Continue after a pause.
     Continue,
     /// The process ends, and the session can be resumed.
-    Leave {
-        /// The reason.
-        why: String,
-    },
+    Leave { why: String },
     /// Another process resumes the session.
     Resume {
         /// The person who resumes it.
         operator: String,
-        /// On which machine.
         machine: String,
         /// With which version of Firstlight.
         version: String,
-        /// Its process id.
         pid: u32,
     },
     /// Continue with a corrected inventory of the same cluster. A resume has to follow.
@@ -161,16 +124,13 @@ pub enum Command {
     },
     /// An action has ended.
     Finished {
-        /// The attempt to run it.
         attempt: AttemptId,
-        /// Its result.
         outcome: Outcome,
     },
     /// A check has ended.
     Looked {
         /// Why it ran.
         purpose: Purpose,
-        /// The result of the check.
         report: Report,
     },
 }

@@ -20,25 +20,25 @@ use runbook::{
 };
 use text::units::meaning;
 
-/// The values of names on one host.
+/// Renders texts and evaluates conditions for one host.
 #[derive(Debug, Clone, Copy)]
 pub struct Context<'a> {
     state: &'a State,
     host: &'a HostName,
 }
 
-/// The mark for a secret in a rendered text. The code that runs the action replaces it with the secret.
+/// The placeholder for a secret in a rendered text. The code that runs the action replaces it with the secret.
 pub fn secret_mark(input: &str) -> String {
     format!("\u{27e6}secret:{input}\u{27e7}")
 }
 
 impl<'a> Context<'a> {
-    /// Creates the values of names on `host`.
+    /// Creates the context of a host.
     pub fn new(state: &'a State, host: &'a HostName) -> Self {
         Self { state, host }
     }
 
-    /// Creates the values of names on the engineer's machine.
+    /// Creates the context of the engineer's own machine.
     pub fn here(state: &'a State) -> Self {
         static HERE: LazyLock<HostName> = LazyLock::new(|| HostName::from(LOCAL));
         Self { state, host: &HERE }
@@ -93,17 +93,17 @@ impl<'a> Context<'a> {
         self.applies(condition).unwrap_or(false)
     }
 
-    /// Returns whether a condition is true.
+    /// Returns whether a condition is true. An unknown value is an error.
     pub fn applies(&self, condition: &Condition) -> Result<bool, RenderError> {
         Ok(match condition {
             Condition::Mode(mode) => self.state.session.opened.mode == *mode,
             Condition::Is { text, values } => {
-                let found = self.text(text)?;
-                let mut same = false;
+                let actual = self.text(text)?;
+                let mut is_match = false;
                 for value in values {
-                    same |= meaning::is_same(&found, &self.text(value)?);
+                    is_match |= meaning::is_same(&actual, &self.text(value)?);
                 }
-                same
+                is_match
             }
             Condition::Compare { text, how, than } => compare::compared(text, *how, than, self)?,
             Condition::Known(text) => compare::known(text, self)?,
@@ -133,25 +133,27 @@ impl<'a> Context<'a> {
             Condition::Mode(_) => self.mode_now(),
             Condition::Is { text, values } => {
                 let values: Vec<_> = values.iter().map(|value| self.show(value)).collect();
-                let plain = self
+                let is_yes_or_no = self
                     .text(text)
-                    .is_ok_and(|now| matches!(now.as_str(), "yes" | "no"));
-                let wanted = if plain {
+                    .is_ok_and(|actual| matches!(actual.as_str(), "yes" | "no"));
+                let expected = if is_yes_or_no {
                     String::new()
                 } else {
                     format!(", not {}", values.join(" or "))
                 };
                 match (text.as_str().trim(), values.as_slice()) {
-                    ("{{ session.ending }}", [wanted]) if wanted == "none" => {
+                    ("{{ session.ending }}", [expected]) if expected == "none" => {
                         "the session is ending".to_owned()
                     }
-                    ("{{ session.ending }}", [wanted]) => format!("the session was not {wanted}"),
-                    _ => self.is_now(text, &wanted),
+                    ("{{ session.ending }}", [expected]) => {
+                        format!("the session was not {expected}")
+                    }
+                    _ => self.is_now(text, &expected),
                 }
             }
             Condition::Compare { text, how, than } => {
-                let wanted = format!(", not {} {}", how.word(), self.show(than));
-                self.is_now(text, &wanted)
+                let expected = format!(", not {} {}", how.word(), self.show(than));
+                self.is_now(text, &expected)
             }
             Condition::Known(text) => self.is_now(text, ""),
             Condition::Not(part) => match &**part {
@@ -190,7 +192,7 @@ impl<'a> Context<'a> {
         let name = template::between_braces(text.as_str().trim());
         let path: Vec<&str> = name.unwrap_or_default().split('.').collect();
         let runbook = self.state.runbook();
-        let about = match path.as_slice() {
+        let subject = match path.as_slice() {
             ["inputs", id] => {
                 let input = runbook.input(&InputId::from(*id));
                 input.map(|(_, input)| format!("“{}” is", input.title))
@@ -210,15 +212,16 @@ impl<'a> Context<'a> {
             }
             _ => None,
         };
-        let about = about.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
+        let subject =
+            subject.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
         match self.text(text) {
-            Ok(now) if now.is_empty() => format!("{about} nothing{suffix}"),
-            Ok(now) => format!("{about} {now}{suffix}"),
+            Ok(value) if value.is_empty() => format!("{subject} nothing{suffix}"),
+            Ok(value) => format!("{subject} {value}{suffix}"),
             Err(_) if path.first() == Some(&"inputs") => format!(
                 "{} was not asked",
-                about.strip_suffix(" is").unwrap_or(&about)
+                subject.strip_suffix(" is").unwrap_or(&subject)
             ),
-            Err(_) => format!("{about} not known"),
+            Err(_) => format!("{subject} not known"),
         }
     }
 
@@ -257,14 +260,18 @@ impl<'a> Context<'a> {
     /// recommended one, or else the default. Returns `None` if the input has recommendations, but none applies now:
     /// then a person has to choose.
     pub fn proposed(&self, input: &Input) -> Option<Answer> {
-        if let Some(given) = self.state.answers.get(&input.id) {
-            return Some(given.clone());
+        if let Some(answer) = self.state.answers.get(&input.id) {
+            return Some(answer.clone());
         }
         if let Some(choice) = self.advised(input) {
             return Some(Answer::Text(choice.value.clone()));
         }
-        self.answer(input)
-            .filter(|_| !self.offered(input).iter().any(|one| one.advised.is_some()))
+        self.answer(input).filter(|_| {
+            !self
+                .offered(input)
+                .iter()
+                .any(|choice| choice.advised.is_some())
+        })
     }
 
     /// Returns the text under which a choice is offered.
@@ -284,7 +291,7 @@ impl<'a> Context<'a> {
             .collect()
     }
 
-    /// Returns the recommended answer among them.
+    /// Returns the first offered answer that is recommended now.
     pub fn advised<'b>(&self, input: &'b Input) -> Option<&'b Choice> {
         self.offered(input).into_iter().find(|choice| {
             choice
@@ -305,26 +312,26 @@ impl<'a> Context<'a> {
 
     /// Returns whether a host was excluded only after a change that cannot be undone. A choice that used its results
     /// then stays valid.
-    fn was_decided_before(&self, left_out: &LeftOut) -> bool {
+    fn was_decided_before(&self, excluded: &LeftOut) -> bool {
         let step = self
             .state
             .past_return()
             .and_then(|model| self.state.step(&model.id));
         step.and_then(|step| step.started)
-            .is_some_and(|started| started.utc_ms < left_out.at.utc_ms)
+            .is_some_and(|started| started.utc_ms < excluded.at.utc_ms)
     }
 
     /// Returns the entries of a list from all hosts, one after another.
     pub fn list(&self, from: &Register, list: &str) -> Vec<Value> {
-        let Some(found) = self.state.outputs.get(from) else {
+        let Some(by_host) = self.state.outputs.get(from) else {
             return Vec::new();
         };
-        let mut entries: Vec<Value> = found
+        let mut entries: Vec<Value> = by_host
             .iter()
             .filter(|(host, _)| {
                 self.state
                     .is_left_out(host)
-                    .is_none_or(|out| self.was_decided_before(out))
+                    .is_none_or(|excluded| self.was_decided_before(excluded))
             })
             .filter_map(|(_, outputs)| outputs.get(list).and_then(Value::as_array))
             .flatten()
@@ -340,8 +347,8 @@ impl<'a> Context<'a> {
         let InputKind::Rows { from, table } = &input.kind else {
             return None;
         };
-        let found = self.state.outputs.get(from)?;
-        found.values().find_map(|outputs| {
+        let by_host = self.state.outputs.get(from)?;
+        by_host.values().find_map(|outputs| {
             outputs
                 .get(table.as_str())
                 .filter(|evidence| evidence.is_object())
@@ -367,19 +374,19 @@ impl<'a> Context<'a> {
     }
 
     fn output(&self, register: &str, rest: &[&str]) -> Result<Value, LookupError> {
-        let found = self
+        let by_host = self
             .state
             .outputs
             .get(&Register::from(register))
             .ok_or(LookupError::NotYet)?;
-        let own = match found.get(self.host) {
+        let outputs = match by_host.get(self.host) {
             // If each host has its own value, the value of another host does not count.
             None if self.each_has_its_own(register) => None,
-            None if found.len() == 1 => found.values().next(),
-            None => found.get(&HostName::from(LOCAL)),
-            own => own,
+            None if by_host.len() == 1 => by_host.values().next(),
+            None => by_host.get(&HostName::from(LOCAL)),
+            outputs => outputs,
         };
-        dig(own.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
+        dig(outputs.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
             if self.is_printed(register) {
                 LookupError::NotPrinted
             } else {
@@ -396,8 +403,8 @@ impl<'a> Context<'a> {
                 .iter()
                 .map(|action| (&action.register, &action.kind));
             let gates = step.gates.iter().map(|gate| (&gate.register, &gate.kind));
-            actions.chain(gates).any(|(own, kind)| {
-                own.as_ref().is_some_and(|own| own.as_str() == register) && kind.prints_outputs()
+            actions.chain(gates).any(|(name, kind)| {
+                name.as_ref().is_some_and(|name| name.as_str() == register) && kind.prints_outputs()
             })
         })
     }
@@ -444,9 +451,12 @@ impl<'a> Context<'a> {
             "returned" if !self.state.left_out.iter().any(LeftOut::answers_again) => {
                 return Err(LookupError::NotYet);
             }
-            "back" | "returned" => {
-                names(self.state.left_out.iter().filter(|one| one.answers_again()))
-            }
+            "back" | "returned" => names(
+                self.state
+                    .left_out
+                    .iter()
+                    .filter(|excluded| excluded.answers_again()),
+            ),
             "changed" => yes_or_no(self.state.has_changed_anything()),
             "no_way_back" => yes_or_no(self.state.past_return().is_some()),
             _ => return Err(LookupError::Undefined),
@@ -460,7 +470,7 @@ impl Lookup for Context<'_> {
         let value = match path {
             ["cluster", name] => inventory.cluster_var(name),
             ["host", name] => self.state.runbook().host_var(inventory, self.host, name),
-            ["service", name, doing] => inventory.typed(self.host, name, doing).map(Value::String),
+            ["service", name, verb] => inventory.typed(self.host, name, verb).map(Value::String),
             ["hosts", group, var] => inventory.every_host(group, var),
             ["inputs", id, rest @ ..] => return self.input(id, rest),
             ["outputs", register, rest @ ..] => return self.output(register, rest),
@@ -477,7 +487,7 @@ fn yes_or_no(is_yes: bool) -> String {
 
 /// Returns the names of hosts, or `none`.
 fn names<'a>(hosts: impl Iterator<Item = &'a LeftOut>) -> String {
-    let names: Vec<&str> = hosts.map(|one| one.host.as_str()).collect();
+    let names: Vec<&str> = hosts.map(|excluded| excluded.host.as_str()).collect();
     if names.is_empty() {
         "none".to_owned()
     } else {
@@ -490,25 +500,25 @@ fn dig(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
     member.cloned().ok_or(LookupError::NotYet)
 }
 
-/// Returns false if an entry is marked as unfit.
+/// Returns false if the member `fit` marks an entry as unusable.
 pub fn is_fit(entry: &Value) -> bool {
     entry
         .get("fit")
         .is_none_or(|fit| *fit != Value::Bool(false) && fit != "no")
 }
 
-/// Returns the problems that an unfit entry lists.
+/// Returns the problems that an unusable entry lists.
 pub(super) fn why_unfit(entry: &Value) -> String {
     let problems = entry
         .get("problems")
         .and_then(Value::as_array)
         .into_iter()
         .flatten();
-    let said: Vec<String> = problems.filter_map(scalar_text).collect();
-    if said.is_empty() {
+    let messages: Vec<String> = problems.filter_map(scalar_text).collect();
+    if messages.is_empty() {
         "it is not fit".to_owned()
     } else {
-        said.join("; ")
+        messages.join("; ")
     }
 }
 

@@ -46,10 +46,10 @@ impl State {
 
     fn gates_of(
         &self,
-        counts: impl Fn(&StepState) -> bool,
+        includes: impl Fn(&StepState) -> bool,
     ) -> impl Iterator<Item = (StepId, HostName, usize)> {
         self.all_steps()
-            .filter(move |step| counts(step))
+            .filter(move |step| includes(step))
             .flat_map(|step| {
                 let rows = step.rows.iter().filter(|row| self.is_in_place(step, row));
                 rows.flat_map(move |row| {
@@ -58,62 +58,64 @@ impl State {
                         .iter()
                         .enumerate()
                         .filter(|(_, gate)| gate.counts());
-                    gates.map(move |(at, _)| (step.id.clone(), row.host.clone(), at))
+                    gates.map(move |(index, _)| (step.id.clone(), row.host.clone(), index))
                 })
             })
     }
 
     /// True if the host takes part and nothing has undone or replaced what the step did there.
     fn is_in_place(&self, step: &StepState, row: &Row) -> bool {
-        let mut own = self
+        let mut entries = self
             .undo
             .iter()
             .filter(|entry| entry.step == step.id && entry.host == row.host);
-        self.is_left_out(&row.host).is_none() && !own.next_back().is_some_and(is_over)
+        self.is_left_out(&row.host).is_none() && !entries.next_back().is_some_and(is_over)
     }
 
     /// True if a step can still run, or run again: it does not belong to the skipped part of an early end, and the
     /// cleanup has not started.
     pub(super) fn may_still_run(&self, step: &StepState) -> bool {
-        let mut open = (0..self.steps.len())
+        let mut remaining = (0..self.steps.len())
             .skip_while(|at| self.steps.get(*at).is_some_and(|step| step.is_closed()));
         self.position(&step.id).is_some_and(|at| self.is_always(at))
-            || self.life == Life::Walking && !open.all(|at| self.is_always(at))
+            || self.life == Life::Walking && !remaining.all(|at| self.is_always(at))
     }
 
     /// True if the step at this position also runs after an early end or an abort.
-    fn is_always(&self, at: usize) -> bool {
-        self.model_at(at).is_some_and(|(phase, _)| phase.always)
+    fn is_always(&self, position: usize) -> bool {
+        self.model_at(position)
+            .is_some_and(|(phase, _)| phase.always)
     }
 
-    /// True if a later step still needs this result. Even an earlier one of them counts if it has to run again.
+    /// True if a step up to `holds_until` still needs this result. A step in between counts, too, if it has to run
+    /// again.
     pub(super) fn is_relied_on(&self, step: &StepState) -> bool {
         if !step.is_done() {
             return false;
         }
-        let Some(own) = self.position(&step.id) else {
+        let Some(position) = self.position(&step.id) else {
             return false;
         };
         let until = self
-            .model_at(own)
+            .model_at(position)
             .and_then(|(_, model)| self.position(model.holds_until.as_ref()?));
         // A later step may use up what it relies on. Once it has run on all hosts, the result no longer counts.
-        until.is_some_and(|until| (own + 1..=until).any(|at| self.is_still_to_act(at)))
+        until.is_some_and(|until| (position + 1..=until).any(|at| self.is_still_to_act(at)))
             && self.may_still_run(step)
     }
 
     /// True if the step at this position has an action that did not run yet, or may run again.
-    fn is_still_to_act(&self, at: usize) -> bool {
-        let Some((step, (_, model))) = self.steps.get(at).zip(self.model_at(at)) else {
+    fn is_still_to_act(&self, position: usize) -> bool {
+        let Some((step, (_, model))) = self.steps.get(position).zip(self.model_at(position)) else {
             return false;
         };
-        let acts = !model.actions.is_empty();
+        let has_actions = !model.actions.is_empty();
         // After the point of no return, earlier results cannot be restored.
-        let for_good = acts && model.danger == Danger::PointOfNoReturn;
+        let is_irreversible = has_actions && model.danger == Danger::PointOfNoReturn;
         let all_acted = step.rows.iter().all(|row| {
             row.status.is_over()
-                || acts && row.status.is_verifying()
-                || for_good && row.next >= model.actions.len()
+                || has_actions && row.status.is_verifying()
+                || is_irreversible && row.next >= model.actions.len()
         });
         !step.is_closed() && (step.rows.is_empty() || !all_acted)
     }
@@ -132,22 +134,22 @@ impl State {
         if guard.guards_only_starts() {
             return action.starts_service();
         }
-        let Some(read) = guard.unchanged_since() else {
+        let Some(baseline) = guard.unchanged_since() else {
             return true;
         };
-        let names = template::names(read.as_str()).unwrap_or_default();
-        let reader = self.runbook().all_steps().find(|step| {
+        let names = template::names(baseline.as_str()).unwrap_or_default();
+        let baseline_step = self.runbook().all_steps().find(|step| {
             let mut registers = names.iter().filter_map(|name| name.parts().get(1).copied());
             registers.any(|register| step.has_register(register))
         });
-        let Some(row) = reader.and_then(|step| self.row(&step.id, host)) else {
+        let Some(row) = baseline_step.and_then(|step| self.row(&step.id, host)) else {
             return true;
         };
-        let is_past = row.by_hand.is_some()
-            || matches!(row.status, RowStatus::Done { at } if self.switched.iter().any(|one| {
-                one.on && one.step == model.id && &one.host == host && one.from.utc_ms >= at.utc_ms
+        let is_baseline_obsolete = row.by_hand.is_some()
+            || matches!(row.status, RowStatus::Done { at } if self.switched.iter().any(|change| {
+                change.on && change.step == model.id && &change.host == host && change.from.utc_ms >= at.utc_ms
             }));
-        model.danger != Danger::Changes || !is_past
+        model.danger != Danger::Changes || !is_baseline_obsolete
     }
 }
 

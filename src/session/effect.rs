@@ -33,7 +33,7 @@ pub enum Effect {
     /// Find out what became of an action that an earlier process may have started. It never starts again. The result
     /// comes back as `Command::Finished`; it is unknown if the host knows nothing about the action.
     Reattach(ActionRequest),
-    /// Run a check. The result comes back as `Command::Looked`.
+    /// Run a check. The result comes back as `Command::Checked`.
     Check(CheckRequest),
 }
 
@@ -58,7 +58,6 @@ pub struct ActionRequest {
 /// A check to run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CheckRequest {
-    /// Why it runs.
     pub purpose: Purpose,
     pub host: HostName,
     /// The check, with all values filled in.
@@ -74,7 +73,7 @@ pub struct CheckRequest {
 /// Why a check runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Purpose {
-    /// It is one of the checks of a step.
+    /// It is a gate of a step.
     Gate {
         step: StepId,
         host: HostName,
@@ -84,20 +83,11 @@ pub enum Purpose {
         epoch: u32,
     },
     /// To find out whether an action has happened.
-    Happened {
-        /// The attempt to run it.
-        attempt: AttemptId,
-    },
+    Happened { attempt: AttemptId },
     /// To find out whether an action has not happened.
-    DidNot {
-        /// The attempt to run it.
-        attempt: AttemptId,
-    },
+    DidNot { attempt: AttemptId },
     /// To find out whether the host can be asked for the result of an action.
-    Answers {
-        /// The attempt to run it.
-        attempt: AttemptId,
-    },
+    Answers { attempt: AttemptId },
     /// To find out whether the service of an excluded host runs again.
     Back {
         host: HostName,

@@ -13,20 +13,17 @@ use runbook::{
     model::{HostName, InputId, ItemId, Register, StepId},
 };
 
-/// Start of the explanation if a person, not a check, said whether an action had happened.
+/// The prefix of the explanation if a person, not a check, decided whether an action had happened.
 pub const BY_WORD: &str = "the engineer says: ";
 
 /// Everything with which a session starts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Opened {
-    /// The session's id.
     pub session: String,
-    /// Recovery or training.
     pub mode: Mode,
     /// The person who opened it.
     pub operator: String,
-    /// On which machine.
     pub machine: String,
     /// With which version of Firstlight.
     pub version: String,
@@ -61,7 +58,6 @@ pub enum Answer {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GateOrder {
-    /// The check.
     pub kind: Kind,
     /// The meaning of the check, in words.
     pub say: String,
@@ -255,7 +251,7 @@ pub enum Event {
     HostLeftOut { host: HostName, reason: String },
     /// An excluded host was included again.
     HostTakenIn { host: HostName, reason: String },
-    /// The state of an excluded host has changed: its service does not run (holds), it runs (fails), or the host does
+    /// The state of an excluded host has changed: its service does not run (passes), it runs (fails), or the host does
     /// not answer (unknown).
     HostBack {
         host: HostName,

@@ -19,36 +19,36 @@ pub struct GateView {
 }
 
 /// The state of a check. `since` is when the checks of this host started.
-pub fn gate_view(gate: &Gate, state: &GateState, since: Stamp, now: Stamp) -> GateView {
-    let (open, reason) = open_and_reason(gate, state, now);
+pub fn gate_view(gate: &Gate, gate_state: &GateState, since: Stamp, now: Stamp) -> GateView {
+    let (has_passed, reason) = open_and_reason(gate, gate_state, now);
     // However short the limit is, the first check gets the time that it may take.
-    let limit_ms = match state.seen {
+    let limit_ms = match gate_state.seen {
         Some(_) => gate.within_ms,
         None => gate.within_ms.max(LOOK_TIMEOUT_MS),
     };
     GateView {
-        open,
-        overdue: !open && now.since(since) > limit_ms,
+        open: has_passed,
+        overdue: !has_passed && now.since(since) > limit_ms,
         reason,
     }
 }
 
-fn open_and_reason(gate: &Gate, state: &GateState, now: Stamp) -> (bool, String) {
-    if let Some(why) = &state.order.not_needed {
+fn open_and_reason(gate: &Gate, gate_state: &GateState, now: Stamp) -> (bool, String) {
+    if let Some(why) = &gate_state.order.not_needed {
         return (true, format!("not needed: {why}"));
     }
-    if let Some(reason) = &state.overridden {
+    if let Some(reason) = &gate_state.overridden {
         return (true, format!("overridden: {reason}"));
     }
-    let Some(seen) = &state.seen else {
+    let Some(observation) = &gate_state.seen else {
         return (false, "not checked yet".to_owned());
     };
-    let (text, age, held) = (
-        &seen.text,
-        now.since(seen.last),
-        seen.last.since(seen.since),
+    let (text, age, stable) = (
+        &observation.text,
+        now.since(observation.last),
+        observation.last.since(observation.since),
     );
-    match seen.finding {
+    match observation.finding {
         Finding::Unknown => (false, format!("unknown: {text}")),
         Finding::Fails => (false, text.clone()),
         Finding::Holds if age > gate.valid_for_ms => {
@@ -58,11 +58,11 @@ fn open_and_reason(gate: &Gate, state: &GateState, now: Stamp) -> (bool, String)
                 format!("{text}, but that was {age} ago: checking again"),
             )
         }
-        Finding::Holds if held < gate.stable_for_ms => {
-            let (held, needed) = (duration(held), duration(gate.stable_for_ms));
+        Finding::Holds if stable < gate.stable_for_ms => {
+            let (stable, needed) = (duration(stable), duration(gate.stable_for_ms));
             (
                 false,
-                format!("{text}; unchanged for {held}, needs {needed}"),
+                format!("{text}; unchanged for {stable}, needs {needed}"),
             )
         }
         Finding::Holds => (true, text.clone()),

@@ -19,45 +19,46 @@ use runbook::{
 const VALUE_CHARS: usize = 120;
 
 /// The differences between two inventories, as lines.
-pub fn differences(old: &Inventory, new: &Inventory) -> Vec<String> {
+pub fn inventory_differences(old: &Inventory, new: &Inventory) -> Vec<String> {
     changed(old, new)
         .into_iter()
-        .map(|(path, how)| format!("{path}: {how}"))
+        .map(|(path, description)| format!("{path}: {description}"))
         .collect()
 }
 
 /// The differences: path and description.
 fn changed(old: &Inventory, new: &Inventory) -> Vec<(String, String)> {
-    let mut found = Vec::new();
+    let mut differences = Vec::new();
     let [old, new] =
         [old, new].map(|inventory| serde_json::to_value(inventory).unwrap_or_default());
-    compare("", &old, &new, &mut found);
-    found
+    compare("", &old, &new, &mut differences);
+    differences
 }
 
-fn compare(path: &str, old: &Value, new: &Value, found: &mut Vec<(String, String)>) {
+fn compare(path: &str, old: &Value, new: &Value, differences: &mut Vec<(String, String)>) {
     match (old, new) {
-        (Value::Object(one), Value::Object(other)) => {
-            let keys: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
+        (Value::Object(old_members), Value::Object(new_members)) => {
+            let keys: BTreeSet<&String> = old_members.keys().chain(new_members.keys()).collect();
             for key in keys {
-                let [old, new] =
-                    [one, other].map(|members| members.get(key).unwrap_or(&Value::Null));
-                compare(&member_path(path, key), old, new, found);
+                let [old, new] = [old_members, new_members]
+                    .map(|members| members.get(key).unwrap_or(&Value::Null));
+                compare(&member_path(path, key), old, new, differences);
             }
         }
-        (Value::Array(one), Value::Array(other))
-            if one.len() == other.len() && one.iter().any(Value::is_object) =>
+        (Value::Array(old_members), Value::Array(new_members))
+            if old_members.len() == new_members.len()
+                && old_members.iter().any(Value::is_object) =>
         {
-            for (at, (old, new)) in one.iter().zip(other).enumerate() {
+            for (index, (old, new)) in old_members.iter().zip(new_members).enumerate() {
                 let name = old
                     .get("name")
                     .and_then(Value::as_str)
-                    .map_or_else(|| at.to_string(), str::to_owned);
-                compare(&member_path(path, &name), old, new, found);
+                    .map_or_else(|| index.to_string(), str::to_owned);
+                compare(&member_path(path, &name), old, new, differences);
             }
         }
         _ if old == new => {}
-        _ => found.push((
+        _ => differences.push((
             path.to_owned(),
             format!("{} becomes {}", shown(old), shown(new)),
         )),
@@ -125,8 +126,8 @@ pub(super) fn first_step_to_repeat<'a>(state: &'a State, old: &Inventory) -> Opt
 
 /// True if an action or a check contains one of these names, or if the names are unknown.
 fn uses_any(kind: &Kind, names: Option<&[&str]>) -> bool {
-    let written = serde_json::to_string(kind).unwrap_or_default();
-    names.is_none_or(|names| names.iter().any(|name| written.contains(name)))
+    let json = serde_json::to_string(kind).unwrap_or_default();
+    names.is_none_or(|names| names.iter().any(|name| json.contains(name)))
 }
 
 /// Why a new value is impossible: this step has used the old one for a change on this host.
@@ -136,9 +137,9 @@ fn why_value_is_used(
     old: &Inventory,
     new: &Inventory,
 ) -> Option<String> {
-    let what = changed_value(step, host, old, new)?;
+    let difference = changed_value(step, host, old, new)?;
     Some(format!(
-        "{what}, but “{}” has used the old value for a change on {host}: abort the session, which undoes it, and start a new one",
+        "{difference}, but “{}” has used the old value for a change on {host}: abort the session, which undoes it, and start a new one",
         step.title
     ))
 }
@@ -159,19 +160,19 @@ fn changed_value(step: &Step, host: &HostName, old: &Inventory, new: &Inventory)
         if let Some(setting) = kind.changed_setting(old, new) {
             return Some(format!("{setting} has changed"));
         }
-        // Only what the undo needs counts; values that were only read may change.
-        let mut taken_back = kind.clone();
-        taken_back.settle_names("a1");
-        for name in names_of(&taken_back.inverse().unwrap_or(taken_back)) {
+        // Only the values that the undo needs count; values that were only read may change.
+        let mut action = kind.clone();
+        action.settle_names("a1");
+        for name in names_of(&action.inverse().unwrap_or(action)) {
             let parts = name.parts();
-            let (Ok(was), Ok(is)) = (before.get(&parts), after.get(&parts)) else {
+            let (Ok(old_value), Ok(new_value)) = (before.get(&parts), after.get(&parts)) else {
                 continue;
             };
-            if was != is {
+            if old_value != new_value {
                 return Some(format!(
                     "{name} changes from {} to {}",
-                    shown(&was),
-                    shown(&is)
+                    shown(&old_value),
+                    shown(&new_value)
                 ));
             }
         }
@@ -190,17 +191,17 @@ fn names_of(kind: &Kind) -> Vec<template::Name> {
 impl State {
     /// Steps that may have changed something, each with its host.
     pub(super) fn changed_hosts(&self) -> Vec<(&Step, HostName)> {
-        let of_steps = self.all_steps().flat_map(|step| {
+        let from_rows = self.all_steps().flat_map(|step| {
             let acted = step.rows.iter().filter(|row| row.has_acted);
             acted.map(|row| (&step.id, &row.host))
         });
-        let of_entries = self
+        let from_undo_entries = self
             .undo
             .iter()
             .filter(|entry| entry.status.is_open())
             .map(|entry| (&entry.step, &entry.host));
-        of_steps
-            .chain(of_entries)
+        from_rows
+            .chain(from_undo_entries)
             .filter_map(|(step, host)| Some((self.model(step)?, host.clone())))
             .collect()
     }

@@ -12,23 +12,16 @@ use runbook::{
 /// The changes by a step that Firstlight does not undo.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stays {
-    /// The step's title.
     pub title: String,
-    /// The hosts; this machine stands for none.
+    /// The hosts, or `local` for a step without hosts.
     pub hosts: Vec<HostName>,
     /// The runbook's reason, or how a person undoes it.
     pub how: String,
 }
 
 impl fmt::Display for Stays {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            to,
-            "“{}”{}: {}",
-            self.title,
-            on_hosts(&self.hosts),
-            self.how
-        )
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "“{}”{}: {}", self.title, on_hosts(&self.hosts), self.how)
     }
 }
 
@@ -77,7 +70,7 @@ impl State {
             .iter()
             .filter(|row| has_changed(model, row))
             .collect();
-        let how = match &model.undo {
+        let advice = match &model.undo {
             Undo::None(why) if why == CHANGES_NOTHING => {
                 let by_hand = Context::here(self).show(&model.by_hand);
                 format!(
@@ -92,23 +85,26 @@ impl State {
             }
             Undo::Actions(_) | Undo::Unneeded(_) => return None,
         };
-        let is_none = matches!(model.undo, Undo::None(_));
+        let has_no_undo = matches!(model.undo, Undo::None(_));
         let hosts: Vec<HostName> = changed
             .into_iter()
-            .filter(|row| is_none || row.by_hand.is_some() && !self.has_undo(&step.id, &row.host))
+            .filter(|row| {
+                has_no_undo || row.by_hand.is_some() && !self.has_undo(&step.id, &row.host)
+            })
             .filter(|row| !self.is_replaced(model, &row.host))
             .map(|row| row.host.clone())
             .collect();
         (!hosts.is_empty()).then(|| Stays {
             title: model.title.clone(),
             hosts,
-            how,
+            how: advice,
         })
     }
 
     /// True if a completed step makes the changes by this one permanent.
     fn is_made_permanent(&self, model: &Step) -> bool {
-        self.done_models().any(|by| by.settles.contains(&model.id))
+        self.done_models()
+            .any(|done| done.settles.contains(&model.id))
     }
 
     /// True if nothing is left of a step's changes on a host: a later step has started or stopped the same services, or
@@ -121,14 +117,13 @@ impl State {
     }
 
     fn is_kind_replaced(&self, model: &Step, host: &HostName, kind: &Kind) -> bool {
-        let at = self.position(&model.id);
+        let position = self.position(&model.id);
         let place = match kind.role() {
             Some(Role::Starts(service) | Role::Stops(service) | Role::Blocks { service, .. }) => {
-                let mut switched = self
-                    .switched
-                    .iter()
-                    .filter(|one| &one.host == host && self.position(&one.step) > at);
-                return switched.any(|one| one.service == service.as_str())
+                let mut later_changes = self.switched.iter().filter(|change| {
+                    &change.host == host && self.position(&change.step) > position
+                });
+                return later_changes.any(|change| change.service == service.as_str())
                     || self.has_own_cleanup();
             }
             Some(Role::Creates { path, .. }) => Some(path),
@@ -140,7 +135,7 @@ impl State {
         let mut earlier = self
             .undo
             .iter()
-            .filter(|entry| &entry.host == host && self.position(&entry.step) < at);
+            .filter(|entry| &entry.host == host && self.position(&entry.step) < position);
         earlier.any(|entry| match entry.kind.role() {
             Some(Role::Restores { to, .. }) => {
                 !matches!(
@@ -153,7 +148,7 @@ impl State {
     }
 
     /// True if the runbook has its own cleanup, which also takes care of the services. Services that it leaves stopped
-    /// are reported separately ([`Self::left_stopped`]).
+    /// are reported separately ([`Self::step_that_left_stopped`]).
     fn has_own_cleanup(&self) -> bool {
         self.runbook()
             .steps()

@@ -25,13 +25,13 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
         .iter()
         .rposition(|step| is_named(step, ids))
         .map_or(0, |last| last + 1);
-    let mut found = Vec::new();
+    let mut actions = Vec::new();
     for step in steps.into_iter().take(last) {
         let unasked = !is_named(step, ids);
         if unasked && state.step(&step.id).is_some_and(StepState::is_closed) {
             continue;
         }
-        found.extend(
+        actions.extend(
             later_actions_on(state, host, step)
                 .into_iter()
                 .filter(|action| {
@@ -41,7 +41,7 @@ pub(super) fn later_actions(state: &State, host: &HostName, ids: &[String]) -> V
                 .map(|action| LaterAction { unasked, ..action }),
         );
     }
-    found
+    actions
 }
 
 pub(super) fn is_named(step: &Step, ids: &[String]) -> bool {
@@ -51,18 +51,18 @@ pub(super) fn is_named(step: &Step, ids: &[String]) -> bool {
 /// The programs that steps need on a host, each with the first step that needs it. Programs that an earlier step may
 /// install are not included.
 pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<NeededProgram> {
-    let mut found: Vec<NeededProgram> = Vec::new();
-    for (at, step) in steps.iter().enumerate() {
+    let mut programs: Vec<NeededProgram> = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
         if comes(state, host, step) != Needed::Yes {
             continue;
         }
         let kinds = kinds_of(step).filter(|(when, _)| applies(state, host, *when) == Needed::Yes);
         for program in kinds.flat_map(|(_, kind)| programs_of(state, host, kind)) {
-            let mut earlier = steps.iter().take(at + 1).flat_map(|step| &step.actions);
-            if !found.iter().any(|known| known.program == program)
+            let mut earlier = steps.iter().take(index + 1).flat_map(|step| &step.actions);
+            if !programs.iter().any(|needed| needed.program == program)
                 && !earlier.any(|action| action.kind.may_bring(&program))
             {
-                found.push(NeededProgram {
+                programs.push(NeededProgram {
                     host: host.clone(),
                     program,
                     step: step.title.clone(),
@@ -70,12 +70,12 @@ pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<N
             }
         }
     }
-    found
+    programs
 }
 
 /// All actions and checks of a step on its hosts.
 fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
-    let doubt = step
+    let in_doubt_checks = step
         .in_doubt
         .iter()
         .flat_map(|rule| std::iter::once(&rule.happened).chain(&rule.did_not));
@@ -91,11 +91,13 @@ fn kinds_of(step: &Step) -> impl Iterator<Item = (Option<&Condition>, &Kind)> {
         .undo
         .actions()
         .iter()
-        .map(|one| (one.when.as_ref(), &one.kind));
-    actions
-        .chain(gates)
-        .chain(undo)
-        .chain(step.guard.iter().chain(doubt).map(|kind| (None, kind)))
+        .map(|action| (action.when.as_ref(), &action.kind));
+    actions.chain(gates).chain(undo).chain(
+        step.guard
+            .iter()
+            .chain(in_doubt_checks)
+            .map(|kind| (None, kind)),
+    )
 }
 
 fn programs_of(state: &State, host: &HostName, kind: &Kind) -> Vec<String> {
@@ -121,12 +123,12 @@ pub(super) fn later_checks(state: &State, host: &HostName, ids: &[String]) -> Ve
 }
 
 fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAction> {
-    let step_comes = comes(state, host, step);
-    let mut found = Vec::new();
+    let step_runs = comes(state, host, step);
+    let mut actions = Vec::new();
     for action in &step.actions {
-        let comes = step_comes.min(applies(state, host, action.when.as_ref()));
+        let action_runs = step_runs.min(applies(state, host, action.when.as_ref()));
         // Checks that predict something themselves run later.
-        if comes == Needed::No || action.kind.predicts_steps() {
+        if action_runs == Needed::No || action.kind.predicts_steps() {
             continue;
         }
         let known = match Context::new(state, host).kind(&action.kind) {
@@ -137,14 +139,14 @@ fn later_actions_on(state: &State, host: &HostName, step: &Step) -> Vec<LaterAct
             Err(error) if error.not_yet() => Foreknown::NotYet(error.to_string()),
             Err(error) => Foreknown::Never(error.to_string()),
         };
-        found.push(LaterAction {
+        actions.push(LaterAction {
             step: step.title.clone(),
-            perhaps: comes == Needed::Perhaps,
+            perhaps: action_runs == Needed::Perhaps,
             unasked: false,
             known,
         });
     }
-    found
+    actions
 }
 
 /// Whether a step runs on this host.
@@ -155,7 +157,7 @@ fn comes(state: &State, host: &HostName, step: &Step) -> Needed {
 
 fn runs_on(state: &State, host: &HostName, step: &Step) -> Needed {
     let local = HostName::from(LOCAL);
-    let here = match &step.on {
+    let is_target = match &step.on {
         Target::Local => *host == local,
         Target::Group(group) => state.hosts_of(group).contains(host),
         Target::Host(text) => match Context::here(state).text(text) {
@@ -165,7 +167,7 @@ fn runs_on(state: &State, host: &HostName, step: &Step) -> Needed {
             Err(_) => false,
         },
     };
-    if here { Needed::Yes } else { Needed::No }
+    if is_target { Needed::Yes } else { Needed::No }
 }
 
 fn applies(state: &State, host: &HostName, when: Option<&Condition>) -> Needed {

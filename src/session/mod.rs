@@ -15,57 +15,57 @@
 //! An event that does not fit the state is an [`ApplyError`], for example after someone has edited the journal. No
 //! event is ever skipped.
 
-mod agreed;
 mod answer;
 mod apply;
 mod aside;
 mod cluster_health;
 mod command;
+mod confirmations;
 mod context;
 mod decide;
 mod dependencies;
 mod effect;
 mod event;
-mod found_out;
+mod excluded_hosts;
+mod force_stop;
 mod gate;
 mod ids;
-mod ignores_stop;
 mod inventory_change;
 mod irreversible;
 mod later_actions;
-mod left_out;
 mod outdated;
 mod output;
 mod prediction;
 mod questions;
-mod returned;
+mod recovered_results;
+mod returned_hosts;
 mod service_changes;
 mod state;
 mod step_status;
 mod undo;
 
-pub use agreed::{Agreed, asked_before, begin, goes_on_with};
-pub use answer::kept as kept_answer;
+pub use answer::kept_answer;
 pub use apply::ApplyError;
 pub use aside::{Aside, aside, kept_aside, kept_copies};
-pub use cluster_health::{Serves, Service, ServiceLook, worst as worst_of};
+pub use cluster_health::{Serves, Service, ServiceLook, worst_of};
 pub use command::{Command, Given};
+pub use confirmations::{Agreed, asked_before, begin, goes_on_with};
 pub use context::{Context, is_fit};
 pub use decide::{Decision, Refusal, decide};
 pub use effect::{
     ActionRequest, CheckRequest, EarlierOutputs, Effect, KEEPER, LEFT_OUT, OWN_STOPS, Purpose,
 };
 pub use event::{Answer, BY_WORD, Event, Evidence, GateOrder, Opened};
-pub use found_out::FoundOut;
+pub use excluded_hosts::{LeftOut, OpenEnd, SEE_TO_IT};
+pub use force_stop::IGNORES_STOP;
 pub use gate::{GateView, gate_view};
 pub use ids::{AttemptId, UndoId};
-pub use ignores_stop::IGNORES_STOP;
-pub use inventory_change::differences as inventory_differences;
+pub use inventory_change::inventory_differences;
 pub use irreversible::Stays;
 pub use later_actions::needed_programs;
-pub use left_out::{LeftOut, OpenEnd, SEE_TO_IT};
 pub use output::{KeptLine, LINE_CHARS_MAX, LINES_MAX, Lines, OutputLine, OutputStore, Stream};
 pub use prediction::Prediction;
+pub use recovered_results::FoundOut;
 pub use service_changes::Switched;
 pub use state::{
     Attempt, Closing, Drift, Ending, GateState, Life, Note, Override, Row, RowStatus, Seen,
@@ -87,7 +87,7 @@ pub enum Finding {
     Holds,
     /// The check failed.
     Fails,
-    /// The check could not tell.
+    /// The check had no clear result.
     Unknown,
 }
 
@@ -121,7 +121,6 @@ pub enum Outcome {
     },
     /// It failed, and it is known what it has changed.
     Failed {
-        /// Why it failed.
         why: String,
     },
     /// It is unknown whether it has happened.
@@ -131,7 +130,6 @@ pub enum Outcome {
     },
     /// It never started.
     Cancelled {
-        /// Why it did not start.
         why: String,
     },
 }

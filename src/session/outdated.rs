@@ -1,7 +1,7 @@
 //! Decides which results of earlier steps are no longer valid, and how their steps run again.
 //!
-//! This is the only place for that decision. `Draft::redo_outdated` turns its answer into events. Apart from that, only
-//! a person's command sends the session back.
+//! This is the only place for that decision. `DecisionDraft::redo_outdated` turns its answer into events. Apart from
+//! that, only a person's command sends the session back.
 
 use super::{
     Answer, Context, Finding, State, StepState, StepStatus, Switched,
@@ -44,7 +44,7 @@ pub(super) struct Outdated {
 pub(super) enum Redo {
     /// It waits for its confirmation again: on these hosts, or on all if there are none. Later steps keep their results.
     Step(Vec<HostName>),
-    /// The same, and the results that depend on it (`again_from`) are outdated, too.
+    /// As `Step`, and the results that depend on it (`again_from`) are outdated, too.
     StepAndFindings(Vec<HostName>),
     /// It runs again on all hosts, and asks these questions again.
     Questions(Vec<InputId>),
@@ -69,7 +69,7 @@ impl Redo {
 impl State {
     /// Returns the steps that have to run again, in the order in which they are reopened.
     pub(super) fn outdated(&self, cause: Cause<'_>) -> Vec<Outdated> {
-        let one = match cause {
+        let outdated = match cause {
             Cause::Cluster => self.failed_again().or_else(|| self.stopped_again()),
             Cause::NewTargets => return self.on_wrong_host(),
             Cause::NewAnswer(input) => self.begun_with_old_answer(input),
@@ -84,22 +84,22 @@ impl State {
                 }),
             Cause::Repeated(step) => self.findings_after(step),
         };
-        one.into_iter().collect()
+        outdated.into_iter().collect()
     }
 
     /// Returns the first step whose checks fail now. A later step that was already started continues afterwards.
     fn failed_again(&self) -> Option<Outdated> {
         let step = &self.drifted()?.id;
-        let (mut why, mut hosts) = (Vec::new(), Vec::new());
+        let (mut reasons, mut hosts) = (Vec::new(), Vec::new());
         for drift in &self.drift {
             if &drift.step != step || drift.finding != Finding::Fails {
                 continue;
             }
             if hosts.last() == Some(&drift.host) {
-                why.push(drift.seen.clone());
+                reasons.push(drift.seen.clone());
                 continue;
             }
-            why.push(format!(
+            reasons.push(format!(
                 "its result on {} has changed: {}",
                 drift.host, drift.seen
             ));
@@ -111,19 +111,19 @@ impl State {
         if !matches!(self.model(step)?.on, Target::Group(_)) {
             hosts.clear();
         }
-        Some(Redo::StepAndFindings(hosts).of(step, why.join("; ")))
+        Some(Redo::StepAndFindings(hosts).of(step, reasons.join("; ")))
     }
 
     /// Returns the first step whose services were stopped by an earlier step that had to run again.
     fn stopped_again(&self) -> Option<Outdated> {
         let lost = self.switched.iter().enumerate();
         let lost: Vec<_> = lost
-            .filter_map(|(at, stop)| Some((self.start_lost_by(at, stop)?, stop)))
+            .filter_map(|(index, stop)| Some((self.start_lost_by(index, stop)?, stop)))
             .collect();
-        let (place, first) = lost.iter().min_by_key(|(place, _)| place)?;
-        let same_step = lost.iter().filter(|(other, _)| other == place);
+        let (position, first) = lost.iter().min_by_key(|(position, _)| position)?;
+        let same_step = lost.iter().filter(|(other, _)| other == position);
         let hosts = same_step.map(|(_, stop)| stop.host.clone()).collect();
-        let step = self.steps.get(*place)?;
+        let step = self.steps.get(*position)?;
         let redo = match step.status {
             StepStatus::Active => Redo::Rows(hosts),
             _ => Redo::Step(hosts),
@@ -135,35 +135,36 @@ impl State {
         Some(redo.of(&step.id, why))
     }
 
-    /// Returns the position of a later step that had started the service which this entry of `switched` has stopped.
-    fn start_lost_by(&self, at: usize, stop: &Switched) -> Option<usize> {
-        let mut later = self.switched.iter().skip(at + 1);
+    /// Returns the position of a later step that had started the service which this entry of `service_changes` has
+    /// stopped.
+    fn start_lost_by(&self, index: usize, stop: &Switched) -> Option<usize> {
+        let mut later = self.switched.iter().skip(index + 1);
         if stop.on
             || self.is_left_out(&stop.host).is_some()
             || later.any(|later| later.is_same_service(stop))
         {
             return None;
         }
-        let turn = self.current_position()?;
-        // The last step of the runbook counts.
-        let (place, meant) = self
+        let current = self.current_position()?;
+        // The change by the latest step in the runbook is the intended one.
+        let (position, intended) = self
             .switched
             .iter()
-            .filter(|one| one.is_same_service(stop) && self.still_counts(one))
-            .filter_map(|one| Some((self.position(&one.step)?, one)))
-            .filter(|(place, _)| *place <= turn)
-            .max_by_key(|(place, _)| *place)?;
-        (meant.on && self.position(&stop.step)? < place).then_some(place)
+            .filter(|change| change.is_same_service(stop) && self.still_counts(change))
+            .filter_map(|change| Some((self.position(&change.step)?, change)))
+            .filter(|(position, _)| *position <= current)
+            .max_by_key(|(position, _)| *position)?;
+        (intended.on && self.position(&stop.step)? < position).then_some(position)
     }
 
     /// True if the step of a start or stop is active or done, did not run again since, and may run again.
-    fn still_counts(&self, one: &Switched) -> bool {
+    fn still_counts(&self, change: &Switched) -> bool {
         let step = self
-            .step(&one.step)
-            .filter(|step| !one.again && step.is_active_or_done());
+            .step(&change.step)
+            .filter(|step| !change.again && step.is_active_or_done());
         step.is_some_and(|step| self.may_still_run(step))
             && self
-                .model(&one.step)
+                .model(&change.step)
                 .is_some_and(|model| model.danger != Danger::PointOfNoReturn)
     }
 
@@ -172,7 +173,7 @@ impl State {
         if !self.attempts.is_empty() {
             return Vec::new();
         }
-        let mut found = Vec::new();
+        let mut outdated = Vec::new();
         for (step, from, to) in self.moved() {
             let why = format!(
                 "it ran on {from}, but {to} has replaced that host: the work on {from} does not count"
@@ -182,9 +183,9 @@ impl State {
             if model.is_some_and(|model| !model.inputs.is_empty() && model.again_from.is_some()) {
                 return vec![Redo::StepAndFindings(Vec::new()).of(&step, why)];
             }
-            found.insert(0, Redo::WHOLE_STEP.of(&step, why));
+            outdated.insert(0, Redo::WHOLE_STEP.of(&step, why));
         }
-        found
+        outdated
     }
 
     /// Returns the step of a question if it is running. It has only run checks, or else the answer could not change.
@@ -196,13 +197,13 @@ impl State {
 
     /// Returns the steps that run only on this excluded host, and then those that chose it for a later step.
     fn needing(&self, host: &HostName) -> Vec<Outdated> {
-        let mut found = Vec::new();
+        let mut outdated = Vec::new();
         for (step, model) in self.steps_with_models().rev() {
             if step.status == StepStatus::Active
                 && step.row(host).is_some()
                 && matches!(model.on, Target::Host(_))
             {
-                found.push(
+                outdated.push(
                     Redo::WHOLE_STEP.of(&step.id, format!("it ran on {host}, which is excluded")),
                 );
             }
@@ -215,16 +216,17 @@ impl State {
                     .iter()
                     .filter(|input| self.is_answered_with(input, host));
                 let redo = Redo::Questions(inputs.map(|input| input.id.clone()).collect());
-                found.push(redo.of(&step.id, format!("it had chosen {host}, which is excluded")));
+                outdated
+                    .push(redo.of(&step.id, format!("it had chosen {host}, which is excluded")));
             }
         }
-        found
+        outdated
     }
 
     /// Returns the steps whose answers or outputs send an open step to this host.
     fn steps_that_chose(&self, host: &HostName) -> Vec<&StepId> {
-        let mut found = Vec::new();
-        for (place, (step, model)) in self.steps_with_models().enumerate() {
+        let mut choosers = Vec::new();
+        for (position, (step, model)) in self.steps_with_models().enumerate() {
             let Target::Host(text) = &model.on else {
                 continue;
             };
@@ -234,12 +236,12 @@ impl State {
                 continue;
             }
             for name in template::names(text.as_str()).unwrap_or_default() {
-                let before = self.runbook().all_steps().take(place);
+                let before = self.runbook().all_steps().take(position);
                 let last = before.filter(|model| gives_value(model, &name)).last();
-                found.extend(last.map(|model| &model.id));
+                choosers.extend(last.map(|model| &model.id));
             }
         }
-        found
+        choosers
     }
 
     /// True if the answer names this host, or something on it.
@@ -283,25 +285,25 @@ impl State {
         self.all_steps()
             .take(self.current_position()?)
             .find(|step| {
-                let mut own = self.drift.iter().filter(|drift| drift.step == step.id);
-                own.any(|drift| drift.finding == Finding::Fails) && self.is_relied_on(step)
+                let mut drifts = self.drift.iter().filter(|drift| drift.step == step.id);
+                drifts.any(|drift| drift.finding == Finding::Fails) && self.is_relied_on(step)
             })
     }
 
     /// True if a step was confirmed together with this one, and can run again with it after a new answer.
-    pub(super) fn runs_again_with(&self, asked: &StepId, step: &StepId) -> bool {
+    pub(super) fn runs_again_with(&self, question_step: &StepId, step: &StepId) -> bool {
         let model = self.model(step);
         model.is_some_and(|model| {
             model.idempotent
                 && model.danger <= Danger::Changes
-                && model.with.contains(&With::Step(asked.clone()))
+                && model.with.contains(&With::Step(question_step.clone()))
         })
     }
 
     /// Steps that ran on a host that no longer is the right one, for example because another host leads now. Each
     /// with the old and the new host.
     pub(super) fn moved(&self) -> Vec<(StepId, HostName, HostName)> {
-        let Some(turn) = self.current_position() else {
+        let Some(current) = self.current_position() else {
             return Vec::new();
         };
         // Steps before the point of no return do not run again.
@@ -309,7 +311,7 @@ impl State {
             .past_return()
             .and_then(|model| self.position(&model.id))
             .map_or(0, |at| at + 1);
-        let steps = self.all_steps().take(turn + 1).skip(from);
+        let steps = self.all_steps().take(current + 1).skip(from);
         steps.filter_map(|step| self.moved_step(step)).collect()
     }
 
@@ -323,8 +325,8 @@ impl State {
         if !step.is_active_or_done() || !self.may_still_run(step) {
             return None;
         }
-        let now = HostName(Context::here(self).text(text).ok()?);
-        (now != row.host).then(|| (step.id.clone(), row.host.clone(), now))
+        let target = HostName(Context::here(self).text(text).ok()?);
+        (target != row.host).then(|| (step.id.clone(), row.host.clone(), target))
     }
 }
 

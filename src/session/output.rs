@@ -12,7 +12,8 @@ use std::{
 use crate::AttemptId;
 use runbook::model::HostName;
 
-/// Most lines that are kept. Lines have at most [`LINE_CHARS_MAX`] characters, so this limits the memory.
+/// The largest number of lines that are kept. Lines have at most [`LINE_CHARS_MAX`] characters, so this limits the
+/// memory.
 pub const LINES_MAX: usize = 100_000;
 
 /// Longest line in characters.
@@ -24,9 +25,7 @@ const LINES_IN_BLOCK: usize = 256;
 /// The source of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
-    /// Standard output.
     Out,
-    /// Standard error.
     Err,
     /// A message by Firstlight about the action.
     Note,
@@ -35,22 +34,18 @@ pub enum Stream {
 /// A new line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutputLine {
-    /// The attempt that wrote it.
     pub attempt: AttemptId,
     pub host: HostName,
-    /// The source.
     pub stream: Stream,
     /// The text, without control characters and line end.
     pub text: String,
 }
 
-/// A line that is kept.
+/// A line in the buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeptLine<'a> {
-    /// The attempt that wrote it.
     pub attempt: AttemptId,
     pub host: &'a HostName,
-    /// The source.
     pub stream: Stream,
     /// The text, without control characters and line end.
     pub text: &'a str,
@@ -64,7 +59,7 @@ struct Writer {
     stream: Stream,
 }
 
-/// [`LINES_IN_BLOCK`] lines, or fewer in the newest block.
+/// [`LINES_PER_BLOCK`] lines, or fewer in the newest block.
 #[derive(Debug, Default)]
 struct Block {
     text: String,
@@ -94,16 +89,16 @@ impl Lines {
     }
 
     /// A line by its position.
-    pub fn get(&self, at: usize) -> Option<KeptLine<'_>> {
-        let at = self.skipped + at;
+    pub fn get(&self, index: usize) -> Option<KeptLine<'_>> {
+        let index = self.skipped + index;
         self.blocks
-            .get(at / LINES_IN_BLOCK)?
-            .get(at % LINES_IN_BLOCK)
+            .get(index / LINES_IN_BLOCK)?
+            .get(index % LINES_IN_BLOCK)
     }
 
     /// The lines from this position on.
-    pub fn from(&self, at: usize) -> impl DoubleEndedIterator<Item = KeptLine<'_>> {
-        (at..self.count).filter_map(|at| self.get(at))
+    pub fn from(&self, index: usize) -> impl DoubleEndedIterator<Item = KeptLine<'_>> {
+        (index..self.count).filter_map(|index| self.get(index))
     }
 
     /// All lines.
@@ -143,9 +138,9 @@ impl Lines {
 }
 
 impl Block {
-    fn get(&self, at: usize) -> Option<KeptLine<'_>> {
-        let (end, writer) = *self.lines.get(at)?;
-        let start = at
+    fn get(&self, index: usize) -> Option<KeptLine<'_>> {
+        let (end, writer) = *self.lines.get(index)?;
+        let start = index
             .checked_sub(1)
             .and_then(|before| self.lines.get(before))
             .map_or(0, |(end, _)| *end);
@@ -195,18 +190,18 @@ pub struct OutputStore {
 impl OutputStore {
     /// Adds a line, and drops the oldest one if there are too many.
     pub fn push(&self, line: OutputLine) {
-        let mut kept = self.lock();
-        if kept.lines.len() >= LINES_MAX {
-            kept.lines.drop_oldest();
-            kept.dropped += 1;
+        let mut buffer = self.lock();
+        if buffer.lines.len() >= LINES_MAX {
+            buffer.lines.drop_oldest();
+            buffer.dropped += 1;
         }
-        kept.lines.push(&line);
+        buffer.lines.push(&line);
     }
 
     /// Number of lines, and how many were dropped before them.
     pub fn len(&self) -> (usize, u64) {
-        let kept = self.lock();
-        (kept.lines.len(), kept.dropped)
+        let buffer = self.lock();
+        (buffer.lines.len(), buffer.dropped)
     }
 
     /// True if there is no line.

@@ -14,16 +14,15 @@ pub struct Prediction {
 }
 
 impl Prediction {
-    /// A preview. The sentence starts with `would`.
-    pub fn new(possible: Finding, would: impl Into<String>) -> Self {
+    /// Creates a preview. The summary starts with the word “would”.
+    pub fn new(possible: Finding, summary: impl Into<String>) -> Self {
         Self {
-            would: would.into(),
+            would: summary.into(),
             details: Vec::new(),
             possible,
         }
     }
 
-    /// Adds lines.
     #[must_use]
     pub fn with(mut self, details: Vec<String>) -> Self {
         self.details = details;

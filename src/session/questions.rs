@@ -58,7 +58,7 @@ impl State {
     /// entered again.
     pub fn answer_stands(&self, id: &InputId) -> Option<String> {
         let (step, input) = self.runbook().input(id)?;
-        let stands = match step.and_then(|step| self.step(&step.id)) {
+        let is_final = match step.and_then(|step| self.step(&step.id)) {
             _ if input.kind == InputKind::Secret => false,
             None => self.life != Life::Opening,
             Some(step) => match step.status {
@@ -70,7 +70,7 @@ impl State {
                 StepStatus::Closed(_) => true,
             },
         };
-        stands.then(|| format!("Firstlight has already acted on “{}”", input.title))
+        is_final.then(|| format!("Firstlight has already acted on “{}”", input.title))
     }
 
     /// True if a question is open now.
@@ -80,33 +80,33 @@ impl State {
 
     /// True if an action or a check of a step uses a secret.
     pub(super) fn needs(&self, model: &Step, secret: &InputId) -> bool {
-        let put_back = self
+        let pending_undo = self
             .still_changed()
             .filter(|_| model.runs_undo())
             .map(|entry| &entry.kind);
-        let doubt = model.in_doubt.as_ref().map(|rule| &rule.happened);
+        let in_doubt_check = model.in_doubt.as_ref().map(|rule| &rule.happened);
         model
             .kinds()
             .chain(&model.guard)
-            .chain(doubt)
-            .chain(model.undo.actions().iter().map(|one| &one.kind))
-            .chain(put_back)
+            .chain(in_doubt_check)
+            .chain(model.undo.actions().iter().map(|action| &action.kind))
+            .chain(pending_undo)
             .any(|kind| names(kind, secret))
     }
 }
 
 fn names(kind: &Kind, secret: &InputId) -> bool {
-    let mark = secret_mark(secret.as_str());
-    let mut found = false;
+    let placeholder = secret_mark(secret.as_str());
+    let mut is_used = false;
     kind.clone().texts(&mut |slot| {
         let text = slot.as_str();
         let names = template::names(text).unwrap_or_default();
-        found |= text.contains(&mark)
+        is_used |= text.contains(&placeholder)
             || names
                 .iter()
                 .any(|name| name.parts() == ["inputs", secret.as_str()]);
     });
-    found
+    is_used
 }
 
 /// Why a step cannot continue without a secret.

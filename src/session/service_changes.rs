@@ -23,7 +23,7 @@ pub struct Switched {
     pub from: Stamp,
     /// When the action was done.
     pub to: Stamp,
-    /// True if the service already was in that state.
+    /// True if the service was already in that state.
     pub idle: bool,
     /// True if the step has to do it again.
     pub again: bool,
@@ -35,10 +35,10 @@ impl Switched {
         kind: &Kind,
         step: &StepId,
         host: &HostName,
-        from: Stamp,
-        to: Stamp,
+        started_at: Stamp,
+        finished_at: Stamp,
     ) -> Option<Self> {
-        let (service, on) = match kind.role()? {
+        let (service, is_start) = match kind.role()? {
             Role::Starts(service) => (service, true),
             Role::Stops(service) => (service, false),
             _ => return None,
@@ -47,9 +47,9 @@ impl Switched {
             step: step.clone(),
             host: host.clone(),
             service: service.to_string(),
-            on,
-            from,
-            to,
+            on: is_start,
+            from: started_at,
+            to: finished_at,
             idle: false,
             again: false,
         })
@@ -63,13 +63,14 @@ impl Switched {
 impl State {
     /// Hosts on which a service stays blocked after the end of this session, until another session unblocks it.
     pub fn stays_held(&self) -> Vec<&HostName> {
-        let held = self.steps_with_models().filter(|(step, model)| {
+        let blocking_steps = self.steps_with_models().filter(|(step, model)| {
             step.is_done()
                 && model
                     .action_kinds()
                     .any(|kind| matches!(kind.role(), Some(Role::Blocks { stays: true, .. })))
         });
-        held.flat_map(|(step, _)| &step.rows)
+        blocking_steps
+            .flat_map(|(step, _)| &step.rows)
             .filter(|row| row.has_acted)
             .map(|row| &row.host)
             .collect()
@@ -79,7 +80,10 @@ impl State {
     /// start once the session is over. If the service was already down everywhere, the time counts from the start of
     /// this session.
     pub fn outage(&self) -> Option<(&str, Stamp, Option<Stamp>)> {
-        let first = self.switched.iter().find(|one| !one.on && !one.idle)?;
+        let first = self
+            .switched
+            .iter()
+            .find(|change| !change.on && !change.idle)?;
         let since = self.down().map_or(first.from, |(since, _)| since);
         let last = self
             .switched
@@ -92,35 +96,38 @@ impl State {
     /// service that runs with prepared flags counts as down.
     pub fn down(&self) -> Option<(Stamp, bool)> {
         let service = self.main_service()?;
-        let mut off: Vec<&Switched> = Vec::new();
+        let mut stops: Vec<&Switched> = Vec::new();
         let mut since = None;
-        let mut all_off = false;
-        for one in self.switched.iter().filter(|one| one.service == service) {
-            off.retain(|known| known.host != one.host);
-            off.extend((!one.on).then_some(one));
-            let (group, ..) = self.inventory().host(&one.host)?;
-            all_off = self
+        let mut all_stopped = false;
+        for change in self
+            .switched
+            .iter()
+            .filter(|change| change.service == service)
+        {
+            stops.retain(|stop| stop.host != change.host);
+            stops.extend((!change.on).then_some(change));
+            let (group, ..) = self.inventory().host(&change.host)?;
+            all_stopped = self
                 .hosts_of(group)
                 .iter()
-                .all(|host| off.iter().any(|known| &known.host == host));
-            if all_off && since.is_none() {
-                let stopped = off
-                    .iter()
-                    .filter(|known| !known.idle)
-                    .map(|known| known.from);
+                .all(|host| stops.iter().any(|stop| &stop.host == host));
+            if all_stopped && since.is_none() {
+                let stop_times = stops.iter().filter(|stop| !stop.idle).map(|stop| stop.from);
                 since = Some(
-                    stopped
+                    stop_times
                         .min_by_key(|from| from.utc_ms)
                         .unwrap_or(self.session.at),
                 );
             }
         }
-        since.map(|since| (since, all_off || self.has_prepared()))
+        since.map(|since| (since, all_stopped || self.has_prepared()))
     }
 
-    /// A text that the cluster is down and since when, while this session keeps it down.
+    /// Says since when the cluster is down, while this session keeps it down.
     pub fn says_down(&self) -> Option<String> {
-        let (since, _) = self.down().filter(|(_, still)| *still && !self.is_over())?;
+        let (since, _) = self
+            .down()
+            .filter(|(_, is_still_down)| *is_still_down && !self.is_over())?;
         // An earlier session, or somebody else, had stopped it.
         let before = if since == self.session.at {
             "before "
@@ -136,16 +143,16 @@ impl State {
 
     /// The step that left services stopped, unless the undo list has an entry that starts them.
     pub fn left_stopped(&self) -> Option<&Step> {
-        let mut down = self.switched.iter().enumerate().rev().filter(|(at, stop)| {
+        let mut lasting_stops = self.switched.iter().enumerate().rev().filter(|(at, stop)| {
             let mut later = self.switched.iter().skip(at + 1);
             !stop.on
                 && !stop.idle
                 && self.is_left_out(&stop.host).is_none()
                 && !later.any(|later| later.on && later.is_same_service(stop))
         });
-        let model = self.model(&down.next()?.1.step)?;
-        let is_put_back = !self.still_changed().any(|entry| entry.step == model.id);
-        (is_put_back && !self.started_after(&model.id)).then_some(model)
+        let model = self.model(&lasting_stops.next()?.1.step)?;
+        let has_no_open_undo = !self.still_changed().any(|entry| entry.step == model.id);
+        (has_no_open_undo && !self.started_after(&model.id)).then_some(model)
     }
 
     /// True while flags are changed by this session. A leader with such flags must not be found by others.
@@ -166,7 +173,7 @@ impl State {
     /// When this session had stopped a service on each host: pairs of start and end in milliseconds UTC.
     pub(super) fn own_stops(&self) -> BTreeMap<HostName, Value> {
         let mut stops: BTreeMap<HostName, Vec<(i64, i64)>> = BTreeMap::new();
-        for stop in self.switched.iter().filter(|one| !one.on) {
+        for stop in self.switched.iter().filter(|change| !change.on) {
             stops
                 .entry(stop.host.clone())
                 .or_default()
@@ -180,9 +187,9 @@ impl State {
 
     /// Marks that a step has to start or stop its services again.
     pub(super) fn switch_again(&mut self, step: &StepId, hosts: &[HostName]) {
-        for one in Arc::make_mut(&mut self.switched) {
-            if &one.step == step && (hosts.is_empty() || hosts.contains(&one.host)) {
-                one.again = true;
+        for change in Arc::make_mut(&mut self.switched) {
+            if &change.step == step && (hosts.is_empty() || hosts.contains(&change.host)) {
+                change.again = true;
             }
         }
     }

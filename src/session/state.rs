@@ -25,7 +25,6 @@ use runbook::{
 pub struct Session {
     /// The first event.
     pub opened: Opened,
-    /// When it was opened.
     pub at: Stamp,
     /// The checked runbook.
     pub runbook: Arc<Runbook>,
@@ -38,11 +37,9 @@ pub struct Session {
 /// one.
 #[derive(Debug, Clone)]
 pub struct State {
-    /// The start of the session.
     pub session: Arc<Session>,
     /// The person who opened or last resumed it, and the machine.
     pub driver: String,
-    /// The progress of the session.
     pub life: Life,
     /// Accepted consequences.
     pub acknowledged: Arc<BTreeSet<ItemId>>,
@@ -68,13 +65,12 @@ pub struct State {
     pub rechecking: BTreeSet<(StepId, HostName, usize)>,
     /// Services that this session started or stopped, oldest first.
     pub switched: Arc<Vec<Switched>>,
-    /// Excluded hosts, in this order.
+    /// In the order of their exclusion.
     pub left_out: Vec<LeftOut>,
-    /// Actions that a check found to have happened, until the engineer has read it.
+    /// Lost results that checks have recovered, until the engineer has seen them.
     pub found_out: Vec<FoundOut>,
-    /// True while the session is paused.
     pub held: bool,
-    /// When the session was last resumed.
+    /// The time of the last resume.
     pub resumed: Option<Stamp>,
     /// Number of the newest event.
     pub seq: u64,
@@ -92,17 +88,13 @@ pub enum Life {
     /// The steps run.
     Walking,
     /// It ends early: remaining steps are skipped, except those of the phases that always run.
-    Ending {
-        /// Why it ends.
-        why: Ending,
-    },
+    Ending { why: Ending },
     /// The session is over.
     Ended {
         /// The outcome in words.
         outcome: String,
         /// Why it ended before its last step, if it did.
         why: Option<Ending>,
-        /// When it ended.
         at: Stamp,
     },
 }
@@ -111,10 +103,7 @@ pub enum Life {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Ending {
     /// The engineer aborted it.
-    Abandoned {
-        /// The engineer's reason.
-        reason: String,
-    },
+    Abandoned { reason: String },
     /// A step has ended the procedure.
     Early {
         /// The outcome in words.
@@ -142,7 +131,6 @@ impl Ending {
 #[derive(Debug, Clone)]
 pub struct StepState {
     pub id: StepId,
-    /// Its progress.
     pub status: StepStatus,
     /// The step on each host; empty before the start of the step.
     pub rows: Vec<Row>,
@@ -150,7 +138,6 @@ pub struct StepState {
     pub ticked: BTreeSet<ItemId>,
     /// When it became the current step.
     pub ready: Option<Stamp>,
-    /// When it was started.
     pub started: Option<Stamp>,
     /// When it was completed or skipped.
     pub closed: Option<Stamp>,
@@ -184,22 +171,15 @@ pub enum Closing {
     /// Completed on every host.
     Done,
     /// Its condition did not apply.
-    NotNeeded {
-        /// Why it was not needed.
-        why: String,
-    },
+    NotNeeded { why: String },
     /// The engineer skipped it.
-    Skipped {
-        /// The engineer's reason.
-        reason: String,
-    },
+    Skipped { reason: String },
 }
 
 /// The state of a step on one host. The code calls this a row.
 #[derive(Debug, Clone)]
 pub struct Row {
     pub host: HostName,
-    /// Its progress.
     pub status: RowStatus,
     /// The next action, counted from 0.
     pub next: usize,
@@ -229,41 +209,25 @@ pub enum RowStatus {
     /// The next action has not started.
     Waiting,
     /// An action is running.
-    Running {
-        /// The attempt to run it.
-        attempt: AttemptId,
-        /// When it started.
-        since: Stamp,
-    },
+    Running { attempt: AttemptId, since: Stamp },
     /// The action failed or did not happen.
     Stopped {
-        /// Why it failed.
         why: String,
         /// True if it may run again without asking.
         again: bool,
     },
     /// It is unknown whether the action has happened.
     InDoubt {
-        /// The attempt to run it.
         attempt: AttemptId,
         /// Why the result is unknown.
         why: String,
     },
     /// The checks are running.
-    Verifying {
-        /// When they started.
-        since: Stamp,
-    },
+    Verifying { since: Stamp },
     /// Completed.
-    Done {
-        /// When it was completed.
-        at: Stamp,
-    },
+    Done { at: Stamp },
     /// The host is excluded.
-    LeftOut {
-        /// The engineer's reason.
-        reason: String,
-    },
+    LeftOut { reason: String },
 }
 
 impl RowStatus {
@@ -302,11 +266,10 @@ impl RowStatus {
 /// A check on one host. The code calls it a gate.
 #[derive(Debug, Clone)]
 pub struct GateState {
-    /// The check.
     pub order: Arc<GateOrder>,
     /// The newest finding.
     pub seen: Option<Seen>,
-    /// Why it counts as passed although it failed.
+    /// The engineer's reason why it counts as passed although it failed.
     pub overridden: Option<String>,
 }
 
@@ -326,7 +289,7 @@ pub struct Seen {
     pub text: String,
     /// Further lines.
     pub details: Vec<String>,
-    /// Since when the finding is the same without a break.
+    /// The time since which the finding has not changed.
     pub since: Stamp,
     /// When it was last checked.
     pub last: Stamp,
@@ -350,7 +313,6 @@ pub struct Attempt {
     pub inverse: Option<Kind>,
     /// The register of its outputs.
     pub register: Option<Register>,
-    /// When it started.
     pub since: Stamp,
     /// Why its result is unknown, if it is.
     pub doubt: Option<String>,
@@ -361,7 +323,6 @@ pub struct Attempt {
 /// A change by this session that can be undone.
 #[derive(Debug, Clone, PartialEq)]
 pub struct UndoEntry {
-    /// Its number.
     pub id: UndoId,
     /// The step that made the change.
     pub step: StepId,
@@ -382,7 +343,6 @@ pub enum UndoStatus {
     /// It is still in place.
     Open,
     Undone {
-        /// When it was undone.
         at: Stamp,
         /// The report of the action.
         seen: String,
@@ -391,7 +351,6 @@ pub enum UndoStatus {
     Left {
         /// When that was found.
         at: Stamp,
-        /// The result of the check.
         seen: String,
     },
     /// The engineer undid it, or decided to leave it.
@@ -400,16 +359,12 @@ pub enum UndoStatus {
         reason: String,
     },
     /// A later step has made it permanent.
-    Settled {
-        /// That step.
-        by: StepId,
-    },
+    Settled { by: StepId },
 }
 
 /// A note by the engineer.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Note {
-    /// When it was written.
     pub at: Stamp,
     /// The current step at that time.
     pub step: Option<StepId>,
@@ -427,7 +382,6 @@ pub struct Override {
     pub gate: String,
     /// The earlier result.
     pub seen: String,
-    /// The engineer's reason.
     pub reason: String,
 }
 
@@ -455,7 +409,7 @@ impl State {
         &self.session.opened.inventory
     }
 
-    /// A placeholder for the names of a session and an attempt, for actions that have not started.
+    /// A tag of session and attempt for the names in actions that have not started.
     pub fn name_ahead(&self) -> String {
         format!("{}-a0", self.session.opened.session)
     }
@@ -510,8 +464,8 @@ impl State {
     }
 
     /// Returns the step of the runbook at this position, with its phase.
-    pub(super) fn model_at(&self, at: usize) -> Option<(&Phase, &Step)> {
-        let &(phase, step) = self.session.places.get(at)?;
+    pub(super) fn model_at(&self, position: usize) -> Option<(&Phase, &Step)> {
+        let &(phase, step) = self.session.places.get(position)?;
         let phase = self.session.runbook.phases.get(phase)?;
         Some((phase, phase.steps.get(step)?))
     }
@@ -571,7 +525,8 @@ impl State {
             .any(|attempt| attempt.doubt.is_none())
     }
 
-    /// The changes that are still in place, newest first. Changes on excluded hosts are in [`Self::open_ends`] instead.
+    /// The changes that are still in place, newest first. Changes on excluded hosts are in [`Self::follow_ups`]
+    /// instead.
     pub fn still_changed(&self) -> impl Iterator<Item = &UndoEntry> {
         self.undo
             .iter()
@@ -641,7 +596,7 @@ impl State {
         models.rfind(|model| model.danger == Danger::PointOfNoReturn)
     }
 
-    /// A step that cannot be undone, while it is unknown whether its action has happened.
+    /// A step that cannot be undone, with the host, while its action is running or in doubt.
     pub fn undecided(&self) -> Option<(&Step, &HostName)> {
         self.attempts
             .values()
@@ -707,8 +662,8 @@ impl StepState {
     }
 
     /// Returns the hosts whose rows pass a test.
-    pub(super) fn hosts_where(&self, passes: impl Fn(&Row) -> bool) -> Vec<HostName> {
-        let rows = self.rows.iter().filter(|row| passes(row));
+    pub(super) fn hosts_where(&self, predicate: impl Fn(&Row) -> bool) -> Vec<HostName> {
+        let rows = self.rows.iter().filter(|row| predicate(row));
         rows.map(|row| row.host.clone()).collect()
     }
 
@@ -725,7 +680,7 @@ impl StepState {
             && rows.any(|row| row.status.is_stopped() || row.status.is_verifying())
     }
 
-    /// True if the engineer only said that the step was done by hand, and no check has confirmed it.
+    /// True if the step was started by marking it as done by hand, so nobody has confirmed that Firstlight runs it.
     pub fn is_only_claimed(&self, model: &Step) -> bool {
         self.status == StepStatus::Active && !self.confirmed && model.confirm != Confirm::None
     }

@@ -9,7 +9,7 @@ use super::{
 };
 use runbook::model::{Danger, HostName, Input, Step, StepId, Target};
 
-/// The condition of a step, in one word.
+/// The status that views show for a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StepCondition {
     /// An earlier step comes first.
@@ -20,7 +20,7 @@ pub enum StepCondition {
     Running,
     /// Its checks are running.
     Verifying,
-    /// It is blocked; [`blocks`] says why.
+    /// It is blocked; [`block_reasons`] says why.
     Blocked,
     /// An action has an unknown result.
     InDoubt,
@@ -34,7 +34,7 @@ pub enum StepCondition {
     Skipped,
 }
 
-/// The condition of a step at this moment.
+/// The status to show for a step at this moment.
 pub fn step_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
     match &step.status {
         StepStatus::Locked => StepCondition::Locked,
@@ -52,15 +52,16 @@ pub fn step_condition(state: &State, step: &StepState, now: Stamp) -> StepCondit
 
 /// False for a step that only reports the state of the cluster, and has found a problem.
 fn reports_no_problem(state: &State, step: &StepState) -> bool {
-    let tells = state.step_model(&step.id).filter(|(phase, _)| phase.serves);
-    tells.is_none_or(|(_, model)| cluster_health::step_result(model, step) == Serves::Yes)
+    let health_step = state.step_model(&step.id).filter(|(phase, _)| phase.serves);
+    health_step.is_none_or(|(_, model)| cluster_health::step_result(model, step) == Serves::Yes)
 }
 
 fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
     if state.waits_for_returned_host(&step.id) && !state.is_busy() {
         return StepCondition::Blocked;
     }
-    let any = |wanted: fn(&RowStatus) -> bool| step.rows.iter().any(|row| wanted(&row.status));
+    let any =
+        |predicate: fn(&RowStatus) -> bool| step.rows.iter().any(|row| predicate(&row.status));
     if any(RowStatus::is_in_doubt) {
         return StepCondition::InDoubt;
     }
@@ -94,7 +95,7 @@ pub fn row_gates(model: &Step, row: &Row, now: Stamp) -> Vec<GateView> {
         .gates
         .iter()
         .zip(&row.gates)
-        .map(|(gate, state)| gate_view(gate, state, since, now))
+        .map(|(gate, gate_state)| gate_view(gate, gate_state, since, now))
         .collect()
 }
 
@@ -116,19 +117,19 @@ pub fn blocks(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, 
             .map(|why| (None, why))
             .collect(),
         StepStatus::Active => {
-            let rows = step.rows.iter().flat_map(|row| {
+            let row_reasons = step.rows.iter().flat_map(|row| {
                 row_blocks(model, row, now)
                     .into_iter()
                     .map(|why| (Some(row.host.clone()), why))
             });
-            let back = state
+            let returned_host = state
                 .says_who_runs_again()
                 .filter(|_| state.has_its_turn(id));
-            let whole = back
+            let step_reasons = returned_host
                 .into_iter()
                 .chain(out_of_turn(state, id))
                 .map(|why| (None, why));
-            whole.chain(rows).collect()
+            step_reasons.chain(row_reasons).collect()
         }
     }
 }
@@ -142,9 +143,9 @@ pub(super) fn out_of_turn(state: &State, id: &StepId) -> Option<String> {
             title(state, &current.id)
         ));
     }
-    let gone = title(state, &state.drifted()?.id);
+    let drifted = title(state, &state.drifted()?.id);
     Some(format!(
-        "{gone} has to run again first: Firstlight runs it when no action is running and no result is unknown"
+        "{drifted} has to run again first: Firstlight runs it when no action is running and no result is unknown"
     ))
 }
 
@@ -166,11 +167,13 @@ fn locked_reason(state: &State, id: &StepId) -> String {
 
 /// Why the session cannot go back to a step; `None` if it can. Only steps that changed nothing can simply run again.
 pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
-    let at = state.position(id)?;
+    let position = state.position(id)?;
     let Some(current) = state.current_position() else {
         return Some("all steps are completed".to_owned());
     };
-    let always = state.model_at(at).is_some_and(|(phase, _)| phase.always);
+    let always = state
+        .model_at(position)
+        .is_some_and(|(phase, _)| phase.always);
     match &state.life {
         Life::Walking => {}
         // The phases that always run can be repeated until the end.
@@ -180,7 +183,7 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
             return Some("the session has not started, or it is over".to_owned());
         }
     }
-    if at >= current {
+    if position >= current {
         return Some("that step is not completed".to_owned());
     }
     if !state.attempts.is_empty() || !state.rechecking.is_empty() || state.drifted().is_some() {
@@ -188,20 +191,21 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
             "an action is running, has an unknown result, or has to run again first".to_owned(),
         );
     }
-    let since = state.steps.get(at..=current).unwrap_or_default();
-    let mut before = state.steps.get(..at).unwrap_or_default().iter();
-    let has_before = before.any(|step| step.has_acted());
+    let since = state.steps.get(position..=current).unwrap_or_default();
+    let mut before = state.steps.get(..position).unwrap_or_default().iter();
+    let has_acted_before = before.any(|step| step.has_acted());
     let changed = since
         .iter()
-        .filter(|step| !(has_before && state.runs_again_with(id, &step.id)))
+        .filter(|step| !(has_acted_before && state.runs_again_with(id, &step.id)))
         .find(|step| {
-            let may_come_again = state.step_model(&step.id).is_some_and(|(phase, model)| {
+            let can_repeat = state.step_model(&step.id).is_some_and(|(phase, model)| {
                 // The steps of the cleanup are made to run more than once.
-                let cleans = phase.always && model.idempotent && model.danger == Danger::Changes;
+                let is_cleanup =
+                    phase.always && model.idempotent && model.danger == Danger::Changes;
                 model.danger == Danger::Reads
-                    || cleans && !state.still_changed().any(|entry| entry.step == step.id)
+                    || is_cleanup && !state.still_changed().any(|entry| entry.step == step.id)
             });
-            !may_come_again && step.has_acted()
+            !can_repeat && step.has_acted()
         });
     changed.map(|step| {
         format!(
@@ -219,10 +223,10 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
             .says_who_runs_again()
             .filter(|_| model.has_changes() && state.waits_for_returned_host(&step.id)),
     );
-    missing.extend(state.left_out_target(model).map(|left_out| {
+    missing.extend(state.left_out_target(model).map(|excluded| {
         format!(
             "{}, and this step would run there: press b to choose another host",
-            left_out.words()
+            excluded.words()
         )
     }));
     let unticked = state
@@ -237,27 +241,31 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
     }
     let context = Context::here(state);
     missing.extend(not_known(state, model, &context));
-    let lost: Vec<&Input> = state.lost_secrets(model).collect();
-    for input in model.inputs.iter().filter(|input| !lost.contains(input)) {
-        let asked = context.comes(input.when.as_ref()) != Some(false);
-        if asked && !input.optional && context.answer(input).is_none() {
+    let lost_secrets: Vec<&Input> = state.lost_secrets(model).collect();
+    for input in model
+        .inputs
+        .iter()
+        .filter(|input| !lost_secrets.contains(input))
+    {
+        let is_asked = context.comes(input.when.as_ref()) != Some(false);
+        if is_asked && !input.optional && context.answer(input).is_none() {
             missing.push(format!("“{}” is not answered", input.title));
         }
     }
-    missing.extend(lost.into_iter().map(is_lost));
+    missing.extend(lost_secrets.into_iter().map(is_lost));
     if missing.is_empty()
         && let Target::Host(host) = &model.on
-        && let Err(unknown) = context.text(host)
+        && let Err(error) = context.text(host)
     {
         // The step that would have found the host was skipped, or did not pass its checks.
         missing.push(format!(
-            "it is unknown on which host this step runs: {unknown}"
+            "it is unknown on which host this step runs: {error}"
         ));
     }
     missing
 }
 
-/// Adds that it will never be known whether a step is needed, or whether the session should have ended before it.
+/// Reports if it will never be known whether a step is needed, or whether the session should have ended before it.
 fn not_known(state: &State, model: &Step, context: &Context<'_>) -> Vec<String> {
     if state.life != Life::Walking {
         return Vec::new();
@@ -287,8 +295,9 @@ fn row_blocks(model: &Step, row: &Row, now: Stamp) -> Vec<String> {
         RowStatus::InDoubt { why, .. } => vec![format!("unknown whether it happened: {why}")],
         RowStatus::Verifying { .. } => {
             let views = row_gates(model, row, now);
-            let shut = views.iter().zip(&row.gates).filter(|(view, _)| !view.open);
-            shut.map(|(view, gate)| format!("{}: {}", gate.order.say, view.reason))
+            let not_passed = views.iter().zip(&row.gates).filter(|(view, _)| !view.open);
+            not_passed
+                .map(|(view, gate)| format!("{}: {}", gate.order.say, view.reason))
                 .collect()
         }
     }
@@ -307,11 +316,12 @@ pub struct Clock {
 
 /// Events that were still to come when the session ended, because nobody waited for them.
 pub fn to_come(state: &State, now: Stamp) -> Vec<Clock> {
-    let open = state.runbook().clocks.iter().filter(|clock| {
+    let pending = state.runbook().clocks.iter().filter(|clock| {
         let until = clock.until.as_ref().and_then(|until| state.step(until));
         !until.is_some_and(StepState::is_done)
     });
-    open.filter_map(|clock| known(state, clock))
+    pending
+        .filter_map(|clock| known(state, clock))
         .filter(|clock| clock.at_ms > now.utc_ms)
         .collect()
 }

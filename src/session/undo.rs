@@ -15,23 +15,29 @@ use runbook::{
     text::Text,
 };
 
-/// The id of that step.
+/// The id of the step that is added to a runbook without a cleanup.
 pub(super) const PUT_BACK: &str = "put-back-changes";
 /// Longest time for undoing one change, in milliseconds.
 const TIMEOUT_MS: u64 = 120_000;
 
 impl State {
-    pub(super) fn register_undo(&mut self, attempt: &Attempt, is_part: bool) {
-        let by_inverse = self
+    pub(super) fn register_undo(&mut self, attempt: &Attempt, is_partial: bool) {
+        let uses_inverse = self
             .model(&attempt.step)
             .is_some_and(|step| step.undo == Undo::Inverse);
-        let Some(kind) = attempt.inverse.clone().filter(|_| by_inverse) else {
+        let Some(kind) = attempt.inverse.clone().filter(|_| uses_inverse) else {
             return;
         };
-        self.push_undo(&attempt.step, &attempt.host, kind, is_part);
+        self.push_undo(&attempt.step, &attempt.host, kind, is_partial);
     }
 
-    pub(super) fn push_undo(&mut self, step: &StepId, host: &HostName, kind: Kind, is_part: bool) {
+    pub(super) fn push_undo(
+        &mut self,
+        step: &StepId,
+        host: &HostName,
+        kind: Kind,
+        is_partial: bool,
+    ) {
         if self.undo.iter().any(|entry| {
             &entry.host == host && entry.kind == kind && entry.status == UndoStatus::Open
         }) {
@@ -43,7 +49,7 @@ impl State {
             step: step.clone(),
             host: host.clone(),
             kind,
-            is_part,
+            is_part: is_partial,
             begun: false,
             status: UndoStatus::Open,
         });
@@ -73,7 +79,7 @@ pub(super) fn with_undo_phase(mut runbook: Runbook) -> Runbook {
     {
         return runbook;
     }
-    let put_back = Phase {
+    let undo_phase = Phase {
         id: PhaseId::from("put-back"),
         title: "Undo".to_owned(),
         always: true,
@@ -81,12 +87,12 @@ pub(super) fn with_undo_phase(mut runbook: Runbook) -> Runbook {
         steps: vec![put_back()],
     };
     // Before the phase that checks whether the cluster is up.
-    let at = runbook
+    let position = runbook
         .phases
         .iter()
         .position(|phase| phase.serves)
         .unwrap_or(runbook.phases.len());
-    runbook.phases.insert(at, put_back);
+    runbook.phases.insert(position, undo_phase);
     runbook
 }
 

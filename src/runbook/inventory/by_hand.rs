@@ -21,20 +21,20 @@ pub struct OnHost<'a> {
 
 impl Lookup for OnHost<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
-        let found = match path {
+        let value = match path {
             ["cluster", name] => self.inventory.cluster_var(name),
             ["host", name] => self.inventory.host_var(self.host, name),
             _ => None,
         };
-        found.ok_or(LookupError::Undefined)
+        value.ok_or(LookupError::Undefined)
     }
 }
 
 impl Inventory {
     /// Returns the lines that do one of [`SERVICE_VERBS`] to a service on a host, or `None` if the inventory has no
     /// such service.
-    pub fn typed(&self, host: &HostName, service: &str, doing: &str) -> Option<String> {
-        let names = OnHost {
+    pub fn typed(&self, host: &HostName, service: &str, verb: &str) -> Option<String> {
+        let vars = OnHost {
             inventory: self,
             host,
         };
@@ -47,7 +47,7 @@ impl Inventory {
             Some(user) => format!("sudo -u {user} "),
             None => String::new(),
         };
-        let (words, none) = match doing {
+        let (words, no_command) = match verb {
             "start" => (&templates.start, ""),
             "stop" => (&templates.stop, ""),
             "hold" => (
@@ -57,19 +57,19 @@ impl Inventory {
             "release" => (&templates.release, "no command has blocked its start"),
             _ => return None,
         };
-        if let (Some(managed), "hold" | "release") = (&templates.managed, doing)
+        if let (Some(managed), "hold" | "release") = (&templates.managed, verb)
             && let Some(file) = managed.hold_file()
         {
-            let file = template::render_known(&file, &names);
-            return Some(hold_lines(managed, doing == "hold", &file, &sudo));
+            let file = template::render_known(&file, &vars);
+            return Some(hold_lines(managed, verb == "hold", &file, &sudo));
         }
         if words.is_empty() {
             // As a separate line, a shell reads this as a comment.
-            return Some(format!("# {service}: {none}"));
+            return Some(format!("# {service}: {no_command}"));
         }
         let words: Vec<String> = words
             .iter()
-            .map(|word| template::render_known(word, &names))
+            .map(|word| template::render_known(word, &vars))
             .collect();
         let line = shlex::try_join(words.iter().map(String::as_str));
         Some(sudo + &line.unwrap_or_else(|_| words.join(" ")))
@@ -87,7 +87,7 @@ impl Inventory {
     fn line_with_destinations(&self, line: &str) -> String {
         let mut program = "";
         let words = line.split(' ').map(|word| {
-            let shown = match program {
+            let destination = match program {
                 "ssh" => self.ssh_destination(word),
                 "scp" => self.scp_destination(word),
                 _ => None,
@@ -101,7 +101,7 @@ impl Inventory {
             }
             match (word, &self.ssh.config) {
                 ("scp", Some(config)) => format!("scp -F {}", quote_for_display(config)),
-                _ => shown.unwrap_or_else(|| word.to_owned()),
+                _ => destination.unwrap_or_else(|| word.to_owned()),
             }
         });
         words.collect::<Vec<_>>().join(" ")
@@ -171,7 +171,7 @@ mod tests {
                     name: s1, reach: { ssh: { to: ops@one.example, port: 2222 } } }\n      - { name: s2, reach: { ssh: { to: two } } \
                     }\n      - { name: s3, reach: local }\n";
         let inventory = load_inventory("west.yaml", text.as_bytes()).unwrap();
-        for (typed, shown) in [
+        for (typed, destination) in [
             (
                 "mkdir s1 && ssh s1 \"tar s2\" | ssh s2 cat",
                 "mkdir s1 && ssh -F '/etc/my config' -p 2222 ops@one.example \"tar s2\" | ssh -F '/etc/my config' two cat",
@@ -182,7 +182,7 @@ mod tests {
             ),
             ("ls s1", "ls s1"),
         ] {
-            assert_eq!(inventory.with_destinations(typed), shown);
+            assert_eq!(inventory.with_destinations(typed), destination);
         }
     }
 }

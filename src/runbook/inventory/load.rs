@@ -50,18 +50,18 @@ pub fn load_unfinished(name: &str, bytes: &[u8]) -> Result<Inventory, Problems> 
     let Some(mut inventory) = inventory.filter(|_| problems.0.is_empty()) else {
         return Err(problems);
     };
-    let seen = |_: &String, value: &mut Value| value != UNSEEN;
-    inventory.vars.retain(seen);
+    let is_filled_in = |_: &String, value: &mut Value| value != UNSEEN;
+    inventory.vars.retain(is_filled_in);
     for group in inventory.groups.values_mut() {
-        group.vars.retain(seen);
+        group.vars.retain(is_filled_in);
         group
             .hosts
             .iter_mut()
-            .for_each(|host| host.vars.retain(seen));
+            .for_each(|host| host.vars.retain(is_filled_in));
     }
     inventory.services.retain(|_, service| {
         let managed = service.managed.as_ref();
-        managed.is_none_or(|own| own.unit.as_str() != UNSEEN)
+        managed.is_none_or(|managed| managed.unit.as_str() != UNSEEN)
     });
     Ok(inventory)
 }
@@ -457,13 +457,14 @@ impl Checker<'_> {
             commands.push(("a service", service.texts(&path)));
         }
         if let Some(Firewall {
-            manager: FirewallManager::Custom(own),
+            manager: FirewallManager::Custom(templates),
             ..
         }) = &inventory.firewall
         {
             let path = DocPath::root().key("firewall");
             commands.extend(
-                own.lists()
+                templates
+                    .lists()
                     .map(|(key, list)| ("the firewall", path.list(key, list))),
             );
         }
@@ -509,7 +510,7 @@ fn is_word(text: &str) -> bool {
 
 /// Writes a destination in one form: capitals and a final dot do not matter in a host's name. Capitals in a user's
 /// name do.
-fn one_spelling(to: &str) -> String {
-    let (user, host) = to.split_at(to.rfind('@').unwrap_or(0));
+fn one_spelling(destination: &str) -> String {
+    let (user, host) = destination.split_at(destination.rfind('@').unwrap_or(0));
     user.to_owned() + &host.trim_end_matches('.').to_ascii_lowercase()
 }

@@ -317,10 +317,10 @@ impl Inventory {
             .map(Text::as_str)
     }
 
-    /// Returns a variable of the cluster. The variables in [`CLUSTER_ALWAYS`] always exist.
+    /// Returns a variable of the cluster. The variables in [`BUILT_IN_CLUSTER_VARS`] always exist.
     pub fn cluster_var(&self, var: &str) -> Option<Value> {
         let firewall = self.firewall.as_ref();
-        let always = match var {
+        let built_in = match var {
             "name" => self.cluster.as_str(),
             "firewall" => firewall.map_or("none", Firewall::word),
             "outside" => firewall
@@ -328,7 +328,7 @@ impl Inventory {
                 .unwrap_or("none"),
             _ => return self.vars.get(var).cloned(),
         };
-        Some(always.into())
+        Some(built_in.into())
     }
 }
 

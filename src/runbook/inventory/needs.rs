@@ -37,11 +37,11 @@ pub fn check_against(file: &str, runbook: &Runbook, inventory: &Inventory) -> Re
             checker.report(&path, &missing, suggestion);
             continue;
         };
-        let (count, least) = (group.hosts.len(), needs.hosts_min);
-        if count < least {
+        let (count, minimum) = (group.hosts.len(), needs.hosts_min);
+        if count < minimum {
             checker.error(
                 &path.key("hosts"),
-                format!("{count} hosts, but `{id}` needs at least {least}"),
+                format!("{count} hosts, but `{id}` needs at least {minimum}"),
             );
         }
         for (path, host) in path.list("hosts", &group.hosts) {

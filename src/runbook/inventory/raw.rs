@@ -137,11 +137,11 @@ impl JsonSchema for Scalar {
 }
 
 /// Reads a number that is too large as 0, so that `load` reports it with its place.
-pub(super) fn at_once<'de, D: Deserializer<'de>>(from: D) -> Result<u8, D::Error> {
-    Ok(u64::deserialize(from)?.try_into().unwrap_or(0))
+pub(super) fn at_once<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u8, D::Error> {
+    Ok(u64::deserialize(deserializer)?.try_into().unwrap_or(0))
 }
 
 /// As [`at_once`].
-pub(super) fn port<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u16>, D::Error> {
-    Ok(Option::<u64>::deserialize(from)?.map(|port| port.try_into().unwrap_or(0)))
+pub(super) fn port<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u16>, D::Error> {
+    Ok(Option::<u64>::deserialize(deserializer)?.map(|port| port.try_into().unwrap_or(0)))
 }

@@ -173,9 +173,9 @@ impl Managed {
     }
 
     /// Returns the command that shows whether the manager has read its files since they changed, if it can tell. The
-    /// answer is [`STALE`] if not. It also has the command that a start would run.
+    /// answer is [`NEEDS_RELOAD`] if not. It also has the command that a start would run.
     pub fn read_since(&self) -> Option<Vec<Text>> {
-        let asked = [
+        let arguments = [
             "show",
             "-p",
             "NeedDaemonReload",
@@ -183,7 +183,7 @@ impl Managed {
             "ExecStart",
             self.unit.as_str(),
         ];
-        (self.manager == Manager::Systemd).then(|| self.command(&asked))
+        (self.manager == Manager::Systemd).then(|| self.command(&arguments))
     }
 
     /// Returns all commands for the manager.

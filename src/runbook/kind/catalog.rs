@@ -64,8 +64,8 @@ impl Catalog {
     }
 
     pub(super) fn type_of<S: Spec>(&self) -> &'static KindType {
-        let listed = self.kinds.iter().find(|kind| kind.id == TypeId::of::<S>());
-        listed.unwrap_or_else(|| {
+        let kind_type = self.kinds.iter().find(|kind| kind.id == TypeId::of::<S>());
+        kind_type.unwrap_or_else(|| {
             let name = std::any::type_name::<S>();
             unreachable!("add {name} to the list in src/actions/kinds/mod.rs")
         })

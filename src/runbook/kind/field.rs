@@ -24,37 +24,37 @@ impl Field for u64 {}
 impl Field for Capture {}
 
 impl Field for Text {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Plain(self));
+    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+        visit(Slot::Plain(self));
     }
 }
 
 impl Field for ShellText {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        give(Slot::Shell(self));
+    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+        visit(Slot::Shell(self));
     }
 }
 
 impl Field for Kind {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        Kind::texts(self, give);
+    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+        Kind::texts(self, visit);
     }
 }
 
 impl<F: Field> Field for Option<F> {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.iter_mut().for_each(|field| field.texts(give));
+    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+        self.iter_mut().for_each(|field| field.texts(visit));
     }
 }
 
 impl<F: Field> Field for Vec<F> {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.iter_mut().for_each(|field| field.texts(give));
+    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+        self.iter_mut().for_each(|field| field.texts(visit));
     }
 }
 
 impl<F: Field> Field for BTreeMap<String, F> {
-    fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
-        self.values_mut().for_each(|field| field.texts(give));
+    fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
+        self.values_mut().for_each(|field| field.texts(visit));
     }
 }

@@ -57,8 +57,8 @@ impl Deref for Kind {
 }
 
 impl fmt::Debug for Kind {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.spec.fmt(to)
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.spec.fmt(f)
     }
 }
 
@@ -70,8 +70,8 @@ impl PartialEq for Kind {
 
 /// Writes `{ NAME: FIELDS }`, as in a runbook.
 impl Serialize for Kind {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let mut map = to.serialize_map(Some(1))?;
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut map = serializer.serialize_map(Some(1))?;
         let fields = self.spec.to_json().map_err(serde::ser::Error::custom)?;
         map.serialize_entry(self.name(), &fields)?;
         map.end()
@@ -79,16 +79,19 @@ impl Serialize for Kind {
 }
 
 impl<'de> Deserialize<'de> for Kind {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let mut entries = Map::deserialize(from)?.into_iter();
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut entries = Map::deserialize(deserializer)?.into_iter();
         let (Some((name, fields)), None) = (entries.next(), entries.next()) else {
             return Err(D::Error::custom("expected exactly one kind"));
         };
-        let of = catalog()
+        let kind_type = catalog()
             .named(&name)
             .ok_or_else(|| D::Error::custom(format!("unknown kind `{name}`")))?;
-        let spec = (of.from_json)(fields).map_err(D::Error::custom)?;
-        Ok(Self { of, spec })
+        let spec = (kind_type.from_json)(fields).map_err(D::Error::custom)?;
+        Ok(Self {
+            of: kind_type,
+            spec,
+        })
     }
 }
 
@@ -108,7 +111,7 @@ impl Kind {
         (&*self.spec as &dyn Any).downcast_ref()
     }
 
-    /// Returns its fields for a change, if it has this type.
+    /// Returns its fields for editing, if it has this type.
     pub fn get_mut<S: Spec>(&mut self) -> Option<&mut S> {
         self.get::<S>()?;
         (self.make_mut() as &mut dyn Any).downcast_mut()
@@ -122,15 +125,15 @@ impl Kind {
         Arc::get_mut(&mut self.spec).unwrap_or_else(|| unreachable!("nobody shares a new copy"))
     }
 
-    /// Hands out every text of this kind, for checking and for rendering.
-    pub fn texts<'a>(&'a mut self, give: &mut dyn FnMut(Slot<'a>)) {
+    /// Visits every text of this kind, for checking and for rendering.
+    pub fn texts<'a>(&'a mut self, visit: &mut dyn FnMut(Slot<'a>)) {
         let (first, private) = (self.first_fields(), self.private_fields());
         let mut fields = self.make_mut().fields();
         fields.sort_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
         for (name, field) in fields {
             field.texts(&mut |slot| match slot {
-                Slot::Plain(text) if private.contains(&name) => give(Slot::Private(text)),
-                slot => give(slot),
+                Slot::Plain(text) if private.contains(&name) => visit(Slot::Private(text)),
+                slot => visit(slot),
             });
         }
     }
@@ -140,7 +143,7 @@ impl Kind {
         self.change().is_none()
     }
 
-    /// The least danger of a step with this action, and the reason.
+    /// The lowest danger of a step with this action, and the reason.
     pub(crate) fn least_danger(&self) -> (Danger, &'static str) {
         self.change()
             .map_or((Danger::Reads, "only looks"), |change| {
@@ -172,16 +175,16 @@ impl Kind {
         self.change().is_some_and(|change| change.may_leave_a_part)
     }
 
-    /// Returns `foreseen` with the values that a check saw instead, or `None` if it saw nothing different.
-    pub fn found(&self, seen: &Value) -> Option<Value> {
-        let foreseen = self.foreseen();
-        let mut found = foreseen.clone();
-        for (name, value) in found.as_object_mut()? {
-            if let Some(seen) = seen.get(name) {
-                value.clone_from(seen);
+    /// Returns the predicted outputs with the values that a check observed instead, or `None` if none differs.
+    pub fn found(&self, observed: &Value) -> Option<Value> {
+        let predicted = self.foreseen();
+        let mut outputs = predicted.clone();
+        for (name, value) in outputs.as_object_mut()? {
+            if let Some(observed) = observed.get(name) {
+                value.clone_from(observed);
             }
         }
-        (found != foreseen).then_some(found)
+        (outputs != predicted).then_some(outputs)
     }
 
     /// Fills in the names that depend only on the attempt, such as the new path of a renamed file or the path of a

@@ -50,24 +50,24 @@ pub struct LaterCheck {
 
 impl LaterCheck {
     /// Returns the guards and gates of a step whose texts can be rendered with these names.
-    pub fn of(step: &Step, mode: Mode, names: &dyn Lookup) -> Vec<Self> {
+    pub fn of(step: &Step, mode: Mode, lookup: &dyn Lookup) -> Vec<Self> {
         let gates = step
             .gates
             .iter()
             .filter(|gate| {
                 let mut when = gate.when.iter();
-                when.all(|when| template::holds(when, mode, names) == Ok(true))
+                when.all(|when| template::holds(when, mode, lookup) == Ok(true))
             })
             .map(|gate| &gate.kind);
-        let known = step.guard.iter().chain(gates).filter_map(|kind| {
+        let checks = step.guard.iter().chain(gates).filter_map(|kind| {
             let mut kind = kind.clone();
-            template::render_kind(&mut kind, names).ok()?;
+            template::render_kind(&mut kind, lookup).ok()?;
             Some(Self {
                 step: step.title.clone(),
                 kind,
             })
         });
-        known.collect()
+        checks.collect()
     }
 }
 
@@ -188,10 +188,10 @@ impl Spec for Possible {
         );
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         self.steps
             .iter()
-            .for_each(|step| give(&["steps"], Reference::LaterStep(step)));
+            .for_each(|step| visit(&["steps"], Reference::LaterStep(step)));
     }
 
     fn registers(&self) -> Vec<&str> {

@@ -45,15 +45,15 @@ impl Command {
             .as_ref()
             .map(|cwd| cwd.as_str().trim_end_matches('/'))
             .filter(|cwd| cwd.starts_with('/'));
-        let found = match (&self.shell, self.argv.first()) {
+        let programs = match (&self.shell, self.argv.first()) {
             (Some(line), _) => programs_of(line.as_str()),
             (None, Some(program)) => vec![program.as_str()],
             (None, None) => Vec::new(),
         };
-        let found = found
+        let programs = programs
             .into_iter()
             .filter(|program| !program.is_empty() && !program.contains("{{"));
-        found
+        programs
             .filter_map(|program| match cwd {
                 _ if program.starts_with('/') || !program.contains('/') => Some(program.to_owned()),
                 Some(cwd) => Some(format!("{cwd}/{}", program.trim_start_matches("./"))),
@@ -64,12 +64,12 @@ impl Command {
     }
 
     pub(super) fn may_install(&self, name: &str) -> bool {
-        let own = self.named_programs();
-        let wraps = own
+        let programs = self.named_programs();
+        let wraps = programs
             .first()
             .is_some_and(|program| WRAPPERS.contains(&file_name(program)));
         self.inputs().flat_map(words_in).any(|word| {
-            let runs = own
+            let runs = programs
                 .iter()
                 .any(|program| file_name(program) == file_name(word));
             INSTALLS.contains(&file_name(word))
@@ -98,11 +98,11 @@ pub fn file_name(path: &str) -> &str {
 
 /// Returns the first word of each command in a shell line, if it is written out.
 fn programs_of(line: &str) -> Vec<&str> {
-    let mut found = Vec::new();
-    if COPES.iter().any(|copes| line.contains(copes)) {
-        return found;
+    let mut programs = Vec::new();
+    if COPES.iter().any(|marker| line.contains(marker)) {
+        return programs;
     }
-    let (mut quote, mut start, mut first) = (None, 0, true);
+    let (mut quote, mut start, mut at_command_start) = (None, 0, true);
     let (mut is_escaped, mut is_comment) = (false, false);
     for (at, char) in line.char_indices() {
         if is_escaped || is_comment && char != '\n' {
@@ -122,25 +122,25 @@ fn programs_of(line: &str) -> Vec<&str> {
                     .is_some_and(|before| before.ends_with(['>', '<'])) => {}
             (None, ' ' | '\t' | '\n' | ';' | '|' | '&') => {
                 let word = line.get(start..at).unwrap_or_default();
-                found.extend(command_word(word, &mut first));
+                programs.extend(command_word(word, &mut at_command_start));
                 start = at + 1;
-                first |= !matches!(char, ' ' | '\t');
+                at_command_start |= !matches!(char, ' ' | '\t');
             }
             (None, _) => {}
         }
     }
     let word = line.get(start..).unwrap_or_default();
-    found.extend(command_word(word, &mut first));
-    found
+    programs.extend(command_word(word, &mut at_command_start));
+    programs
 }
 
 /// Returns a word if it is the first one of a command, and written out.
-fn command_word<'a>(word: &'a str, first: &mut bool) -> Option<&'a str> {
+fn command_word<'a>(word: &'a str, at_command_start: &mut bool) -> Option<&'a str> {
     // Assignments come before the command to which they apply.
-    if word.is_empty() || !*first || word.contains('=') {
+    if word.is_empty() || !*at_command_start || word.contains('=') {
         return None;
     }
-    *first = false;
+    *at_command_start = false;
     (is_made_of(word, "_./+-") && !word.starts_with('-')).then_some(word)
 }
 

@@ -102,7 +102,7 @@ pub trait Spec: Fields + Erased {
         Vec::new()
     }
 
-    /// Returns what the report does with its outputs.
+    /// Returns the role of its outputs in the report.
     fn told(&self) -> Option<Told> {
         None
     }
@@ -175,7 +175,7 @@ pub enum Role<'a> {
     Starts(&'a Text),
     /// The service is stopped afterwards.
     Stops(&'a Text),
-    /// Blocks or unblocks the start of a service. With `stays`, the block outlasts the session.
+    /// Blocks or unblocks the start of a service.
     Blocks {
         service: &'a Text,
         stays: bool,
@@ -206,7 +206,7 @@ pub enum Role<'a> {
     Undoes,
 }
 
-/// The part that the outputs of an action or a check have in a report.
+/// The role of the outputs of an action or a check in a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Told {
     /// They predict what is lost.
@@ -248,7 +248,7 @@ pub enum Format<'a> {
 
 /// Describes an action that changes something.
 pub struct Change {
-    /// The least danger of a step with this action.
+    /// The lowest danger of a step with this action.
     pub danger: Danger,
     /// The effect, to complete "an action which …".
     pub does: &'static str,
@@ -290,7 +290,6 @@ pub enum Reference<'a> {
     /// A variable that every host of a group has.
     GroupVar {
         group: &'a str,
-        /// The variable.
         var: &'a str,
     },
     /// A variable that every host of the step's group has.

@@ -114,33 +114,35 @@ impl State {
     fn attempt_done(&mut self, mut attempt: Attempt, report: &Report, at: Stamp) -> Applied {
         self.mark_acted(&attempt, &report.outputs)?;
         if report.finding != Finding::Holds && attempt.undoes.is_none() {
-            let word = if report.finding == Finding::Fails {
+            let label = if report.finding == Finding::Fails {
                 "does not hold"
             } else {
                 "unknown"
             };
-            return self.stop_row(&attempt, format!("{word}: {}", report.seen), false);
+            return self.stop_row(&attempt, format!("{label}: {}", report.seen), false);
         }
         if let Some(register) = &attempt.register {
             self.set_outputs(register, &attempt.host, &report.outputs);
         }
-        let switched = Switched::by(
+        let service_change = Switched::by(
             &attempt.kind,
             &attempt.step,
             &attempt.host,
             attempt.since,
             at,
         );
-        let idle = attempt.kind.changed_nothing(&report.outputs);
-        Arc::make_mut(&mut self.switched)
-            .extend(switched.map(|switched| Switched { idle, ..switched }));
+        let changed_nothing = attempt.kind.changed_nothing(&report.outputs);
+        Arc::make_mut(&mut self.switched).extend(service_change.map(|service_change| Switched {
+            idle: changed_nothing,
+            ..service_change
+        }));
         if let Some(entry) = attempt.undoes {
             let seen = report.seen.clone();
             self.undo_mut(entry)?.status = match report.finding {
                 Finding::Holds => UndoStatus::Undone { at, seen },
                 Finding::Fails | Finding::Unknown => UndoStatus::Left { at, seen },
             };
-        } else if !idle {
+        } else if !changed_nothing {
             attempt.inverse = attempt
                 .kind
                 .inverse_after(&report.outputs)
@@ -157,24 +159,32 @@ impl State {
     }
 
     pub(crate) fn set_outputs(&mut self, register: &Register, host: &HostName, outputs: &Value) {
-        let found = Arc::make_mut(&mut self.outputs)
+        let by_host = Arc::make_mut(&mut self.outputs)
             .entry(register.clone())
             .or_default();
-        Arc::make_mut(found).insert(host.clone(), outputs.clone());
+        Arc::make_mut(by_host).insert(host.clone(), outputs.clone());
     }
 
-    fn stop_row(&mut self, attempt: &Attempt, why: String, again: bool) -> Applied {
+    fn stop_row(&mut self, attempt: &Attempt, why: String, auto_retry: bool) -> Applied {
         let row = self.row_mut(&attempt.step, &attempt.row)?;
         row.report = Some(why.clone());
-        row.status = RowStatus::Stopped { why, again };
+        row.status = RowStatus::Stopped {
+            why,
+            again: auto_retry,
+        };
         Ok(())
     }
 
-    pub(super) fn attempt_doubted(&mut self, id: AttemptId, why: &str, asked: bool) -> Applied {
+    pub(super) fn attempt_doubted(
+        &mut self,
+        id: AttemptId,
+        why: &str,
+        host_was_asked: bool,
+    ) -> Applied {
         let attempt = self.attempts.get_mut(&id).ok_or(ApplyError::Attempt(id))?;
         let is_new = attempt.doubt.is_none();
         attempt.doubt = Some(why.to_owned());
-        attempt.asked = asked;
+        attempt.asked = host_was_asked;
         let attempt = attempt.clone();
         let row = self.row_mut(&attempt.step, &attempt.row)?;
         row.doubts = row.doubts.saturating_add(u8::from(is_new));
@@ -189,33 +199,39 @@ impl State {
         &mut self,
         id: AttemptId,
         happened: bool,
-        how: &str,
+        explanation: &str,
         outputs: &Value,
         at: Stamp,
     ) -> Applied {
         let attempt = self.attempts.remove(&id).ok_or(ApplyError::Attempt(id))?;
         if happened {
-            self.keep_found_out(&attempt, how);
+            self.keep_found_out(&attempt, explanation);
             let outputs = if outputs.is_null() {
                 attempt.kind.foreseen()
             } else {
                 outputs.clone()
             };
-            let report = Report::holds(format!("it had happened: {how}")).with_outputs(outputs);
+            let report =
+                Report::holds(format!("it had happened: {explanation}")).with_outputs(outputs);
             return self.attempt_done(attempt, &report, at);
         }
         // If nobody could check, it may still have happened.
-        let has_look = self
+        let has_in_doubt_check = self
             .model(&attempt.step)
             .is_some_and(|step| step.in_doubt.is_some());
-        let seen = attempt.kind.did_it_happen().is_some() || has_look && !how.starts_with(BY_WORD);
-        let unseen = !attempt.kind.looks() && attempt.undoes.is_none() && !seen;
-        if attempt.kind.may_leave_a_part() || unseen {
+        let was_checked = attempt.kind.did_it_happen().is_some()
+            || has_in_doubt_check && !explanation.starts_with(BY_WORD);
+        let may_have_happened = !attempt.kind.looks() && attempt.undoes.is_none() && !was_checked;
+        if attempt.kind.may_leave_a_part() || may_have_happened {
             self.register_undo(&attempt, true);
-            self.row_mut(&attempt.step, &attempt.row)?.has_acted |= unseen;
+            self.row_mut(&attempt.step, &attempt.row)?.has_acted |= may_have_happened;
         }
-        let again = self.may_repeat(&attempt);
-        self.stop_row(&attempt, format!("it had not happened: {how}"), again)
+        let auto_retry = self.may_repeat(&attempt);
+        self.stop_row(
+            &attempt,
+            format!("it had not happened: {explanation}"),
+            auto_retry,
+        )
     }
 
     pub(super) fn row_by_hand(
@@ -225,26 +241,26 @@ impl State {
         reason: &str,
         at: Stamp,
     ) -> Applied {
-        let model = self
+        let actions = self
             .model(step)
-            .map(|model| model.actions.as_slice())
+            .map(|actions| actions.actions.as_slice())
             .unwrap_or_default();
-        let actions = model.len();
-        let switched = model
+        let action_count = actions.len();
+        let service_changes = actions
             .iter()
             .filter_map(|action| Switched::by(&action.kind, step, host, at, at));
-        let switched: Vec<Switched> = switched.collect();
-        Arc::make_mut(&mut self.switched).extend(switched);
+        let service_changes: Vec<Switched> = service_changes.collect();
+        Arc::make_mut(&mut self.switched).extend(service_changes);
         let row = self.row_mut(step, host)?;
-        let open = match &row.status {
+        let in_doubt = match &row.status {
             RowStatus::InDoubt { attempt, .. } => Some(*attempt),
             _ => None,
         };
         row.by_hand = Some(reason.to_owned());
         row.has_acted = true;
-        row.next = actions;
+        row.next = action_count;
         row.status = RowStatus::Waiting;
-        if let Some(attempt) = open.and_then(|id| self.attempts.remove(&id)) {
+        if let Some(attempt) = in_doubt.and_then(|id| self.attempts.remove(&id)) {
             self.register_undo(&attempt, false);
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Events about checks.
+//! Events about gates.
 
 use std::sync::Arc;
 
@@ -30,8 +30,8 @@ impl State {
         row.looked_back = None;
         row.gates = gates
             .iter()
-            .map(|order| GateState {
-                order: Arc::new(order.clone()),
+            .map(|rendered| GateState {
+                order: Arc::new(rendered.clone()),
                 seen: None,
                 overridden: None,
             })
@@ -58,12 +58,12 @@ impl State {
         {
             self.set_outputs(&register, host, outputs);
         }
-        let state = self.gate_mut(step, host, *gate)?;
-        let since = match &state.seen {
-            Some(before) if before.finding == *finding => before.since,
+        let gate_state = self.gate_mut(step, host, *gate)?;
+        let since = match &gate_state.seen {
+            Some(previous) if previous.finding == *finding => previous.since,
             _ => at,
         };
-        state.seen = Some(Seen {
+        gate_state.seen = Some(Seen {
             finding: *finding,
             text: seen.clone(),
             details: details.clone(),
@@ -82,14 +82,14 @@ impl State {
         seen: &str,
         at: Stamp,
     ) -> Applied {
-        let state = self.gate_mut(step, host, gate)?;
-        state.overridden = Some(reason.to_owned());
-        let say = state.order.say.clone();
+        let gate_state = self.gate_mut(step, host, gate)?;
+        gate_state.overridden = Some(reason.to_owned());
+        let description = gate_state.order.say.clone();
         self.overrides.push(Override {
             at,
             step: step.clone(),
             host: host.clone(),
-            gate: say,
+            gate: description,
             seen: seen.to_owned(),
             reason: reason.to_owned(),
         });
@@ -110,12 +110,12 @@ impl State {
         if finding == Finding::Holds {
             return Ok(());
         }
-        let say = self.gate_mut(step, host, gate)?.order.say.clone();
+        let description = self.gate_mut(step, host, gate)?.order.say.clone();
         let drift = Drift {
             step: step.clone(),
             host: host.clone(),
             gate,
-            say,
+            say: description,
             finding,
             seen: seen.to_owned(),
         };
@@ -123,7 +123,7 @@ impl State {
         Ok(())
     }
 
-    /// The same decision also asks for these checks.
+    /// Marks the gates of earlier steps as being rechecked. The same decision also requests these checks.
     pub(super) fn begin_recheck(&mut self) {
         self.rechecking = self.gates_to_recheck().collect();
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{Applied, ApplyError};
 use crate::{
     Finding, LeftOut, Stamp,
-    left_out::REPAIR_IT,
+    excluded_hosts::REPAIR_IT,
     state::{Life, Row, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, StepId, Target};
@@ -42,31 +42,33 @@ impl State {
             back: None,
             seen_to: None,
         });
-        let open: Vec<StepId> = self
+        let open_steps: Vec<StepId> = self
             .all_steps()
             .filter(|step| !step.is_closed())
             .map(|step| step.id.clone())
             .collect();
-        open.iter().try_for_each(|step| self.leave_rows_out(step))
+        open_steps
+            .iter()
+            .try_for_each(|step| self.leave_rows_out(step))
     }
 
-    /// Marks the excluded hosts in a started step.
+    /// Marks the rows of excluded hosts in a started step.
     pub(super) fn leave_rows_out(&mut self, id: &StepId) -> Applied {
         let Some(Target::Group(group)) = self.model(id).map(|model| &model.on) else {
             return Ok(());
         };
-        let of_it = self.inventory().hosts_of(group);
-        let out: Vec<(HostName, String)> = self
+        let group_hosts = self.inventory().hosts_of(group);
+        let exclusions: Vec<(HostName, String)> = self
             .left_out
             .iter()
-            .filter(|one| of_it.contains(&one.host))
-            .map(|one| (one.host.clone(), one.reason.clone()))
+            .filter(|excluded| group_hosts.contains(&excluded.host))
+            .map(|excluded| (excluded.host.clone(), excluded.reason.clone()))
             .collect();
-        if out.is_empty() || self.step(id).is_none_or(|step| step.rows.is_empty()) {
+        if exclusions.is_empty() || self.step(id).is_none_or(|step| step.rows.is_empty()) {
             return Ok(());
         }
         let step = self.step_mut(id)?;
-        for (host, reason) in out {
+        for (host, reason) in exclusions {
             let report = Some(format!("excluded: {reason}"));
             let status = RowStatus::LeftOut { reason };
             match step.rows.iter_mut().find(|row| row.host == host) {
@@ -81,14 +83,14 @@ impl State {
             }
         }
         step.rows
-            .sort_by_key(|row| of_it.iter().position(|host| host == &row.host));
+            .sort_by_key(|row| group_hosts.iter().position(|host| host == &row.host));
         Ok(())
     }
 
     fn left_out_mut(&mut self, host: &HostName) -> Result<&mut LeftOut, ApplyError> {
-        let mut left_out = self.left_out.iter_mut();
-        left_out
-            .find(|one| &one.host == host)
+        let mut exclusions = self.left_out.iter_mut();
+        exclusions
+            .find(|excluded| &excluded.host == host)
             .ok_or_else(|| ApplyError::Host {
                 host: host.clone(),
                 what: "it was not left out",
@@ -98,7 +100,7 @@ impl State {
     /// Includes a host again, from the current step on.
     pub(super) fn host_taken_in(&mut self, host: &HostName) -> Applied {
         self.left_out_mut(host)?;
-        self.left_out.retain(|one| &one.host != host);
+        self.left_out.retain(|excluded| &excluded.host != host);
         for step in &mut self.steps {
             if !step.is_closed() && step.is_without(host) {
                 let rows = &mut Arc::make_mut(step).rows;
@@ -115,21 +117,21 @@ impl State {
         Ok(())
     }
 
-    /// Marks an excluded host as repaired.
+    /// Marks an excluded host as repaired, and its open changes as undone by hand.
     pub(super) fn host_seen_to(&mut self, host: &HostName, how: &str) -> Applied {
         self.left_out_mut(host)?.seen_to = Some(how.to_owned());
-        let own = Arc::make_mut(&mut self.undo)
+        let open_entries = Arc::make_mut(&mut self.undo)
             .iter_mut()
             .filter(|entry| &entry.host == host && entry.status == UndoStatus::Open);
-        own.for_each(|entry| {
+        open_entries.for_each(|entry| {
             entry.status = UndoStatus::ByHand {
                 reason: how.to_owned(),
             }
         });
         // The outcome ends with the note that this repair is missing.
-        let all_done = self.open_ends().is_empty();
+        let all_repaired = self.open_ends().is_empty();
         if let Life::Ended { outcome, .. } = &mut self.life
-            && all_done
+            && all_repaired
             && outcome.ends_with(REPAIR_IT)
         {
             outcome.truncate(outcome.rfind("; ").unwrap_or(outcome.len()));

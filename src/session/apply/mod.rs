@@ -3,9 +3,9 @@
 //! An event that does not fit the state is an [`ApplyError`]; no event is skipped.
 
 mod attempts;
-mod find;
 mod gates;
 mod hosts;
+mod lookup;
 mod open;
 mod steps;
 
@@ -15,7 +15,7 @@ use thiserror::Error;
 
 use super::{
     Answer, AttemptId, Event, SEE_TO_IT, Stamp, UndoId,
-    left_out::REPAIR_IT,
+    excluded_hosts::REPAIR_IT,
     state::{Closing, Ending, Life, Note, RowStatus, State, UndoStatus},
 };
 use runbook::model::{HostName, InputId, StepId};
@@ -160,9 +160,9 @@ impl State {
                 gate,
                 seen,
             } => {
-                if let Some(before) = self.gate_mut(step, host, *gate)?.seen.as_mut() {
-                    before.last = at;
-                    before.text.clone_from(seen);
+                if let Some(observation) = self.gate_mut(step, host, *gate)?.seen.as_mut() {
+                    observation.last = at;
+                    observation.text.clone_from(seen);
                 }
             }
             Event::Overridden {
@@ -304,11 +304,11 @@ impl State {
     }
 
     fn answered(&mut self, input: &InputId, answer: Option<&Answer>) {
-        let told = Arc::make_mut(&mut self.told_secrets);
+        let entered_secrets = Arc::make_mut(&mut self.told_secrets);
         if answer == Some(&Answer::Secret) {
-            told.insert(input.clone())
+            entered_secrets.insert(input.clone())
         } else {
-            told.remove(input)
+            entered_secrets.remove(input)
         };
         let answers = Arc::make_mut(&mut self.answers);
         match answer {

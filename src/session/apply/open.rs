@@ -23,15 +23,15 @@ impl State {
     /// The state after the first event.
     pub fn open(opened: Opened, at: Stamp) -> Result<Self, ApplyError> {
         let last = || LAST.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = last()
+        let cached = last()
             .clone()
             .filter(|last| last.at == at && last.opened == opened);
-        let session = match known {
+        let session = match cached {
             Some(session) => session,
             None => {
-                let new = Arc::new(Session::begin(opened, at)?);
-                *last() = Some(new.clone());
-                new
+                let created = Arc::new(Session::begin(opened, at)?);
+                *last() = Some(created.clone());
+                created
             }
         };
         let steps = session
@@ -85,12 +85,12 @@ impl Session {
                 .every_ms
                 .min(LOOK_EVERY_MS_MIN.max(gate.every_ms / pace));
         }
-        let mut places = Vec::new();
+        let mut phase_positions = Vec::new();
         let mut index = HashMap::default();
-        for (phase_at, phase) in runbook.phases.iter().enumerate() {
-            for (step_at, step) in phase.steps.iter().enumerate() {
-                index.insert(step.id.clone(), places.len());
-                places.push((phase_at, step_at));
+        for (phase_index, phase) in runbook.phases.iter().enumerate() {
+            for (step_index, step) in phase.steps.iter().enumerate() {
+                index.insert(step.id.clone(), phase_positions.len());
+                phase_positions.push((phase_index, step_index));
             }
         }
         Ok(Self {
@@ -98,7 +98,7 @@ impl Session {
             at,
             runbook: Arc::new(runbook),
             index,
-            places,
+            places: phase_positions,
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Applied, ApplyError, find::unknown_step};
+use super::{Applied, ApplyError, lookup::unknown_step};
 use crate::{
     Stamp,
     state::{Closing, Row, State, StepState, StepStatus},
@@ -47,33 +47,33 @@ impl State {
             .cloned()
             .collect();
         for register in &registers {
-            if let Some(found) = Arc::make_mut(&mut self.outputs).get_mut(register) {
-                Arc::make_mut(found).retain(|host, _| hosts.contains(host));
+            if let Some(by_host) = Arc::make_mut(&mut self.outputs).get_mut(register) {
+                Arc::make_mut(by_host).retain(|host, _| hosts.contains(host));
             }
         }
         Ok(())
     }
 
     pub(super) fn step_reopened(&mut self, id: &StepId, why: &str, hosts: &[HostName]) -> Applied {
-        let at = self.position(id).ok_or_else(|| unknown_step(id))?;
+        let reopened = self.position(id).ok_or_else(|| unknown_step(id))?;
         let seq = self.seq + 1;
-        for (place, step) in self.steps.iter_mut().enumerate() {
-            if place == at {
+        for (position, step) in self.steps.iter_mut().enumerate() {
+            if position == reopened {
                 let step = Arc::make_mut(step);
                 step.status = StepStatus::Ready;
                 match hosts {
                     [] => step.rows.clear(),
-                    some => step
+                    only_hosts => step
                         .rows
                         .iter_mut()
-                        .filter(|row| some.contains(&row.host))
+                        .filter(|row| only_hosts.contains(&row.host))
                         .for_each(Row::reset),
                 }
                 step.closed = None;
                 (step.confirmed, step.phrase_is_old) = (false, false);
                 step.reopened = Some(why.to_owned());
                 step.asked_seq = seq;
-            } else if place > at && matches!(step.status, StepStatus::Ready) {
+            } else if position > reopened && matches!(step.status, StepStatus::Ready) {
                 Arc::make_mut(step).status = StepStatus::Locked;
             }
         }
@@ -84,8 +84,8 @@ impl State {
         Ok(())
     }
 
-    /// Marks changes as permanent again, if a running step had already done that before. A step that has no undo does
-    /// not run twice.
+    /// Resets the finished rows of active steps that settle a reopened step, so that they run again after it. A point
+    /// of no return never runs twice.
     fn settle_again(&mut self, id: &StepId, hosts: &[HostName]) {
         let runbook = self.session.runbook.clone();
         for (model, step) in runbook.all_steps().zip(&mut self.steps) {
@@ -96,8 +96,8 @@ impl State {
                 continue;
             }
             for row in &mut Arc::make_mut(step).rows {
-                let is_there = hosts.is_empty() || hosts.contains(&row.host);
-                if is_there && (row.status.is_done() || row.status.is_verifying()) {
+                let is_affected = hosts.is_empty() || hosts.contains(&row.host);
+                if is_affected && (row.status.is_done() || row.status.is_verifying()) {
                     row.reset();
                 }
             }
@@ -106,38 +106,39 @@ impl State {
 
     /// Forgets the answers and findings of later steps. They stay in the record, but may not fit the new answers.
     pub(super) fn went_back(&mut self, id: &StepId) -> Applied {
-        let at = self.position(id).ok_or_else(|| unknown_step(id))?;
+        let position = self.position(id).ok_or_else(|| unknown_step(id))?;
         let runbook = self.session.runbook.clone();
         // An earlier step may have an output of the same name, which counts again.
-        let before: Vec<&Register> = runbook
+        let earlier_registers: Vec<&Register> = runbook
             .all_steps()
-            .take(at)
+            .take(position)
             .flat_map(Step::registers)
             .collect();
-        for (step, state) in runbook.all_steps().zip(&self.steps).skip(at) {
+        for (step, state) in runbook.all_steps().zip(&self.steps).skip(position) {
             step.inputs
                 .iter()
                 .for_each(|input| drop(Arc::make_mut(&mut self.answers).remove(&input.id)));
             // A step that was not started has no outputs.
             if state.started.is_some() {
-                let later = step
+                let registers = step
                     .registers()
-                    .filter(|register| !before.contains(register));
-                later.for_each(|register| drop(Arc::make_mut(&mut self.outputs).remove(register)));
+                    .filter(|register| !earlier_registers.contains(register));
+                registers
+                    .for_each(|register| drop(Arc::make_mut(&mut self.outputs).remove(register)));
             }
         }
-        for step in self.steps.iter_mut().skip(at) {
+        for step in self.steps.iter_mut().skip(position) {
             *step = Arc::new(StepState::new(step.id.clone()));
         }
         Ok(())
     }
 
-    pub(super) fn close(&mut self, id: &StepId, at: Stamp, how: Closing) -> Applied {
+    pub(super) fn close(&mut self, id: &StepId, at: Stamp, reason: Closing) -> Applied {
         let step = self.step_mut(id)?;
         if step.is_closed() {
             return Err(ApplyError::step(id, "it is closed a second time"));
         }
-        step.status = StepStatus::Closed(how);
+        step.status = StepStatus::Closed(reason);
         step.closed = Some(at);
         Ok(())
     }

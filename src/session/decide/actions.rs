@@ -1,6 +1,6 @@
 //! Starts the actions of a step on a host, and those that undo changes.
 
-use super::{Decided, Draft, Refusal, cannot_render, not_yet, person::BY_HAND_ONLY};
+use super::{Decided, Draft, Refusal, cannot_render, not_yet, operator::BY_HAND_ONLY};
 use crate::{
     ActionRequest, AttemptId, Context, EarlierOutputs, Effect, Event, Outcome, RowStatus,
     UndoEntry, UndoId, questions::is_lost,
@@ -17,8 +17,8 @@ impl Draft<'_> {
             return Ok(());
         }
         let model = self.model(id)?;
-        let lost = self.state.lost_secrets(model).next().map(is_lost);
-        if let Some(why) = lost {
+        let lost_secret = self.state.lost_secrets(model).next().map(is_lost);
+        if let Some(why) = lost_secret {
             return self.stop_row(id, host, why);
         }
         let next = self.state.row(id, host).map_or(0, |row| row.next);
@@ -75,32 +75,32 @@ impl Draft<'_> {
         })
     }
 
-    /// Starts the action with the number `at`.
+    /// Starts an action of a step on a host.
     pub(crate) fn attempt(
         &mut self,
         model: &Step,
         host: &HostName,
-        at: usize,
+        action_index: usize,
         action: &Action,
     ) -> Decided {
-        let order = match self.render_order(model, host, &action.kind) {
-            Ok(order) => order,
+        let request = match self.render_order(model, host, &action.kind) {
+            Ok(request) => request,
             Err(refusal) => {
                 return self.refuse_attempt(
                     self.order(model, host, action.kind.clone()),
-                    at,
+                    action_index,
                     &refusal,
                 );
             }
         };
         self.record_start(
-            &order,
-            at,
+            &request,
+            action_index,
             None,
-            order.kind.inverse(),
+            request.kind.inverse(),
             action.register.clone(),
         )?;
-        self.effect(Effect::Attempt(order));
+        self.effect(Effect::Attempt(request));
         Ok(())
     }
 
@@ -125,75 +125,85 @@ impl Draft<'_> {
         kind: &Kind,
     ) -> Result<ActionRequest, Refusal> {
         let step = &model.id;
-        let mut order = self.order(model, host, self.rendered(step, host, kind)?);
+        let mut request = self.order(model, host, self.rendered(step, host, kind)?);
         let session = &self.state.session.opened.session;
-        order
+        request
             .kind
-            .settle_names(&format!("{session}-{}", order.attempt));
-        if !order.kind.looks() {
-            order.guards.extend(self.programs_guard(step, host));
+            .settle_names(&format!("{session}-{}", request.attempt));
+        if !request.kind.looks() {
+            request.guards.extend(self.programs_guard(step, host));
             for guard in &model.guard {
-                if self.state.guard_counts(model, host, guard, &order.kind) {
-                    order.guards.push(self.rendered(step, host, guard)?);
+                if self.state.guard_counts(model, host, guard, &request.kind) {
+                    request.guards.push(self.rendered(step, host, guard)?);
                 }
             }
         }
-        order.known = self.known_on(host, &order.kind);
-        for guard in &order.guards {
-            order.known.extend(self.known_for(guard));
+        request.known = self.known_on(host, &request.kind);
+        for guard in &request.guards {
+            request.known.extend(self.known_for(guard));
         }
-        Ok(order)
+        Ok(request)
     }
 
     /// Records an action that cannot start because a value is missing. The host can try again when the value is there.
-    fn refuse_attempt(&mut self, mut order: ActionRequest, at: usize, why: &Refusal) -> Decided {
-        order.timeout_ms = 0;
-        self.record_start(&order, at, None, None, None)?;
+    fn refuse_attempt(
+        &mut self,
+        mut request: ActionRequest,
+        action_index: usize,
+        refusal: &Refusal,
+    ) -> Decided {
+        request.timeout_ms = 0;
+        self.record_start(&request, action_index, None, None, None)?;
         self.finished(
-            order.attempt,
+            request.attempt,
             &Outcome::Refused {
-                why: why.to_string(),
+                why: refusal.to_string(),
             },
         )
     }
 
     /// Undoes one change. The safety checks of the step run before it, on the host of the change.
-    pub(crate) fn undo_entry(&mut self, model: &Step, at: usize, entry: UndoEntry) -> Decided {
-        let mut order = self.order(model, &entry.host, entry.kind);
+    pub(crate) fn undo_entry(
+        &mut self,
+        model: &Step,
+        action_index: usize,
+        entry: UndoEntry,
+    ) -> Decided {
+        let mut request = self.order(model, &entry.host, entry.kind);
         for guard in &model.guard {
-            order
+            request
                 .guards
                 .push(self.rendered(&model.id, &entry.host, guard)?);
         }
-        self.record_start(&order, at, Some(entry.id), None, None)?;
-        order.known = self.known_on(&order.host, &order.kind);
-        self.effect(Effect::Attempt(order));
+        self.record_start(&request, action_index, Some(entry.id), None, None)?;
+        request.known = self.known_on(&request.host, &request.kind);
+        self.effect(Effect::Attempt(request));
         Ok(())
     }
 
     fn record_start(
         &mut self,
-        order: &ActionRequest,
+        request: &ActionRequest,
         action: usize,
         undoes: Option<UndoId>,
         inverse: Option<Kind>,
         register: Option<Register>,
     ) -> Decided {
         self.emit(Event::AttemptStarted {
-            attempt: order.attempt,
-            step: order.step.clone(),
-            host: order.host.clone(),
+            attempt: request.attempt,
+            step: request.step.clone(),
+            host: request.host.clone(),
             action,
             undoes,
-            kind: order.kind.clone(),
-            guards: order.guards.clone(),
+            kind: request.kind.clone(),
+            guards: request.guards.clone(),
             inverse,
             register,
-            timeout_ms: order.timeout_ms,
+            timeout_ms: request.timeout_ms,
         })
     }
 
-    /// The runbook's own actions to undo a step on a host.
+    /// Renders the runbook's own actions that undo a step on a host.
     pub(super) fn own_undo(
         &self,
         id: &StepId,
@@ -221,7 +231,7 @@ impl Draft<'_> {
 
     /// Adds the undo of steps that failed halfway to the list of changes.
     pub(super) fn register_half_done(&mut self) -> Decided {
-        let half = self
+        let half_done = self
             .state
             .half_done()
             .filter_map(|(model, row)| match &row.status {
@@ -230,7 +240,7 @@ impl Draft<'_> {
                 }
                 _ => None,
             });
-        for (step, host, why) in half.collect::<Vec<_>>() {
+        for (step, host, why) in half_done.collect::<Vec<_>>() {
             let undo = self.own_undo(&step, self.model(&step)?, &host)?;
             self.emit(Event::RowVerifying {
                 step: step.clone(),
@@ -243,7 +253,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Fills in the values of an action or a check that does not belong to the hosts of its step.
+    /// Renders an action or a check for a host. A missing value is a refusal that names the step.
     pub(super) fn rendered(
         &self,
         step: &StepId,

@@ -1,5 +1,4 @@
-//! Everything that follows a command without another one: the next step starts, actions run, steps are completed, the
-//! session ends.
+//! Advances the session after each command: unlocks steps, starts actions, completes steps, ends the session.
 
 use super::{Decided, Draft, Refusal};
 use crate::{
@@ -11,15 +10,15 @@ use crate::{
 use runbook::model::{Confirm, Order, Step};
 
 impl Draft<'_> {
-    /// Continues until nothing more follows.
+    /// Advances until no more events follow.
     pub(super) fn advance(&mut self) -> Decided {
         loop {
-            let before = self.events.len();
+            let event_count = self.events.len();
             match self.state.life {
                 Life::Opening | Life::Ended { .. } => return Ok(()),
                 Life::Walking | Life::Ending { .. } => self.advance_once()?,
             }
-            if self.events.len() == before {
+            if self.events.len() == event_count {
                 return Ok(());
             }
         }
@@ -74,12 +73,12 @@ impl Draft<'_> {
         self.emit(Event::StepReady { step })
     }
 
-    /// Starts a step without a confirmation and without questions immediately.
+    /// Starts a step immediately if it has no confirmation, checklist or question.
     fn start_if_unasked(&mut self, model: &Step) -> Decided {
-        let asks = model.confirm != Confirm::None
+        let needs_operator = model.confirm != Confirm::None
             || !model.checklist.is_empty()
             || !model.inputs.is_empty();
-        if asks
+        if needs_operator
             || self.state.held
             || !not_ready(&self.state, self.step(&model.id)?, model).is_empty()
         {
@@ -126,48 +125,48 @@ impl Draft<'_> {
     }
 
     fn finish(&mut self) -> Decided {
-        let open = self.state.changes();
-        let mut others: Vec<&str> = self
+        let change_count = self.state.changes();
+        let mut not_undone: Vec<&str> = self
             .state
             .left_as_found()
             .map(|entry| entry.host.as_str())
             .collect();
-        others.sort_unstable();
-        others.dedup();
-        let ends: Vec<String> = self
+        not_undone.sort_unstable();
+        not_undone.dedup();
+        let to_repair: Vec<String> = self
             .state
             .open_ends()
             .iter()
-            .map(|end| end.host.to_string())
+            .map(|follow_up| follow_up.host.to_string())
             .collect();
-        let said = [
-            (open > 0).then(|| format!("{open} changes are still on the cluster")),
-            (!others.is_empty()).then(|| {
+        let remarks = [
+            (change_count > 0).then(|| format!("{change_count} changes are still on the cluster")),
+            (!not_undone.is_empty()).then(|| {
                 format!(
                     "not undone on {}, because someone else put something in its place",
-                    others.join(", ")
+                    not_undone.join(", ")
                 )
             }),
-            (!ends.is_empty()).then(|| format!("{} {SEE_TO_IT}", ends.join(" and "))),
+            (!to_repair.is_empty()).then(|| format!("{} {SEE_TO_IT}", to_repair.join(" and "))),
         ];
-        let left: String = said
+        let suffix: String = remarks
             .into_iter()
             .flatten()
-            .map(|said| format!("; {said}"))
+            .map(|remark| format!("; {remark}"))
             .collect();
         let outcome = match &self.state.life {
-            Life::Ending { why } => format!("{}{left}", why.words()),
+            Life::Ending { why } => format!("{}{suffix}", why.words()),
             Life::Opening | Life::Walking | Life::Ended { .. } => {
-                format!("completed{}{left}", self.state.achieved())
+                format!("completed{}{suffix}", self.state.achieved())
             }
         };
-        let serves = self
+        let headline = self
             .state
             .service()
-            .map(|service| format!("{}; ", service.words()))
+            .map(|health| format!("{}; ", health.words()))
             .unwrap_or_default();
         self.emit(Event::Ended {
-            outcome: format!("{serves}{outcome}"),
+            outcome: format!("{headline}{outcome}"),
         })
     }
 
@@ -191,12 +190,12 @@ impl Draft<'_> {
                 by: id.clone(),
             })?;
         }
-        let again = self
+        let was_reopened = self
             .state
             .step(id)
             .is_some_and(|step| step.reopened.is_some());
         self.emit(Event::StepDone { step: id.clone() })?;
-        if again {
+        if was_reopened {
             self.check_all_gates();
         }
         self.redo_outdated(Cause::NewTargets)?;

@@ -1,4 +1,4 @@
-//! The checks of a step on a host: starts them, takes their results, and completes the host.
+//! The gates of a row: starts them, records their results, and completes the row.
 
 use serde_json::Value;
 
@@ -60,23 +60,23 @@ impl Draft<'_> {
                 Err(refusal) => return Err(refusal),
             }
         }
-        let say = match &gate.say {
-            Some(say) => context.show(say),
+        let description = match &gate.say {
+            Some(description) => context.show(description),
             None => kind.describe().chars().take(SAY_MAX).collect(),
         };
         Ok(GateOrder {
             kind,
-            say,
+            say: description,
             not_needed,
         })
     }
 
-    /// Asks for a check, unless the checks of this host are over or it is not needed.
+    /// Requests the check of a gate, unless its row is no longer verifying or the gate is not required.
     pub(super) fn check_gate(&mut self, id: &StepId, host: &HostName, gate: usize, after_ms: u64) {
-        let Some((row, state)) = self.state.gate(id, host, gate) else {
+        let Some((row, gate_state)) = self.state.gate(id, host, gate) else {
             return;
         };
-        if !state.counts() || !row.status.is_verifying() {
+        if !gate_state.counts() || !row.status.is_verifying() {
             return;
         }
         let purpose = Purpose::Gate {
@@ -85,7 +85,7 @@ impl Draft<'_> {
             gate,
             epoch: row.epoch,
         };
-        let mut check = self.check(purpose, host, state.order.kind.clone(), after_ms);
+        let mut check = self.check(purpose, host, gate_state.order.kind.clone(), after_ms);
         // Some checks take long, such as the digest of a large file, so the runbook can allow more time.
         if let Some(gate) = self.state.gate_model(id, gate) {
             check.timeout_ms = check.timeout_ms.max(gate.within_ms);
@@ -93,8 +93,8 @@ impl Draft<'_> {
         self.effect(Effect::Check(check));
     }
 
-    /// Completes a host if all its checks have passed. A step that only reports the state of the cluster is also
-    /// complete if a check has failed for its full time, or if waiting is pointless.
+    /// Completes a row if all its gates have passed. A step that only reports the state of the cluster is also complete
+    /// if a check has failed for its full time, or if waiting is pointless.
     pub(super) fn finish_row_if_open(&mut self, id: &StepId, host: &HostName) -> Decided {
         let (phase, model) = self.step_model(id)?;
         let Some(step) = self.state.step(id) else {
@@ -109,28 +109,28 @@ impl Draft<'_> {
         if self.state.waits_for_returned_host(id) {
             return Ok(());
         }
-        let in_vain = phase.serves && self.state.is_waiting_useless(step);
-        let looked_back = in_vain
+        let is_waiting_useless = phase.serves && self.state.is_waiting_useless(step);
+        let was_rechecked = is_waiting_useless
             || phase.serves
                 && self.state.rechecking.is_empty()
                 && self.state.drifted().is_none()
                 && (row.looked_back.is_some() || !self.state.relies_on_any_gate());
         let mut evidence = Vec::new();
-        for (gate, state) in model.gates.iter().zip(&row.gates) {
-            let view = gate_view(gate, state, since, self.now);
+        for (gate, gate_state) in model.gates.iter().zip(&row.gates) {
+            let view = gate_view(gate, gate_state, since, self.now);
             // A passed check may have to stay stable for some time.
-            let fails = state
+            let fails = gate_state
                 .seen
                 .as_ref()
                 .is_some_and(|seen| seen.finding != Finding::Holds);
-            let told = phase.serves
-                && state.seen.is_some()
-                && (view.overdue || in_vain && fails)
-                && looked_back;
-            if !view.open && !told {
+            let is_final_result = phase.serves
+                && gate_state.seen.is_some()
+                && (view.overdue || is_waiting_useless && fails)
+                && was_rechecked;
+            if !view.open && !is_final_result {
                 return Ok(());
             }
-            let at_utc_ms = state.seen.as_ref().map_or(0, |seen| seen.last.utc_ms);
+            let at_utc_ms = gate_state.seen.as_ref().map_or(0, |seen| seen.last.utc_ms);
             evidence.push(Evidence {
                 seen: view.reason,
                 at_utc_ms,
@@ -167,7 +167,7 @@ impl Draft<'_> {
         epoch: u32,
         report: &Report,
     ) -> Decided {
-        let Some((row, state)) = self.state.gate(step, host, gate) else {
+        let Some((row, gate_state)) = self.state.gate(step, host, gate) else {
             return Ok(());
         };
         if row.epoch != epoch || !row.status.is_verifying() {
@@ -179,12 +179,13 @@ impl Draft<'_> {
             Some(_) if report.finding == Finding::Holds => report.outputs.clone(),
             Some(_) | None => Value::Null,
         };
-        let known = register.and_then(|register| self.state.outputs.get(register)?.get(host));
-        let unchanged = state
+        let stored_outputs =
+            register.and_then(|register| self.state.outputs.get(register)?.get(host));
+        let unchanged = gate_state
             .seen
             .as_ref()
             .is_some_and(|seen| seen.finding == report.finding);
-        if unchanged && (outputs.is_null() || known == Some(&outputs)) {
+        if unchanged && (outputs.is_null() || stored_outputs == Some(&outputs)) {
             let seen = report.seen.clone();
             self.emit(Event::Refreshed {
                 step: step.clone(),
@@ -203,7 +204,7 @@ impl Draft<'_> {
                 outputs,
             })?;
         }
-        let every = self
+        let interval_ms = self
             .state
             .gate_model(step, gate)
             .map_or(1_000, |gate| gate.every_ms);
@@ -211,7 +212,7 @@ impl Draft<'_> {
             self.recheck_if_overdue(step, host, gate)?;
             self.finish_row_if_open(step, host)?;
         }
-        self.check_gate(step, host, gate, every);
+        self.check_gate(step, host, gate, interval_ms);
         Ok(())
     }
 }

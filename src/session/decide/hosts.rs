@@ -32,37 +32,45 @@ impl Draft<'_> {
 
     /// Includes hosts that are back, if the answer to a question asks for that.
     pub(super) fn include_if_chosen(&mut self, model: &Step) -> Decided {
-        let takes_in = model.inputs.iter().any(|input| {
+        let is_chosen = model.inputs.iter().any(|input| {
             let answer = self.state.answers.get(&input.id);
             matches!((&input.kind, answer), (InputKind::Choice(choices), Some(Answer::Text(text)))
                 if choices.iter().any(|choice| choice.takes_in && &choice.value == text))
         });
-        if !takes_in {
+        if !is_chosen {
             return Ok(());
         }
-        let back = self.state.left_out.iter().filter(|one| one.answers_again());
-        let back: Vec<HostName> = back.map(|one| one.host.clone()).collect();
-        back.iter()
+        let returned = self
+            .state
+            .left_out
+            .iter()
+            .filter(|excluded| excluded.answers_again());
+        let returned: Vec<HostName> = returned.map(|excluded| excluded.host.clone()).collect();
+        returned
+            .iter()
             .try_for_each(|host| self.include_host(host, "it answers again"))
     }
 
     pub(super) fn mark_repaired(&mut self, host: &HostName, how: &str) -> Decided {
         match self.state.is_left_out(host) {
             None => return Err(Refusal::NoSuch(format!("excluded host {host}"))),
-            Some(one) if one.seen_to.is_some() => {
+            Some(excluded) if excluded.seen_to.is_some() => {
                 return not_yet(format!("{host} is already repaired"));
             }
             Some(_) => {}
         }
         require_reason(how)?;
-        let runs = self.state.runs_again().is_some_and(|one| &one.host == host);
+        let service_runs = self
+            .state
+            .runs_again()
+            .is_some_and(|excluded| &excluded.host == host);
         // Before the first destructive step, the host does not need any repair.
-        let begun_anew = self
+        let has_destroyed = self
             .state
             .changed_hosts()
             .iter()
             .any(|(model, _)| model.danger >= Danger::Destroys);
-        if runs && !self.state.is_over() && !begun_anew {
+        if service_runs && !self.state.is_over() && !has_destroyed {
             let why = "its service runs with data that nobody has checked: stop it first, or abort (A) so that another session checks it";
             return not_yet(format!("{host}: {why}"));
         }

@@ -1,15 +1,15 @@
 //! Decides which events follow from a command, or refuses it with a reason.
 //!
-//! A [`Draft`] holds the future state. Each event is applied to it at once, so that the next decision already sees the
-//! result.
+//! A [`DecisionDraft`] holds the future state. Each event is applied to it at once, so that the next decision already
+//! sees the result.
 
 mod actions;
 mod advance;
 mod gates;
 mod hosts;
-mod known;
-mod person;
+mod operator;
 mod recheck;
+mod requests;
 mod result;
 mod resume;
 
@@ -21,8 +21,8 @@ use runbook::{
     template::RenderError,
 };
 
-/// Most events for one command. Even a runbook with 1,000 steps that are not needed stays below this; more would be an
-/// endless loop.
+/// The largest number of events for one command. Even a runbook with 1,000 steps that are not needed stays below this;
+/// more would be an endless loop.
 const EVENTS_MAX: usize = 10_000;
 
 /// The result of a command.
@@ -63,9 +63,8 @@ pub enum Refusal {
     /// The answer does not fit the question.
     #[error("{input}: {why}")]
     BadAnswer {
-        /// The question.
         input: String,
-        /// The contradiction.
+        /// The problem with the answer.
         why: String,
     },
     /// A value is missing.

@@ -12,7 +12,7 @@ impl Draft<'_> {
     /// Runs everything again that this cause has made invalid. Returns false if there is nothing.
     pub(super) fn redo_outdated(&mut self, cause: Cause<'_>) -> Result<bool, Refusal> {
         let outdated = self.state.outdated(cause);
-        let is_any = !outdated.is_empty();
+        let has_any = !outdated.is_empty();
         for Outdated { step, why, redo } in outdated {
             match redo {
                 Redo::Step(hosts) => self.reopen(&step, why, hosts)?,
@@ -33,7 +33,7 @@ impl Draft<'_> {
                 Redo::AllFromHere => self.emit(Event::WentBack { step, reason: why })?,
             }
         }
-        Ok(is_any)
+        Ok(has_any)
     }
 
     fn reopen(&mut self, step: &StepId, why: String, hosts: Vec<HostName>) -> Decided {
@@ -41,7 +41,8 @@ impl Draft<'_> {
         self.emit(Event::StepReopened { step, why, hosts })
     }
 
-    /// Runs the actions of these hosts again. They may have been in vain because an earlier result has changed.
+    /// Runs the actions of these hosts again, and rechecks earlier results, which may be the reason why they had no
+    /// effect.
     pub(super) fn restart_rows(&mut self, id: &StepId, hosts: Vec<HostName>) -> Decided {
         for host in hosts {
             self.emit(Event::RowRestarted {
@@ -92,23 +93,23 @@ impl Draft<'_> {
         gate: usize,
         report: &Report,
     ) -> Decided {
-        let asked = self
+        let was_requested = self
             .state
             .rechecking
             .contains(&(step.clone(), host.clone(), gate));
-        let unseen = self.state.drift_that_counts().any(|drift| {
+        let was_unknown = self.state.drift_that_counts().any(|drift| {
             (&drift.step, &drift.host, drift.gate, drift.finding)
                 == (step, host, gate, Finding::Unknown)
         });
-        if !(asked || unseen) {
-            // An answer from before a later resume, or a second one.
+        if !(was_requested || was_unknown) {
+            // The result is a duplicate, or from before a resume.
             return Ok(());
         }
-        // Repeat the check until it can tell. Only one such series runs at a time.
-        if report.finding == Finding::Unknown && !(asked && unseen) {
+        // Repeat the check until its result is known. Only one such series runs at a time.
+        if report.finding == Finding::Unknown && !(was_requested && was_unknown) {
             self.recheck_step(step, host, gate, HOST_AGAIN_MS);
         }
-        if report.finding == Finding::Unknown && !asked {
+        if report.finding == Finding::Unknown && !was_requested {
             return Ok(());
         }
         let (mut finding, mut seen) = (report.finding, report.seen.clone());
@@ -144,13 +145,13 @@ impl Draft<'_> {
         report: &Report,
     ) -> Option<(StepId, HostName, HostName)> {
         let register = self.state.gate_register(step, gate)?;
-        let mut then = self.state.clone();
-        then.set_outputs(register, host, &report.outputs);
-        then.moved().into_iter().next()
+        let mut updated = self.state.clone();
+        updated.set_outputs(register, host, &report.outputs);
+        updated.moved().into_iter().next()
     }
 
     fn recheck_step(&mut self, step: &StepId, host: &HostName, gate: usize, after_ms: u64) {
-        if let Some((_, state)) = self.state.gate(step, host, gate) {
+        if let Some((_, gate_state)) = self.state.gate(step, host, gate) {
             let purpose = Purpose::StillSo {
                 step: step.clone(),
                 host: host.clone(),
@@ -159,7 +160,7 @@ impl Draft<'_> {
             self.effect(Effect::Check(self.check(
                 purpose,
                 host,
-                state.order.kind.clone(),
+                gate_state.order.kind.clone(),
                 after_ms,
             )));
         }

@@ -1,4 +1,4 @@
-//! Takes the results of actions and checks, and finds out what became of an action without a result.
+//! Records the results of actions and checks, and recovers the result of an action that is in doubt.
 
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ use runbook::{
 /// Time between two checks whether a host answers again, in milliseconds.
 pub(super) const HOST_AGAIN_MS: u64 = 10_000;
 
-/// Time between two checks whether an action has happened, in milliseconds.
+/// Delay before the check whether an action has happened, in milliseconds.
 const LOOK_AGAIN_MS: u64 = 2_000;
 
 impl Draft<'_> {
@@ -24,14 +24,14 @@ impl Draft<'_> {
             // Only the first result of an attempt counts.
             return Ok(());
         };
-        let (took_ms, asked) = (self.now.since(attempt.since), attempt.asked);
+        let (took_ms, host_was_asked) = (self.now.since(attempt.since), attempt.asked);
         self.emit(Event::AttemptFinished {
             attempt: id,
             outcome: outcome.clone(),
             took_ms,
         })?;
         match outcome {
-            Outcome::InDoubt { .. } if asked => self.run_again_if_allowed(id),
+            Outcome::InDoubt { .. } if host_was_asked => self.run_again_if_allowed(id),
             Outcome::InDoubt { .. } => self.find_out_result(id),
             // The cause may be a changed result of an earlier step.
             Outcome::Refused { .. } | Outcome::Failed { .. } => {
@@ -62,14 +62,14 @@ impl Draft<'_> {
         let Some(attempt) = self.state.attempts.get(&id) else {
             return Ok(());
         };
-        let told = self.in_doubt_rule(&attempt.step);
-        let has_other_side = told.as_ref().is_some_and(|rule| rule.did_not.is_some());
+        let rule = self.in_doubt_rule(&attempt.step);
+        let has_did_not_check = rule.as_ref().is_some_and(|rule| rule.did_not.is_some());
         match report.finding {
             Finding::Holds => {
                 let outputs = attempt
                     .kind
                     .found(&report.outputs)
-                    .filter(|_| told.is_none())
+                    .filter(|_| rule.is_none())
                     .unwrap_or_default();
                 self.emit(Event::DoubtSettled {
                     attempt: id,
@@ -78,9 +78,9 @@ impl Draft<'_> {
                     outputs,
                 })
             }
-            Finding::Fails if !has_other_side => self.had_not_happened(id, report.seen.clone()),
+            Finding::Fails if !has_did_not_check => self.had_not_happened(id, report.seen.clone()),
             Finding::Fails | Finding::Unknown => {
-                if let Some(kind) = told.and_then(|rule| rule.did_not) {
+                if let Some(kind) = rule.and_then(|rule| rule.did_not) {
                     return self.check_unknown_result(id, Purpose::DidNot { attempt: id }, kind, 0);
                 }
                 self.doubt(id, format!("checked, but could not tell: {}", report.seen))
@@ -143,27 +143,27 @@ impl Draft<'_> {
         }));
     }
 
-    /// An action with an unknown result has not happened. It only runs again automatically while its phrase is fresh.
-    fn had_not_happened(&mut self, id: AttemptId, how: String) -> Decided {
+    /// Records that an action in doubt has not happened. It only runs again automatically while its phrase is fresh.
+    fn had_not_happened(&mut self, id: AttemptId, explanation: String) -> Decided {
         let attempt = self
             .state
             .attempts
             .get(&id)
             .filter(|attempt| attempt.undoes.is_none());
-        let old = attempt.filter(|attempt| self.is_old_phrase(&attempt.step, attempt.since));
-        let row = old.map(|attempt| (attempt.step.clone(), attempt.host.clone()));
+        let expired = attempt.filter(|attempt| self.is_old_phrase(&attempt.step, attempt.since));
+        let row = expired.map(|attempt| (attempt.step.clone(), attempt.host.clone()));
         let outputs = Value::Null;
         self.emit(Event::DoubtSettled {
             attempt: id,
             happened: false,
-            how: how.clone(),
+            how: explanation.clone(),
             outputs,
         })?;
         match row {
             Some((step, host)) => self.stop_row(
                 &step,
                 &host,
-                format!("counts as not done: {how}; {OLD_PHRASE}"),
+                format!("counts as not done: {explanation}; {OLD_PHRASE}"),
             ),
             None => Ok(()),
         }
@@ -178,7 +178,7 @@ impl Draft<'_> {
             .state
             .model(&attempt.step)
             .map_or(LOOK_TIMEOUT_MS, |step| step.timeout_ms);
-        let order = ActionRequest {
+        let request = ActionRequest {
             attempt: id,
             step: attempt.step.clone(),
             host: attempt.host.clone(),
@@ -187,7 +187,7 @@ impl Draft<'_> {
             known: self.known_on(&attempt.host, &attempt.kind),
             timeout_ms,
         };
-        self.effect(Effect::Reattach(order));
+        self.effect(Effect::Reattach(request));
     }
 
     /// Finds out whether an action has happened. If its host may have a saved result, that is asked first, before
@@ -217,8 +217,9 @@ impl Draft<'_> {
             return Ok(());
         };
         if self.may_run_again(attempt) {
-            let how = "its result is unknown, and the runbook allows another run".to_owned();
-            return self.had_not_happened(id, how);
+            let explanation =
+                "its result is unknown, and the runbook allows another run".to_owned();
+            return self.had_not_happened(id, explanation);
         }
         Ok(())
     }
@@ -232,12 +233,12 @@ impl Draft<'_> {
         if attempt.doubt.is_none() {
             return not_yet("it is still running");
         }
-        let ruled = if attempt.undoes.is_some() {
+        let runbook_check = if attempt.undoes.is_some() {
             None
         } else {
             self.in_doubt_rule(&attempt.step).map(|rule| rule.happened)
         };
-        let Some(kind) = ruled.or_else(|| attempt.kind.did_it_happen()) else {
+        let Some(kind) = runbook_check.or_else(|| attempt.kind.did_it_happen()) else {
             if attempt.asked {
                 return Ok(());
             }

@@ -3,7 +3,7 @@
 use super::{Decided, Draft, not_yet};
 use crate::{
     AttemptId, Event, Outcome, RowStatus, Stamp, StepStatus,
-    inventory_change::{differences, why_not_inventory},
+    inventory_change::{inventory_differences, why_not_inventory},
     outdated::Cause,
 };
 use runbook::{
@@ -33,8 +33,8 @@ impl Draft<'_> {
             self.watch_excluded_hosts();
             return Ok(());
         }
-        let open: Vec<AttemptId> = self.state.attempts.keys().copied().collect();
-        for id in open {
+        let open_attempts: Vec<AttemptId> = self.state.attempts.keys().copied().collect();
+        for id in open_attempts {
             self.continue_attempt(id)?;
         }
         self.ask_again_for_old_phrases()?;
@@ -97,12 +97,12 @@ impl Draft<'_> {
     }
 
     /// True if the phrase of a step is too old to start anything.
-    pub(super) fn is_old_phrase(&self, step: &StepId, typed: Stamp) -> bool {
-        let asks = self
+    pub(super) fn is_old_phrase(&self, step: &StepId, typed_at: Stamp) -> bool {
+        let has_phrase = self
             .state
             .model(step)
             .is_some_and(|model| matches!(model.confirm, Confirm::Phrase(_)));
-        asks && self.now.since(typed) > PHRASE_MS_MAX
+        has_phrase && self.now.since(typed_at) > PHRASE_MS_MAX
     }
 
     /// Switches to a corrected inventory. Checks that used old values run again.
@@ -115,8 +115,8 @@ impl Draft<'_> {
         if let Some(why) = why_not_inventory(&self.state, new) {
             return not_yet(why);
         }
-        let differs = differences(self.state.inventory(), new);
-        if differs.is_empty() {
+        let differences = inventory_differences(self.state.inventory(), new);
+        if differences.is_empty() {
             return Ok(());
         }
         let old = self.state.inventory().clone();
@@ -124,7 +124,7 @@ impl Draft<'_> {
             operator: operator.to_owned(),
             name: name.to_owned(),
             inventory: Box::new(new.clone()),
-            differs,
+            differs: differences,
         })?;
         if self.redo_outdated(Cause::NewInventory(&old))? {
             return Ok(());

@@ -17,7 +17,7 @@ use runbook::model::{
 };
 use text::words::count;
 
-/// The step was only said to be done by hand.
+/// The engineer marked the step as done by hand, and never confirmed that Firstlight runs it.
 pub(super) const BY_HAND_ONLY: &str = "you said that it was done by hand, so nobody has confirmed that Firstlight runs it: r asks for that";
 /// The phrase is from before the last resume.
 const PHRASE_IS_OLD: &str =
@@ -26,8 +26,12 @@ const PHRASE_IS_OLD: &str =
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 impl Draft<'_> {
-    pub(super) fn emit_unless(&mut self, already: bool, event: Event) -> Decided {
-        if already { Ok(()) } else { self.emit(event) }
+    pub(super) fn emit_unless(&mut self, is_redundant: bool, event: Event) -> Decided {
+        if is_redundant {
+            Ok(())
+        } else {
+            self.emit(event)
+        }
     }
 
     pub(super) fn acknowledge(&mut self, item: &ItemId, shown: &str) -> Decided {
@@ -54,15 +58,15 @@ impl Draft<'_> {
             return not_yet("the session has already started");
         }
         let runbook = self.state.runbook();
-        let open = runbook
+        let unaccepted = runbook
             .consequences
             .iter()
             .filter(|item| !self.state.acknowledged.contains(&item.id))
             .count();
-        if open > 0 {
+        if unaccepted > 0 {
             return not_yet(format!(
                 "{} not accepted yet",
-                count(open as u64, "consequence")
+                count(unaccepted as u64, "consequence")
             ));
         }
         let context = Context::here(&self.state);
@@ -77,8 +81,8 @@ impl Draft<'_> {
     }
 
     pub(super) fn answer(&mut self, id: &InputId, given: &Given) -> Decided {
-        let found = self.before.runbook().input(id);
-        let (step, input) = found.ok_or_else(|| Refusal::NoSuch(format!("question {id}")))?;
+        let question = self.before.runbook().input(id);
+        let (step, input) = question.ok_or_else(|| Refusal::NoSuch(format!("question {id}")))?;
         self.state.answer_stands(id).map_or(Ok(()), not_yet)?;
         let context = Context::here(&self.state);
         if let Some(when) = &input.when
@@ -109,7 +113,7 @@ impl Draft<'_> {
     }
 
     /// Continues what was waiting for a secret: stopped hosts, and checks whether an action has happened.
-    fn continue_with_secret(&mut self, secret: &InputId, waits: &str) -> Decided {
+    fn continue_with_secret(&mut self, secret: &InputId, stop_reason: &str) -> Decided {
         let current = self.state.current();
         let Some(step) = current.filter(|step| {
             let model = self.state.model(&step.id);
@@ -119,7 +123,7 @@ impl Draft<'_> {
         };
         let id = step.id.clone();
         let hosts = step.hosts_where(|row| match &row.status {
-            RowStatus::Stopped { why, .. } => why == waits,
+            RowStatus::Stopped { why, .. } => why == stop_reason,
             RowStatus::InDoubt { .. } => true,
             _ => false,
         });
@@ -166,15 +170,18 @@ impl Draft<'_> {
                 value, only_fit, ..
             } => {
                 let entries = Context::here(&self.state).choices(input);
-                let named: Vec<(String, &Value)> = entries
+                let named_entries: Vec<(String, &Value)> = entries
                     .iter()
                     .filter_map(|entry| Some((member(entry, value)?, entry)))
                     .collect();
-                let found = named.iter().find(|(name, _)| *name == text).or_else(|| {
-                    let mut named = named.iter();
-                    named.find(|(name, _)| text::phrase::is_same(name, &text))
-                });
-                let (text, entry) = match (found, entries.first()) {
+                let picked = named_entries
+                    .iter()
+                    .find(|(name, _)| *name == text)
+                    .or_else(|| {
+                        let mut named_entries = named_entries.iter();
+                        named_entries.find(|(name, _)| text::phrase::is_same(name, &text))
+                    });
+                let (text, entry) = match (picked, entries.first()) {
                     (Some((name, entry)), _) => (name.clone(), (*entry).clone()),
                     // Defaults write `first` for the first entry, unless an entry has that name.
                     (None, Some(first)) if text == "first" => (text, first.clone()),
@@ -233,11 +240,11 @@ impl Draft<'_> {
     ) -> Decided {
         let model = self.model(id)?;
         let step = self.step(id)?;
-        // A step that was only said to be done by hand runs like a new one.
-        let claimed = step.is_only_claimed(model);
-        // The same if its phrase was typed before the last resume.
-        let again = step.asks_again();
-        if step.status != StepStatus::Ready && !claimed && !again {
+        // A step that was only marked as done by hand runs like a new one.
+        let is_unconfirmed = step.is_only_claimed(model);
+        // So does a step whose phrase was typed before the last resume.
+        let needs_phrase_again = step.asks_again();
+        if step.status != StepStatus::Ready && !is_unconfirmed && !needs_phrase_again {
             let why = blocks(&self.state, id, self.now)
                 .into_iter()
                 .next()
@@ -271,13 +278,13 @@ impl Draft<'_> {
                 seen_seq,
             })?;
         }
-        if claimed {
+        if is_unconfirmed {
             let hosts = self
                 .step(id)?
                 .hosts_where(|row| !row.status.is_done() && !row.status.has_open_attempt());
             return self.restart_rows(id, hosts);
         }
-        if again {
+        if needs_phrase_again {
             return self.continue_with_phrase(id);
         }
         self.emit(Event::StepStarted {
@@ -295,13 +302,15 @@ impl Draft<'_> {
                 .iter()
                 .try_for_each(|host| self.next_action(id, host));
         }
-        let shut = step.hosts_where(|row| {
+        let not_passed = step.hosts_where(|row| {
             row.status.is_verifying()
                 && row_gates(model, row, self.now)
                     .iter()
                     .any(|gate| !gate.open)
         });
-        shut.iter().try_for_each(|host| self.start_over(id, host))
+        not_passed
+            .iter()
+            .try_for_each(|host| self.start_over(id, host))
     }
 
     /// The hosts on which a step has to run.
@@ -326,8 +335,8 @@ impl Draft<'_> {
                 if self.state.inventory().host(&host).is_none() {
                     return Err(Refusal::NoSuch(format!("host {host} in the inventory")));
                 }
-                if let Some(left_out) = self.state.is_left_out(&host) {
-                    return not_yet(left_out.words());
+                if let Some(excluded) = self.state.is_left_out(&host) {
+                    return not_yet(excluded.words());
                 }
                 vec![host]
             }
@@ -350,8 +359,8 @@ impl Draft<'_> {
             .state
             .step(id)
             .filter(|step| step.status == StepStatus::Active)?;
-        let settles = step.rows.iter().any(|row| {
-            let is_asked = match command {
+        let settles_doubt = step.rows.iter().any(|row| {
+            let is_target = match command {
                 Command::Retry { host, .. }
                 | Command::ByHand {
                     host: Some(host), ..
@@ -359,17 +368,17 @@ impl Draft<'_> {
                 Command::ByHand { host: None, .. } => true,
                 _ => false,
             };
-            is_asked && row.status.is_in_doubt()
+            is_target && row.status.is_in_doubt()
         });
-        out_of_turn(&self.state, id).filter(|_| !settles)
+        out_of_turn(&self.state, id).filter(|_| !settles_doubt)
     }
 
     pub(super) fn retry(&mut self, id: &StepId, host: &HostName) -> Decided {
         let step = self.step(id)?;
         let row = step.row(host).ok_or_else(|| no_row(id, host))?;
-        let claimed = step.is_only_claimed(self.model(id)?);
+        let is_unconfirmed = step.is_only_claimed(self.model(id)?);
         match &row.status {
-            RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if claimed => {
+            RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if is_unconfirmed => {
                 not_yet(BY_HAND_ONLY)
             }
             RowStatus::Stopped { .. } | RowStatus::Verifying { .. } if step.asks_again() => {
@@ -393,8 +402,8 @@ impl Draft<'_> {
             return not_yet(why);
         }
         let step = self.step(id)?;
-        let open = step.rows.iter().any(|row| row.status.has_open_attempt());
-        if !matches!(step.status, StepStatus::Ready | StepStatus::Active) || open {
+        let has_open_attempt = step.rows.iter().any(|row| row.status.has_open_attempt());
+        if !matches!(step.status, StepStatus::Ready | StepStatus::Active) || has_open_attempt {
             return not_yet(
                 "only the current step can be skipped, and only while none of its actions is running",
             );
@@ -424,10 +433,10 @@ impl Draft<'_> {
     ) -> Decided {
         require_reason(reason)?;
         let model = self.model(id)?;
-        let open = self.state.changes();
-        if open > 0 && model.runs_undo() {
+        let change_count = self.state.changes();
+        if change_count > 0 && model.runs_undo() {
             return not_yet(format!(
-                "{open} changes are still on the list (u): undo each by hand and confirm it there, then run this step"
+                "{change_count} changes are still on the list (u): undo each by hand and confirm it there, then run this step"
             ));
         }
         let step = self.step(id)?;
@@ -454,17 +463,17 @@ impl Draft<'_> {
             }
         }
         let step = self.step(id)?;
-        let free = step.hosts_where(|row| {
+        let idle_hosts = step.hosts_where(|row| {
             host.is_none_or(|host| &row.host == host)
                 && matches!(
                     row.status,
                     RowStatus::Waiting | RowStatus::Stopped { .. } | RowStatus::InDoubt { .. }
                 )
         });
-        if free.is_empty() {
+        if idle_hosts.is_empty() {
             return not_yet("an action is running, or all actions are already done");
         }
-        for host in free {
+        for host in idle_hosts {
             self.emit(Event::RowByHand {
                 step: id.clone(),
                 host,
@@ -510,12 +519,12 @@ impl Draft<'_> {
         happened: bool,
         reason: &str,
     ) -> Decided {
-        let doubtful = self
+        let in_doubt = self
             .state
             .attempts
             .get(&attempt)
             .is_some_and(|attempt| attempt.doubt.is_some());
-        if !doubtful {
+        if !in_doubt {
             return Err(Refusal::NoSuch(format!(
                 "action {attempt} with an unknown result"
             )));
@@ -531,17 +540,17 @@ impl Draft<'_> {
     }
 
     pub(super) fn undo_by_hand(&mut self, entry: UndoId, reason: &str) -> Decided {
-        let open = self
+        let is_open = self
             .state
             .undo
             .iter()
-            .any(|known| known.id == entry && known.status.is_open());
-        let runs = self
+            .any(|change| change.id == entry && change.status.is_open());
+        let is_running = self
             .state
             .attempts
             .values()
             .any(|attempt| attempt.undoes == Some(entry));
-        if !open || runs {
+        if !is_open || is_running {
             return not_yet("that change is already undone, or being undone");
         }
         require_reason(reason)?;
@@ -567,12 +576,12 @@ impl Draft<'_> {
             return not_yet(why);
         }
         require_reason(reason)?;
-        let doubtful = self
+        let in_doubt = self
             .state
             .attempts
             .iter()
             .filter(|(_, attempt)| attempt.doubt.is_some());
-        for attempt in doubtful.map(|(id, _)| *id).collect::<Vec<_>>() {
+        for attempt in in_doubt.map(|(id, _)| *id).collect::<Vec<_>>() {
             let how = "unknown, and the session was aborted: the cleanup stops it again".to_owned();
             self.emit(Event::DoubtSettled {
                 attempt,

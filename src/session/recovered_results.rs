@@ -14,40 +14,42 @@ pub struct FoundOut {
 }
 
 impl State {
-    /// Keeps what a check has found out, until the engineer confirms another step. What a person said is no news.
-    pub(super) fn keep_found_out(&mut self, attempt: &Attempt, how: &str) {
-        if how.starts_with(BY_WORD) {
+    /// Keeps a result that a check has recovered, until the engineer confirms another step. The engineer's own
+    /// statements are not kept.
+    pub(super) fn keep_found_out(&mut self, attempt: &Attempt, explanation: &str) {
+        if explanation.starts_with(BY_WORD) {
             return;
         }
         let (step, host) = (attempt.step.clone(), attempt.host.clone());
-        match self.found_out.iter_mut().find(|known| known.step == step) {
-            Some(known) if known.hosts.contains(&host) => {}
-            Some(known) => known.hosts.push(host),
+        match self.found_out.iter_mut().find(|result| result.step == step) {
+            Some(result) if result.hosts.contains(&host) => {}
+            Some(result) => result.hosts.push(host),
             None => self.found_out.push(FoundOut {
                 step,
                 hosts: vec![host],
-                how: how.to_owned(),
+                how: explanation.to_owned(),
             }),
         }
     }
 
-    /// Forgets what was found out once the engineer confirms a step, because its page has shown it.
+    /// Forgets the recovered results once the engineer confirms a step, because its page has shown them.
     pub(super) fn found_out_is_read(&mut self, step: &StepId) {
         if self.model(step).is_some_and(|model| model.with.is_empty()) {
             self.found_out.clear();
         }
     }
 
-    /// Returns what was found out since the engineer last confirmed a step, in one sentence for each step.
+    /// Describes the results that were recovered since the engineer last confirmed a step, in one sentence for each
+    /// step.
     pub fn says_what_was_found_out(&self) -> Vec<String> {
-        let said = self.found_out.iter().map(|one| {
-            let title = self.title(&one.step);
-            let on = on_hosts(&one.hosts);
+        let messages = self.found_out.iter().map(|result| {
+            let title = self.title(&result.step);
+            let on = on_hosts(&result.hosts);
             format!(
                 "“{title}” HAS HAPPENED{on}. Its result was lost, so Firstlight checked: {}",
-                one.how
+                result.how
             )
         });
-        said.collect()
+        messages.collect()
     }
 }

@@ -10,7 +10,7 @@ use text::units::Stamp;
 pub struct Agreed(Vec<With>);
 
 impl Agreed {
-    /// Only the confirmation for a step that runs again with another answer.
+    /// The confirmations that cover one step, which runs again with another answer.
     pub fn only_for(model: &Step) -> Self {
         Self(model.with.clone())
     }
@@ -25,9 +25,8 @@ impl Agreed {
         }
     }
 
-    /// Adds a confirmation.
-    pub fn take(&mut self, with: With) {
-        self.0.push(with);
+    pub fn take(&mut self, confirmation: With) {
+        self.0.push(confirmation);
     }
 
     /// True if a step was confirmed with an earlier step or command that is complete.
@@ -82,17 +81,18 @@ pub fn goes_on_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
     state
         .runbook()
         .all_steps()
-        .skip_while(|one| one.id != step.id)
+        .skip_while(|later| later.id != step.id)
         .skip(1)
-        .filter(|one| is_open(state, &one.id) && one.when.is_none())
-        .filter(|one| one.with.iter().any(|with| shared.contains(&with)))
+        .filter(|later| is_open(state, &later.id) && later.when.is_none())
+        .filter(|later| later.with.iter().any(|with| shared.contains(&with)))
         // Steps that another open step confirms wait for that one.
-        .filter(|one| {
-            !one.with
+        .filter(|later| {
+            !later
+                .with
                 .iter()
                 .any(|with| matches!(with, With::Step(id) if is_open(state, id)))
         })
-        .map(|one| &*one.title)
+        .map(|later| &*later.title)
         .collect()
 }
 
@@ -111,21 +111,21 @@ fn is_open(state: &State, id: &StepId) -> bool {
 /// The commands that accept the consequences, record the proposed answers and start the session.
 pub fn begin(state: &State) -> Vec<Command> {
     let context = Context::here(state);
-    let open = state
+    let unaccepted = state
         .runbook()
         .consequences
         .iter()
         .filter(|item| !state.acknowledged.contains(&item.id));
-    let acknowledge = open.map(|item| Command::Acknowledge {
+    let acknowledge = unaccepted.map(|item| Command::Acknowledge {
         item: item.id.clone(),
         shown: context.show(&item.text),
     });
-    let asked = state
+    let inputs = state
         .runbook()
         .inputs
         .iter()
         .filter(|input| state.is_asked(input));
-    let proposed = asked.filter_map(|input| match context.proposed(input)? {
+    let proposed = inputs.filter_map(|input| match context.proposed(input)? {
         Answer::Text(text) if context.answer(input) != Some(Answer::Text(text.clone())) => {
             Some(Command::Answer {
                 input: input.id.clone(),

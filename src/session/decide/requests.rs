@@ -1,4 +1,4 @@
-//! Facts about the session that actions and checks get in addition to their own values.
+//! Builds the parts of requests that come from the session: earlier outputs, and the check for missing programs.
 
 use std::sync::Arc;
 
@@ -41,52 +41,53 @@ impl Draft<'_> {
 
     /// The complete outputs of earlier steps that an action or a check needs.
     pub(super) fn known_for(&self, kind: &Kind) -> EarlierOutputs {
-        let mut known = EarlierOutputs::new();
+        let mut outputs = EarlierOutputs::new();
         for name in kind.registers() {
             let register = Register::from(name);
-            let found = self
+            let by_host = self
                 .state
                 .outputs
                 .get(&register)
                 .cloned()
                 .unwrap_or_default();
-            known.insert(register, Arc::unwrap_or_clone(found));
+            outputs.insert(register, Arc::unwrap_or_clone(by_host));
         }
         if kind.needs_own_stops() {
-            known.insert(Register::from(OWN_STOPS), self.state.own_stops());
+            outputs.insert(Register::from(OWN_STOPS), self.state.own_stops());
         }
         if !self.state.left_out.is_empty() {
-            let out = self
+            let reasons = self
                 .state
                 .left_out
                 .iter()
-                .map(|one| (one.host.clone(), one.reason.clone().into()));
-            known.insert(Register::from(LEFT_OUT), out.collect());
+                .map(|excluded| (excluded.host.clone(), excluded.reason.clone().into()));
+            outputs.insert(Register::from(LEFT_OUT), reasons.collect());
         }
-        known
+        outputs
     }
 
-    /// The same for an action on a host. An undo also gets the action that made the files in its way.
+    /// As [`Self::earlier_outputs`], for an action on a host. An undo also gets the action that made the files in its
+    /// way.
     pub(super) fn known_on(&self, host: &HostName, kind: &Kind) -> EarlierOutputs {
-        let mut known = self.known_for(kind);
+        let mut outputs = self.known_for(kind);
         if let Some(Role::Restores { to, .. }) = kind.role()
-            && let Some(keeper) = self.keeper(host, to.as_str())
+            && let Some(creator) = self.keeper(host, to.as_str())
         {
-            known.insert(
+            outputs.insert(
                 Register::from(KEEPER),
-                [(host.clone(), json!(keeper))].into(),
+                [(host.clone(), json!(creator))].into(),
             );
         }
-        known
+        outputs
     }
 
     /// Before the first change of the session, checks that all programs for the rest of the procedure are there. If
     /// some are missing, the engineer can run the step again to continue without them.
     pub(super) fn programs_guard(&self, id: &StepId, host: &HostName) -> Option<Kind> {
         let row = self.state.row(id, host);
-        let is_told = row
+        let was_reported = row
             .is_some_and(|row| matches!(&row.status, RowStatus::Stopped { why, .. } if why.contains(MISSING_PROGRAMS)));
-        if is_told || self.state.has_run_a_change() || self.state.life != Life::Walking {
+        if was_reported || self.state.has_run_a_change() || self.state.life != Life::Walking {
             return None;
         }
         let steps = self.state.runbook().all_steps();
@@ -109,19 +110,22 @@ impl Draft<'_> {
         (!programs.is_empty()).then(|| Kind::programs_exist(programs))
     }
 
-    fn keeper(&self, host: &HostName, place: &str) -> Option<Kind> {
+    fn keeper(&self, host: &HostName, path: &str) -> Option<Kind> {
         let context = Context::new(&self.state, host);
         let mut actions = self
             .state
             .runbook()
             .all_steps()
             .flat_map(|step| &step.actions);
-        let keeper = actions.find(|action| {
-            let kept = action.kind.keeps().and_then(|kept| context.text(kept).ok());
-            kept.is_some_and(|kept| kept.trim_end_matches('/') == place.trim_end_matches('/'))
+        let creator = actions.find(|action| {
+            let owned = action
+                .kind
+                .keeps()
+                .and_then(|owned| context.text(owned).ok());
+            owned.is_some_and(|owned| owned.trim_end_matches('/') == path.trim_end_matches('/'))
         });
-        let mut keeper = keeper?.kind.clone();
-        render_known_kind(&mut keeper, &context);
-        Some(keeper)
+        let mut creator = creator?.kind.clone();
+        render_known_kind(&mut creator, &context);
+        Some(creator)
     }
 }

@@ -63,8 +63,8 @@ impl Shared<'_, '_> {
     fn walk(&mut self, value: &mut Value, path: &DocPath) {
         match value {
             Value::Array(items) => {
-                for (at, item) in items.iter_mut().enumerate() {
-                    self.walk(item, &path.index(at));
+                for (index, item) in items.iter_mut().enumerate() {
+                    self.walk(item, &path.index(index));
                 }
             }
             Value::Object(map) => {
@@ -95,7 +95,7 @@ impl Shared<'_, '_> {
         for (path, name) in path.list("checks", &names) {
             let Some(name) = name.as_str() else { continue };
             match self.checks.get(name).and_then(Value::as_array) {
-                Some(more) => gates.extend_from_slice(more),
+                Some(shared_gates) => gates.extend_from_slice(shared_gates),
                 None => {
                     let suggestion = did_you_mean(name, self.checks.keys().map(String::as_str));
                     self.checker
@@ -121,10 +121,12 @@ impl Shared<'_, '_> {
                 suggestion,
             );
         };
-        for (key, own) in std::mem::replace(command, shared) {
-            match (command.get_mut(&key), own) {
-                (Some(Value::Object(env)), Value::Object(own)) if key == "env" => env.extend(own),
-                (_, own) => drop(command.insert(key, own)),
+        for (key, overriding) in std::mem::replace(command, shared) {
+            match (command.get_mut(&key), overriding) {
+                (Some(Value::Object(env)), Value::Object(overriding)) if key == "env" => {
+                    env.extend(overriding);
+                }
+                (_, overriding) => drop(command.insert(key, overriding)),
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Finds the step, host or check that an event is about.
+//! Looks up the step, row or gate that an event is about.
 
 use std::sync::Arc;
 

@@ -12,18 +12,16 @@ use runbook::{
 };
 
 /// Marks, in the outcome of a session, that an excluded host still needs a repair. Journals contain it, and other
-/// commands search for it there. People read [`REPAIR_IT`] instead.
+/// commands search for it there. People read [`REPAIR_NOTICE`] instead.
 pub const SEE_TO_IT: &str = "has to be seen to on its return";
-/// The text for people in place of [`SEE_TO_IT`].
+/// The text for people in place of [`REPAIR_MARKER`].
 pub(super) const REPAIR_IT: &str = "must be repaired when back";
 
 /// An excluded host.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LeftOut {
     pub host: HostName,
-    /// The engineer's reason.
     pub reason: String,
-    /// When it was excluded.
     pub at: Stamp,
     /// Actions that were started there and may have happened.
     pub in_doubt: Vec<Attempt>,
@@ -46,12 +44,12 @@ pub struct OpenEnd {
 impl OpenEnd {
     /// The work in one line.
     pub fn words(&self) -> String {
-        let each = self
+        let tasks = self
             .todo
             .iter()
             .enumerate()
-            .map(|(at, todo)| format!("({}) {}", at + 1, todo.trim_end_matches('.')));
-        each.collect::<Vec<_>>().join("; ") + "."
+            .map(|(index, task)| format!("({}) {}", index + 1, task.trim_end_matches('.')));
+        tasks.collect::<Vec<_>>().join("; ") + "."
     }
 }
 
@@ -65,7 +63,7 @@ impl LeftOut {
 impl State {
     /// The exclusion of a host, if it is excluded.
     pub fn is_left_out(&self, host: &HostName) -> Option<&LeftOut> {
-        self.left_out.iter().find(|one| &one.host == host)
+        self.left_out.iter().find(|excluded| &excluded.host == host)
     }
 
     /// The included hosts of a group, in order.
@@ -83,8 +81,8 @@ impl State {
         let Some((group, _, _)) = self.inventory().host(host) else {
             return Some(format!("there is no host {host} in the inventory"));
         };
-        if let Some(left_out) = self.is_left_out(host) {
-            return Some(left_out.words());
+        if let Some(excluded) = self.is_left_out(host) {
+            return Some(excluded.words());
         }
         self.too_few_without(host, group)
             .or_else(|| self.is_needed_for_what_runs(host))
@@ -98,12 +96,12 @@ impl State {
                 "the runbook does not say how many {group} have to remain, so none can be excluded"
             ));
         };
-        let all = self.inventory().hosts_of(group).len();
+        let total = self.inventory().hosts_of(group).len();
         let text = Context::here(self)
             .text(remain)
             .map_err(|error| error.to_string());
         let number = text.and_then(|text| match text.trim() {
-            "majority" => Ok(all / 2 + 1),
+            "majority" => Ok(total / 2 + 1),
             digits => digits.parse().map_err(|_| format!("{text:?} is no number")),
         });
         let remain = match number {
@@ -114,26 +112,27 @@ impl State {
                 ));
             }
         };
-        let living = self.hosts_of(group).len().saturating_sub(1);
-        if living >= remain {
+        let remaining = self.hosts_of(group).len().saturating_sub(1);
+        if remaining >= remain {
             return None;
         }
-        let others: Vec<String> = self
+        let excluded_note: Vec<String> = self
             .left_out
             .iter()
-            .map(|one| one.host.to_string())
+            .map(|excluded| excluded.host.to_string())
             .collect();
-        let others = if others.is_empty() {
+        let excluded_note = if excluded_note.is_empty() {
             String::new()
         } else {
-            format!(" ({} already excluded)", others.join(", "))
+            format!(" ({} already excluded)", excluded_note.join(", "))
         };
         Some(format!(
-            "without {host}, {living} of {all} {group} would remain{others}, but {remain} are needed: bring a host back first"
+            "without {host}, {remaining} of {total} {group} would remain{excluded_note}, but {remain} are needed: bring a host back first"
         ))
     }
 
-    /// Running actions must end first, and so must steps that cannot run a second time on another host.
+    /// Why running work prevents the exclusion of a host. Its actions must end first, and so must steps that cannot run
+    /// a second time on another host.
     fn is_needed_for_what_runs(&self, host: &HostName) -> Option<String> {
         if self
             .attempts
@@ -151,14 +150,14 @@ impl State {
             .row(host)
             .filter(|row| row.has_acted || row.status.is_in_doubt())?;
         let title = &model.title;
-        let how = match row.status {
+        let advice = match row.status {
             RowStatus::InDoubt { .. } => {
                 "first say whether it has happened (d); the other hosts show it"
             }
             _ => "first override its checks (o), if the other hosts show that it has happened",
         };
         Some(format!(
-            "“{title}” ran on {host} and must not run twice: {how}"
+            "“{title}” ran on {host} and must not run twice: {advice}"
         ))
     }
 
@@ -170,13 +169,17 @@ impl State {
     /// Why an excluded host cannot be included again; `None` if it can. It can if no later step needs what it has
     /// missed.
     pub fn keeps_out(&self, host: &HostName) -> Option<String> {
-        let Some(left_out) = self.is_left_out(host) else {
+        let Some(excluded) = self.is_left_out(host) else {
             return Some(format!("{host} is not excluded"));
         };
-        if self.is_over() || left_out.seen_to.is_some() {
+        if self.is_over() || excluded.seen_to.is_some() {
             return Some("the session is over, or the host is already repaired".to_owned());
         }
-        let why = if left_out.in_doubt.iter().any(|one| !self.is_idempotent(one)) {
+        let why = if excluded
+            .in_doubt
+            .iter()
+            .any(|attempt| !self.is_idempotent(attempt))
+        {
             "it is unknown what was done there".to_owned()
         } else {
             let missed = self.first_step_without(host)?;
@@ -190,35 +193,40 @@ impl State {
         ))
     }
 
-    /// The open work on all excluded hosts.
+    /// The repairs that excluded hosts still need.
     pub fn open_ends(&self) -> Vec<OpenEnd> {
-        let open = self.left_out.iter().filter(|one| one.seen_to.is_none());
-        let ends = open.map(|one| OpenEnd {
-            host: one.host.clone(),
-            reason: one.reason.clone(),
-            todo: self.repairs_on(one),
+        let unrepaired = self
+            .left_out
+            .iter()
+            .filter(|excluded| excluded.seen_to.is_none());
+        let follow_ups = unrepaired.map(|excluded| OpenEnd {
+            host: excluded.host.clone(),
+            reason: excluded.reason.clone(),
+            todo: self.repairs_on(excluded),
         });
-        ends.filter(|end| !end.todo.is_empty()).collect()
+        follow_ups
+            .filter(|follow_up| !follow_up.todo.is_empty())
+            .collect()
     }
 
-    fn repairs_on(&self, left_out: &LeftOut) -> Vec<String> {
-        let (inventory, host) = (self.inventory(), &left_out.host);
-        let mut todo = Vec::new();
+    fn repairs_on(&self, excluded: &LeftOut) -> Vec<String> {
+        let (inventory, host) = (self.inventory(), &excluded.host);
+        let mut tasks = Vec::new();
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
-                let perhaps = if entry.is_part {
+                let caveat = if entry.is_part {
                     ", if it is there"
                 } else {
                     ""
                 };
                 let change = describe_on(&entry.kind, inventory, host);
-                todo.push(format!("undo this change{perhaps}: {change}"));
+                tasks.push(format!("undo this change{caveat}: {change}"));
             }
         }
-        for attempt in &left_out.in_doubt {
+        for attempt in &excluded.in_doubt {
             if attempt.inverse.is_none() {
                 let action = describe_on(&attempt.kind, inventory, host);
-                todo.push(format!("check whether this has happened: {action}"));
+                tasks.push(format!("check whether this has happened: {action}"));
             }
         }
         let context = Context::new(self, host);
@@ -226,8 +234,8 @@ impl State {
             .all_steps()
             .filter(|step| self.was_done_without(step, host));
         let missed = missed.filter_map(|step| self.model(&step.id)?.on_return.as_ref());
-        todo.extend(missed.map(|text| context.typed(text).trim_end().to_owned()));
-        todo
+        tasks.extend(missed.map(|text| context.typed(text).trim_end().to_owned()));
+        tasks
     }
 
     /// True if a step ran on the other hosts and was not undone there.
@@ -237,14 +245,14 @@ impl State {
             .iter()
             .filter(|entry| entry.step == step.id && &entry.host != host)
             .peekable();
-        let taken_back = changed.peek().is_some()
+        let was_undone = changed.peek().is_some()
             && changed.all(|entry| {
                 matches!(
                     entry.status,
                     UndoStatus::Undone { .. } | UndoStatus::ByHand { .. }
                 )
             });
-        step.is_without(host) && step.has_acted() && !taken_back
+        step.is_without(host) && step.has_acted() && !was_undone
     }
 
     /// The excluded host on which a step would have to run, if it is for a single host.
@@ -258,17 +266,17 @@ impl State {
 
     /// The excluded hosts, as lines for the state of the cluster.
     pub(super) fn left_out_looks(&self) -> impl Iterator<Item = ServiceLook> {
-        self.left_out.iter().map(|one| ServiceLook {
-            host: Some(one.host.clone()),
+        self.left_out.iter().map(|excluded| ServiceLook {
+            host: Some(excluded.host.clone()),
             say: "it takes part".to_owned(),
             finding: Finding::Unknown,
-            seen: match &one.back {
+            seen: match &excluded.back {
                 Some((Finding::Holds | Finding::Fails, seen)) => {
-                    format!("excluded: {}; it is back: {seen}", one.reason)
+                    format!("excluded: {}; it is back: {seen}", excluded.reason)
                 }
-                Some((Finding::Unknown, _)) | None => match &one.seen_to {
-                    Some(how) => format!("excluded: {}; repaired since: {how}", one.reason),
-                    None => format!("excluded: {}", one.reason),
+                Some((Finding::Unknown, _)) | None => match &excluded.seen_to {
+                    Some(how) => format!("excluded: {}; repaired since: {how}", excluded.reason),
+                    None => format!("excluded: {}", excluded.reason),
                 },
             },
         })

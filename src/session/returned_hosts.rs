@@ -37,21 +37,24 @@ impl State {
     /// Returns an excluded host whose service runs again, if nobody has confirmed its repair yet. It only matters once
     /// the session has changed something: until then, the service does the same as the others.
     pub fn runs_again(&self) -> Option<&LeftOut> {
-        let mut back = self
+        let mut running = self
             .left_out
             .iter()
-            .filter(|one| one.seen_to.is_none() && one.is_back() == Finding::Fails);
-        back.next().filter(|_| self.has_changed_anything())
+            .filter(|excluded| excluded.seen_to.is_none() && excluded.is_back() == Finding::Fails);
+        running.next().filter(|_| self.has_changed_anything())
     }
 
-    /// Returns the same in words, with what to do.
+    /// Warns of an excluded host whose service runs again, and says what to do.
     pub fn says_who_runs_again(&self) -> Option<String> {
-        let one = self.runs_again()?;
-        let (host, seen) = (
-            &one.host,
-            one.back.as_ref().map_or("", |(_, seen)| seen.as_str()),
+        let excluded = self.runs_again()?;
+        let (host, message) = (
+            &excluded.host,
+            excluded
+                .back
+                .as_ref()
+                .map_or("", |(_, message)| message.as_str()),
         );
-        let stop = self
+        let stop_command = self
             .main_service()
             .and_then(|name| self.inventory().services.get(name))
             .map(|service| {
@@ -61,7 +64,7 @@ impl State {
                 }
                 .command_line(&service.stop)
             });
-        let stop = stop.unwrap_or_default();
+        let stop_command = stop_command.unwrap_or_default();
         // Do not offer an abort during an abort: the engineer already knows, and another session can read the log. Do
         // not offer one after a change that cannot be undone either, because it would lead to the same question.
         let may_abort = self.ending().is_none() && self.past_return().is_none();
@@ -71,8 +74,8 @@ impl State {
             "Stop"
         };
         Some(format!(
-            "{host} IS BACK: it was excluded, and its service runs again ({seen}). {abort} it now, and the session continues within \
-             half a minute: {stop}"
+            "{host} IS BACK: it was excluded, and its service runs again ({message}). {abort} it now, and the session continues within \
+             half a minute: {stop_command}"
         ))
     }
 
@@ -82,19 +85,19 @@ impl State {
         let away = self
             .left_out
             .iter()
-            .filter(|one| one.seen_to.is_none() && !one.answers_again());
-        let away: Vec<&str> = away.map(|one| one.host.as_str()).collect();
+            .filter(|excluded| excluded.seen_to.is_none() && !excluded.answers_again());
+        let away: Vec<&str> = away.map(|excluded| excluded.host.as_str()).collect();
         let warns =
             model.danger >= Danger::Destroys && !away.is_empty() && self.past_return().is_none();
-        let (are, it) = if away.len() == 1 {
+        let (verb, pronoun) = if away.len() == 1 {
             ("IS", "it")
         } else {
             ("ARE", "them")
         };
         warns.then(|| {
             format!(
-                "{} {are} EXCLUDED and not back, and may have the only good copy. To recover with {it}, press A to \
-                 abort, and start again when you have {it} back.",
+                "{} {verb} EXCLUDED and not back, and may have the only good copy. To recover with {pronoun}, press A to \
+                 abort, and start again when you have {pronoun} back.",
                 away.join(" and ")
             )
         })
@@ -107,8 +110,8 @@ impl State {
         else {
             return false;
         };
-        let decides = model.actions.is_empty() && model.gates.is_empty();
-        !(phase.serves || decides)
+        let only_asks = model.actions.is_empty() && model.gates.is_empty();
+        !(phase.serves || only_asks)
             && (!phase.always || model.starts_service() || wants_all_stopped(model))
     }
 
@@ -125,22 +128,21 @@ fn wants_all_stopped(model: &Step) -> bool {
 }
 
 impl Draft<'_> {
-    /// Starts to check every excluded host.
     pub(super) fn watch_excluded_hosts(&mut self) {
         let hosts: Vec<HostName> = self
             .state
             .left_out
             .iter()
-            .map(|one| one.host.clone())
+            .map(|excluded| excluded.host.clone())
             .collect();
         hosts.iter().for_each(|host| self.check_if_back(host, 0, 0));
     }
 
-    pub(super) fn check_if_back(&mut self, host: &HostName, missed: u8, after_ms: u64) {
+    pub(super) fn check_if_back(&mut self, host: &HostName, absent_count: u8, after_ms: u64) {
         if self
             .state
             .is_left_out(host)
-            .is_none_or(|one| one.seen_to.is_some())
+            .is_none_or(|excluded| excluded.seen_to.is_some())
         {
             return;
         }
@@ -151,7 +153,7 @@ impl Draft<'_> {
         self.effect(Effect::Check(CheckRequest {
             purpose: Purpose::Back {
                 host: host.clone(),
-                missed,
+                missed: absent_count,
             },
             host: host.clone(),
             kind,
@@ -161,31 +163,37 @@ impl Draft<'_> {
         }));
     }
 
-    pub(super) fn back_checked(&mut self, host: &HostName, missed: u8, report: &Report) -> Decided {
-        let Some(one) = self
+    pub(super) fn back_checked(
+        &mut self,
+        host: &HostName,
+        absent_count: u8,
+        report: &Report,
+    ) -> Decided {
+        let Some(excluded) = self
             .state
             .is_left_out(host)
-            .filter(|one| one.seen_to.is_none())
+            .filter(|excluded| excluded.seen_to.is_none())
         else {
             return Ok(());
         };
-        let missed = if report.finding == Finding::Holds {
-            missed.saturating_add(1)
+        let absent_count = if report.finding == Finding::Holds {
+            absent_count.saturating_add(1)
         } else {
             0
         };
-        let may_restart = one.is_back() == Finding::Fails && (1..STOPPED_AFTER).contains(&missed);
-        if one.is_back() != report.finding && !may_restart {
-            let (finding, seen) = (report.finding, report.seen.clone());
+        let may_restart =
+            excluded.is_back() == Finding::Fails && (1..STOPPED_AFTER).contains(&absent_count);
+        if excluded.is_back() != report.finding && !may_restart {
+            let (finding, message) = (report.finding, report.seen.clone());
             self.emit(Event::HostBack {
                 host: host.clone(),
                 finding,
-                seen,
+                seen: message,
             })?;
         }
         self.check_if_back(
             host,
-            missed,
+            absent_count,
             AGAIN_MS / u64::from(self.state.inventory().pace()),
         );
         Ok(())
