@@ -6,8 +6,8 @@
 
 use super::{
     checker::Checker,
-    kind::{Command, Role},
-    load::{CHANGES_NOTHING, changes, has_inverse, load_runbook},
+    kind::{Command, Role, file_name},
+    load::{CHANGES_NOTHING, has_inverse, load_runbook},
     locate::locate,
     model::{Confirm, Danger, Runbook, Step, Undo},
     names::{is_secret, steps},
@@ -46,7 +46,7 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
         gates(&mut checker, step, &path);
         unknown_results(&mut checker, step, &path);
         let mut kinds = path.list("guard", &step.guard);
-        kinds.extend(path.list("do", step.actions.iter().map(|action| &action.kind)));
+        kinds.extend(path.list("do", step.action_kinds()));
         kinds.extend(path.list("gates", step.gates.iter().map(|gate| &gate.kind)));
         for (path, kind) in kinds {
             if let Some(fields) = kind.get() {
@@ -74,18 +74,19 @@ fn lint(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
 pub fn dangers(name: &str, bytes: &[u8], runbook: &Runbook) -> Problems {
     let dangerous: Vec<DocPath> = steps(runbook)
         .filter(|(_, step)| {
-            let mut actions = step.actions.iter();
             step.danger >= Danger::Destroys
-                || actions.any(|action| action.kind.least_danger().0 >= Danger::Destroys)
+                || step
+                    .action_kinds()
+                    .any(|kind| kind.least_danger().0 >= Danger::Destroys)
         })
         .map(|(path, _)| path)
         .collect();
-    let mut found = lint(name, bytes, runbook);
-    found.0.retain(|problem| {
+    let mut problems = lint(name, bytes, runbook);
+    problems.0.retain(|problem| {
         problem.severity == Severity::Error
             && dangerous.iter().any(|path| path.holds(&problem.path))
     });
-    found
+    problems
 }
 
 fn has_items_or_inputs(step: &Step) -> bool {
@@ -94,14 +95,14 @@ fn has_items_or_inputs(step: &Step) -> bool {
 
 /// A phase with `serves: true` must be the last one, and may only check.
 fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
-    for (at, phase) in runbook
+    for (index, phase) in runbook
         .phases
         .iter()
         .enumerate()
         .filter(|(_, phase)| phase.serves)
     {
-        let path = DocPath::root().key("phases").index(at);
-        if at + 1 != runbook.phases.len() {
+        let path = DocPath::root().key("phases").index(index);
+        if index + 1 != runbook.phases.len() {
             checker.error(
                 &path.key("serves"),
                 "another phase comes after it: only the last phase can have `serves`",
@@ -127,7 +128,7 @@ fn serves(checker: &mut Checker<'_>, runbook: &Runbook) {
 /// A clean-up with `undo: everything` also restores the files that they replaced. Without a clean-up, they count as
 /// unfinished: the next session on the cluster is refused, because it could take them for the original state.
 fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
-    let open = (steps(runbook).zip(runbook.steps()))
+    let undoable = (steps(runbook).zip(runbook.steps()))
         .map(|((path, step), (phase, _))| (path, step, phase.always))
         .filter(|(_, step, _)| step.undo.why_not().is_none() && !runbook.is_settled(&step.id));
     if let Some((_, cleanup)) = runbook
@@ -138,11 +139,10 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
             "the renamed file replaces the new one at the end, because `{}` undoes everything",
             cleanup.id
         );
-        for (path, step, _) in open {
+        for (path, step, _) in undoable {
             if step
-                .actions
-                .iter()
-                .any(|action| action.kind.role() == Some(Role::SetsAside))
+                .action_kinds()
+                .any(|kind| kind.role() == Some(Role::SetsAside))
             {
                 let advice = format!(
                     "write `settles: [{}]` in the step that makes the new file final",
@@ -153,7 +153,7 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
         }
         return;
     }
-    let (paths, ids): (Vec<_>, Vec<_>) = open
+    let (paths, ids): (Vec<_>, Vec<_>) = undoable
         .filter(|(_, _, always)| !always)
         .map(|(path, step, _)| (path, step.id.as_str()))
         .unzip();
@@ -174,10 +174,14 @@ fn unsettled(checker: &mut Checker<'_>, runbook: &Runbook) {
 /// `danger` must cover the actions, and a step that destroys something needs a guard.
 fn danger(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     for (path, action) in path.list("do", &step.actions) {
-        let (least, why) = action.kind.least_danger();
-        if step.danger < least {
+        let (minimum, why) = action.kind.least_danger();
+        if step.danger < minimum {
             let message = format!("`danger` is too low for this action, which {why}");
-            checker.advise(&path, message, &format!("write `danger: {}`", word(least)));
+            checker.advise(
+                &path,
+                message,
+                &format!("write `danger: {}`", word(minimum)),
+            );
         }
     }
     if step.danger < Danger::Destroys {
@@ -231,7 +235,7 @@ fn confirmation(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 
 fn gates(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
     // An undo needs no gate, because it checks each change while it restores it.
-    if step.gates.is_empty() && changes(&step.actions).any(|kind| !kind.undoes()) {
+    if step.gates.is_empty() && step.changes().any(|kind| !kind.undoes()) {
         checker.advise(
             path,
             "the step changes something, but no gate checks the result",
@@ -278,8 +282,8 @@ fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
         }
     }
     if matches!(step.undo, Undo::Actions(_))
-        && step.actions.iter().all(|action| has_inverse(&action.kind))
-        && changes(&step.actions).next().is_some()
+        && step.action_kinds().all(has_inverse)
+        && step.has_changes()
     {
         checker.warn(
             &path.key("undo"),
@@ -290,10 +294,7 @@ fn unknown_results(checker: &mut Checker<'_>, step: &Step, path: &DocPath) {
 }
 
 fn command(checker: &mut Checker<'_>, runbook: &Runbook, command: &Command, path: &DocPath) {
-    let program = command
-        .argv
-        .first()
-        .and_then(|text| text.0.rsplit('/').next());
+    let program = command.argv.first().map(|text| file_name(&text.0));
     // The arguments of a script belong to the script, not to the shell that runs it.
     let evaluates = command.script.is_none()
         && program.is_some_and(|program| SHELLS.contains(&program))

@@ -11,7 +11,7 @@ use super::{
 };
 use runbook::{
     Mode, compare,
-    kind::Kind,
+    kind::{Kind, Possible},
     model::{
         Choice, Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target,
     },
@@ -20,25 +20,25 @@ use runbook::{
 };
 use text::units::meaning;
 
-/// The values of names on one host.
+/// Renders texts and evaluates conditions for one host.
 #[derive(Debug, Clone, Copy)]
 pub struct Context<'a> {
     state: &'a State,
     host: &'a HostName,
 }
 
-/// The mark for a secret in a rendered text. The code that runs the action replaces it with the secret.
+/// The placeholder for a secret in a rendered text. The code that runs the action replaces it with the secret.
 pub fn secret_mark(input: &str) -> String {
     format!("\u{27e6}secret:{input}\u{27e7}")
 }
 
 impl<'a> Context<'a> {
-    /// Creates the values of names on `host`.
+    /// Creates the context of a host.
     pub fn new(state: &'a State, host: &'a HostName) -> Self {
         Self { state, host }
     }
 
-    /// Creates the values of names on the engineer's machine.
+    /// Creates the context of the engineer's own machine.
     pub fn here(state: &'a State) -> Self {
         static HERE: LazyLock<HostName> = LazyLock::new(|| HostName::from(LOCAL));
         Self { state, host: &HERE }
@@ -54,7 +54,7 @@ impl<'a> Context<'a> {
     pub fn kind(&self, kind: &Kind) -> Result<Kind, RenderError> {
         let mut kind = kind.clone();
         template::render_kind(&mut kind, self)?;
-        if let Some(possible) = kind.later_steps() {
+        if let Some(possible) = kind.get_mut::<Possible>() {
             possible.actions = later_actions(self.state, self.host, &possible.steps);
             let steps: Vec<&Step> = self
                 .state
@@ -88,17 +88,22 @@ impl<'a> Context<'a> {
         when.map_or(Some(true), |when| self.applies(when).ok())
     }
 
-    /// Returns whether a condition is true.
+    /// Returns whether a condition is known to be true.
+    pub(super) fn is_true(&self, condition: &Condition) -> bool {
+        self.applies(condition).unwrap_or(false)
+    }
+
+    /// Returns whether a condition is true. An unknown value is an error.
     pub fn applies(&self, condition: &Condition) -> Result<bool, RenderError> {
         Ok(match condition {
             Condition::Mode(mode) => self.state.session.opened.mode == *mode,
             Condition::Is { text, values } => {
-                let found = self.text(text)?;
-                let mut same = false;
+                let actual = self.text(text)?;
+                let mut is_match = false;
                 for value in values {
-                    same |= meaning::is_same(&found, &self.text(value)?);
+                    is_match |= meaning::is_same(&actual, &self.text(value)?);
                 }
-                same
+                is_match
             }
             Condition::Compare { text, how, than } => compare::compared(text, *how, than, self)?,
             Condition::Known(text) => compare::known(text, self)?,
@@ -128,40 +133,37 @@ impl<'a> Context<'a> {
             Condition::Mode(_) => self.mode_now(),
             Condition::Is { text, values } => {
                 let values: Vec<_> = values.iter().map(|value| self.show(value)).collect();
-                let plain = self
+                let is_yes_or_no = self
                     .text(text)
-                    .is_ok_and(|now| matches!(now.as_str(), "yes" | "no"));
-                let wanted = if plain {
+                    .is_ok_and(|actual| matches!(actual.as_str(), "yes" | "no"));
+                let expected = if is_yes_or_no {
                     String::new()
                 } else {
                     format!(", not {}", values.join(" or "))
                 };
                 match (text.as_str().trim(), values.as_slice()) {
-                    ("{{ session.ending }}", [wanted]) if wanted == "none" => {
+                    ("{{ session.ending }}", [expected]) if expected == "none" => {
                         "the session is ending".to_owned()
                     }
-                    ("{{ session.ending }}", [wanted]) => format!("the session was not {wanted}"),
-                    _ => self
-                        .is_now(text)
-                        .map_or_else(|unknown| unknown, |known| known + &wanted),
+                    ("{{ session.ending }}", [expected]) => {
+                        format!("the session was not {expected}")
+                    }
+                    _ => self.is_now(text, &expected),
                 }
             }
             Condition::Compare { text, how, than } => {
-                let wanted = format!(", not {} {}", how.word(), self.show(than));
-                self.is_now(text)
-                    .map_or_else(|unknown| unknown, |known| known + &wanted)
+                let expected = format!(", not {} {}", how.word(), self.show(than));
+                self.is_now(text, &expected)
             }
-            Condition::Known(text) => self.is_now(text).unwrap_or_else(|unknown| unknown),
+            Condition::Known(text) => self.is_now(text, ""),
             Condition::Not(part) => match &**part {
                 Condition::Mode(_) => self.mode_now(),
                 Condition::Is { text, .. }
                 | Condition::Compare { text, .. }
-                | Condition::Known(text) => self.is_now(text).unwrap_or_else(|unknown| unknown),
+                | Condition::Known(text) => self.is_now(text, ""),
                 Condition::Not(part) => self.why_not(part),
                 Condition::All(parts) | Condition::Any(parts) => {
-                    let parts = parts
-                        .iter()
-                        .filter(|part| self.applies(part).unwrap_or(false));
+                    let parts = parts.iter().filter(|part| self.is_true(part));
                     let parts: Vec<_> = parts
                         .map(|part| self.why_not(&Condition::Not(Box::new(part.clone()))))
                         .collect();
@@ -169,9 +171,7 @@ impl<'a> Context<'a> {
                 }
             },
             Condition::All(parts) | Condition::Any(parts) => {
-                let parts = parts
-                    .iter()
-                    .filter(|part| !self.applies(part).unwrap_or(false));
+                let parts = parts.iter().filter(|part| !self.is_true(part));
                 parts
                     .map(|part| self.why_not(part))
                     .collect::<Vec<_>>()
@@ -187,28 +187,21 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Describes a text and its current value. If the value is unknown, the error says so in words.
-    fn is_now(&self, text: &Text) -> Result<String, String> {
-        let name = text
-            .as_str()
-            .trim()
-            .strip_prefix("{{")
-            .and_then(|rest| rest.strip_suffix("}}"));
-        let path: Vec<&str> = name.unwrap_or_default().trim().split('.').collect();
+    /// Describes a text and its current value, followed by `suffix`; or else says that the value is unknown.
+    fn is_now(&self, text: &Text, suffix: &str) -> String {
+        let name = template::between_braces(text.as_str().trim());
+        let path: Vec<&str> = name.unwrap_or_default().split('.').collect();
         let runbook = self.state.runbook();
-        let about = match path.as_slice() {
+        let subject = match path.as_slice() {
             ["inputs", id] => {
-                let input = runbook
-                    .inputs()
-                    .map(|(_, input)| input)
-                    .find(|input| input.id.as_str() == *id);
-                input.map(|input| format!("\u{201c}{}\u{201d} is", input.title))
+                let input = runbook.input(&InputId::from(*id));
+                input.map(|(_, input)| format!("“{}” is", input.title))
             }
             ["outputs", register, rest @ ..] => {
                 let step = runbook.all_steps().find(|step| step.has_register(register));
                 step.map(|step| {
                     format!(
-                        "\u{201c}{}\u{201d} found {}:",
+                        "“{}” found {}:",
                         step.title,
                         rest.join(" ").replace('_', " ")
                     )
@@ -219,15 +212,16 @@ impl<'a> Context<'a> {
             }
             _ => None,
         };
-        let about = about.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
+        let subject =
+            subject.unwrap_or_else(|| format!("{} is", name.unwrap_or(text.as_str()).trim()));
         match self.text(text) {
-            Ok(now) if now.is_empty() => Ok(format!("{about} nothing")),
-            Ok(now) => Ok(format!("{about} {now}")),
-            Err(_) if path.first() == Some(&"inputs") => Err(format!(
+            Ok(value) if value.is_empty() => format!("{subject} nothing{suffix}"),
+            Ok(value) => format!("{subject} {value}{suffix}"),
+            Err(_) if path.first() == Some(&"inputs") => format!(
                 "{} was not asked",
-                about.strip_suffix(" is").unwrap_or(&about)
-            )),
-            Err(_) => Err(format!("{about} not known")),
+                subject.strip_suffix(" is").unwrap_or(&subject)
+            ),
+            Err(_) => format!("{subject} not known"),
         }
     }
 
@@ -236,24 +230,19 @@ impl<'a> Context<'a> {
         if let Some(answer) = self.state.answers.get(&input.id) {
             return Some(answer.clone());
         }
-        let default = input
-            .default
-            .as_ref()
-            .and_then(|text| self.text(text).ok())?;
+        let default = self.known(input.default.as_ref())?;
         match &input.kind {
             InputKind::Pick { value, .. } => {
                 let entries = self.choices(input);
-                let found = match default.as_str() {
+                let entry = match default.as_str() {
                     "first" => entries.first(),
-                    wanted => entries
+                    name => entries
                         .iter()
-                        .find(|entry| member(entry, value).as_deref() == Some(wanted)),
-                };
-                found.and_then(|entry| {
-                    Some(Answer::Picked {
-                        value: member(entry, value)?,
-                        entry: entry.clone(),
-                    })
+                        .find(|entry| member(entry, value).as_deref() == Some(name)),
+                }?;
+                Some(Answer::Picked {
+                    value: member(entry, value)?,
+                    entry: entry.clone(),
                 })
             }
             InputKind::Secret => None,
@@ -271,22 +260,23 @@ impl<'a> Context<'a> {
     /// recommended one, or else the default. Returns `None` if the input has recommendations, but none applies now:
     /// then a person has to choose.
     pub fn proposed(&self, input: &Input) -> Option<Answer> {
-        if let Some(given) = self.state.answers.get(&input.id) {
-            return Some(given.clone());
+        if let Some(answer) = self.state.answers.get(&input.id) {
+            return Some(answer.clone());
         }
         if let Some(choice) = self.advised(input) {
             return Some(Answer::Text(choice.value.clone()));
         }
-        self.answer(input)
-            .filter(|_| !self.offered(input).iter().any(|one| one.advised.is_some()))
+        self.answer(input).filter(|_| {
+            !self
+                .offered(input)
+                .iter()
+                .any(|choice| choice.advised.is_some())
+        })
     }
 
     /// Returns the text under which a choice is offered.
     pub fn shown(&self, choice: &Choice) -> String {
-        choice
-            .shown
-            .as_ref()
-            .and_then(|shown| self.text(shown).ok())
+        self.known(choice.shown.as_ref())
             .unwrap_or_else(|| choice.value.clone())
     }
 
@@ -301,10 +291,13 @@ impl<'a> Context<'a> {
             .collect()
     }
 
-    /// Returns the recommended answer among them.
+    /// Returns the first offered answer that is recommended now.
     pub fn advised<'b>(&self, input: &'b Input) -> Option<&'b Choice> {
         self.offered(input).into_iter().find(|choice| {
-            choice.advised.is_some() && self.comes(choice.advised.as_ref()) == Some(true)
+            choice
+                .advised
+                .as_ref()
+                .is_some_and(|advised| self.is_true(advised))
         })
     }
 
@@ -319,26 +312,26 @@ impl<'a> Context<'a> {
 
     /// Returns whether a host was excluded only after a change that cannot be undone. A choice that used its results
     /// then stays valid.
-    fn was_decided_before(&self, left_out: &LeftOut) -> bool {
+    fn was_decided_before(&self, excluded: &LeftOut) -> bool {
         let step = self
             .state
             .past_return()
             .and_then(|model| self.state.step(&model.id));
         step.and_then(|step| step.started)
-            .is_some_and(|started| started.utc_ms < left_out.at.utc_ms)
+            .is_some_and(|started| started.utc_ms < excluded.at.utc_ms)
     }
 
     /// Returns the entries of a list from all hosts, one after another.
     pub fn list(&self, from: &Register, list: &str) -> Vec<Value> {
-        let Some(found) = self.state.outputs.get(from) else {
+        let Some(by_host) = self.state.outputs.get(from) else {
             return Vec::new();
         };
-        let mut entries: Vec<Value> = found
+        let mut entries: Vec<Value> = by_host
             .iter()
             .filter(|(host, _)| {
                 self.state
                     .is_left_out(host)
-                    .is_none_or(|out| self.was_decided_before(out))
+                    .is_none_or(|excluded| self.was_decided_before(excluded))
             })
             .filter_map(|(_, outputs)| outputs.get(list).and_then(Value::as_array))
             .flatten()
@@ -354,8 +347,8 @@ impl<'a> Context<'a> {
         let InputKind::Rows { from, table } = &input.kind else {
             return None;
         };
-        let found = self.state.outputs.get(from)?;
-        found.values().find_map(|outputs| {
+        let by_host = self.state.outputs.get(from)?;
+        by_host.values().find_map(|outputs| {
             outputs
                 .get(table.as_str())
                 .filter(|evidence| evidence.is_object())
@@ -364,13 +357,11 @@ impl<'a> Context<'a> {
 
     fn input(&self, id: &str, rest: &[&str]) -> Result<Value, LookupError> {
         let id = InputId::from(id);
-        let input = self
+        let (_, input) = self
             .state
             .runbook()
-            .inputs()
-            .map(|(_, input)| input)
-            .find(|input| input.id == id);
-        let input = input.ok_or(LookupError::Undefined)?;
+            .input(&id)
+            .ok_or(LookupError::Undefined)?;
         match (self.answer(input), rest) {
             (Some(Answer::Text(text)), []) => Ok(Value::String(text)),
             (Some(Answer::Picked { value, .. }), []) => Ok(Value::String(value)),
@@ -383,19 +374,19 @@ impl<'a> Context<'a> {
     }
 
     fn output(&self, register: &str, rest: &[&str]) -> Result<Value, LookupError> {
-        let found = self
+        let by_host = self
             .state
             .outputs
             .get(&Register::from(register))
             .ok_or(LookupError::NotYet)?;
-        let own = match found.get(self.host) {
+        let outputs = match by_host.get(self.host) {
             // If each host has its own value, the value of another host does not count.
             None if self.each_has_its_own(register) => None,
-            None if found.len() == 1 => found.values().next(),
-            None => found.get(&HostName::from(LOCAL)),
-            own => own,
+            None if by_host.len() == 1 => by_host.values().next(),
+            None => by_host.get(&HostName::from(LOCAL)),
+            outputs => outputs,
         };
-        dig(own.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
+        dig(outputs.ok_or(LookupError::NotYet)?, rest).map_err(|error| {
             if self.is_printed(register) {
                 LookupError::NotPrinted
             } else {
@@ -412,8 +403,8 @@ impl<'a> Context<'a> {
                 .iter()
                 .map(|action| (&action.register, &action.kind));
             let gates = step.gates.iter().map(|gate| (&gate.register, &gate.kind));
-            actions.chain(gates).any(|(own, kind)| {
-                own.as_ref().is_some_and(|own| own.as_str() == register) && kind.prints_outputs()
+            actions.chain(gates).any(|(name, kind)| {
+                name.as_ref().is_some_and(|name| name.as_str() == register) && kind.prints_outputs()
             })
         })
     }
@@ -460,21 +451,14 @@ impl<'a> Context<'a> {
             "returned" if !self.state.left_out.iter().any(LeftOut::answers_again) => {
                 return Err(LookupError::NotYet);
             }
-            "back" | "returned" => {
-                names(self.state.left_out.iter().filter(|one| one.answers_again()))
-            }
-            "changed" => if self.state.has_changed_anything() {
-                "yes"
-            } else {
-                "no"
-            }
-            .to_owned(),
-            "no_way_back" => if self.state.past_return().is_some() {
-                "yes"
-            } else {
-                "no"
-            }
-            .to_owned(),
+            "back" | "returned" => names(
+                self.state
+                    .left_out
+                    .iter()
+                    .filter(|excluded| excluded.answers_again()),
+            ),
+            "changed" => yes_or_no(self.state.has_changed_anything()),
+            "no_way_back" => yes_or_no(self.state.past_return().is_some()),
             _ => return Err(LookupError::Undefined),
         }))
     }
@@ -483,31 +467,27 @@ impl<'a> Context<'a> {
 impl Lookup for Context<'_> {
     fn get(&self, path: &[&str]) -> Result<Value, LookupError> {
         let inventory = self.state.inventory();
-        match path {
-            ["cluster", name] => inventory.cluster_var(name).ok_or(LookupError::Undefined),
-            ["host", name] => self
-                .state
-                .runbook()
-                .host_var(inventory, self.host, name)
-                .ok_or(LookupError::Undefined),
-            ["service", name, doing] => inventory
-                .typed(self.host, name, doing)
-                .map(Value::String)
-                .ok_or(LookupError::Undefined),
-            ["hosts", group, var] => inventory
-                .every_host(group, var)
-                .ok_or(LookupError::Undefined),
-            ["inputs", id, rest @ ..] => self.input(id, rest),
-            ["outputs", register, rest @ ..] => self.output(register, rest),
-            ["session", name] => self.session(name),
-            _ => Err(LookupError::Undefined),
-        }
+        let value = match path {
+            ["cluster", name] => inventory.cluster_var(name),
+            ["host", name] => self.state.runbook().host_var(inventory, self.host, name),
+            ["service", name, verb] => inventory.typed(self.host, name, verb).map(Value::String),
+            ["hosts", group, var] => inventory.every_host(group, var),
+            ["inputs", id, rest @ ..] => return self.input(id, rest),
+            ["outputs", register, rest @ ..] => return self.output(register, rest),
+            ["session", name] => return self.session(name),
+            _ => None,
+        };
+        value.ok_or(LookupError::Undefined)
     }
+}
+
+fn yes_or_no(is_yes: bool) -> String {
+    if is_yes { "yes" } else { "no" }.to_owned()
 }
 
 /// Returns the names of hosts, or `none`.
 fn names<'a>(hosts: impl Iterator<Item = &'a LeftOut>) -> String {
-    let names: Vec<&str> = hosts.map(|one| one.host.as_str()).collect();
+    let names: Vec<&str> = hosts.map(|excluded| excluded.host.as_str()).collect();
     if names.is_empty() {
         "none".to_owned()
     } else {
@@ -516,35 +496,43 @@ fn names<'a>(hosts: impl Iterator<Item = &'a LeftOut>) -> String {
 }
 
 fn dig(value: &Value, rest: &[&str]) -> Result<Value, LookupError> {
-    let mut found = value;
-    for name in rest {
-        found = found.get(*name).ok_or(LookupError::NotYet)?;
-    }
-    Ok(found.clone())
+    let member = rest.iter().try_fold(value, |value, name| value.get(*name));
+    member.cloned().ok_or(LookupError::NotYet)
 }
 
-/// Returns false if an entry is marked as unfit.
+/// Returns false if the member `fit` marks an entry as unusable.
 pub fn is_fit(entry: &Value) -> bool {
-    !matches!(entry.get("fit"), Some(Value::Bool(false)))
-        && entry.get("fit").and_then(Value::as_str) != Some("no")
+    entry
+        .get("fit")
+        .is_none_or(|fit| *fit != Value::Bool(false) && fit != "no")
 }
 
-/// Returns the problems that an unfit entry lists.
+/// Returns the problems that an unusable entry lists.
 pub(super) fn why_unfit(entry: &Value) -> String {
     let problems = entry
         .get("problems")
         .and_then(Value::as_array)
         .into_iter()
         .flatten();
-    let said: Vec<String> = problems.filter_map(super::command::scalar_text).collect();
-    if said.is_empty() {
+    let messages: Vec<String> = problems.filter_map(scalar_text).collect();
+    if messages.is_empty() {
         "it is not fit".to_owned()
     } else {
-        said.join("; ")
+        messages.join("; ")
     }
 }
 
 /// Returns a member of an entry as text.
 pub(super) fn member(entry: &Value, name: &str) -> Option<String> {
-    super::command::scalar_text(entry.get(name)?)
+    scalar_text(entry.get(name)?)
+}
+
+/// A simple value as it appears in a template.
+fn scalar_text(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Bool(flag) => Some(flag.to_string()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    }
 }

@@ -1,14 +1,15 @@
 //! Describes the progress of a step, and why it is blocked. All pages show these texts unchanged.
 
 use super::{
-    Closing, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus, cluster_health,
+    Closing, Context, GateView, RowStatus, Serves, Stamp, State, StepState, StepStatus,
+    cluster_health,
     gate::gate_view,
     questions::is_lost,
     state::{Life, Row},
 };
 use runbook::model::{Danger, HostName, Input, Step, StepId, Target};
 
-/// The condition of a step, in one word.
+/// The status that views show for a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StepCondition {
     /// An earlier step comes first.
@@ -19,7 +20,7 @@ pub enum StepCondition {
     Running,
     /// Its checks are running.
     Verifying,
-    /// It is blocked; [`blocks`] says why.
+    /// It is blocked; [`block_reasons`] says why.
     Blocked,
     /// An action has an unknown result.
     InDoubt,
@@ -33,7 +34,7 @@ pub enum StepCondition {
     Skipped,
 }
 
-/// The condition of a step at this moment.
+/// The status to show for a step at this moment.
 pub fn step_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
     match &step.status {
         StepStatus::Locked => StepCondition::Locked,
@@ -51,32 +52,32 @@ pub fn step_condition(state: &State, step: &StepState, now: Stamp) -> StepCondit
 
 /// False for a step that only reports the state of the cluster, and has found a problem.
 fn reports_no_problem(state: &State, step: &StepState) -> bool {
-    let tells = state.step_model(&step.id).filter(|(phase, _)| phase.serves);
-    tells.is_none_or(|(_, model)| cluster_health::step_result(model, step) == Serves::Yes)
+    let health_step = state.step_model(&step.id).filter(|(phase, _)| phase.serves);
+    health_step.is_none_or(|(_, model)| cluster_health::step_result(model, step) == Serves::Yes)
 }
 
 fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepCondition {
     if state.waits_for_returned_host(&step.id) && !state.is_busy() {
         return StepCondition::Blocked;
     }
-    let any = |wanted: fn(&RowStatus) -> bool| step.rows.iter().any(|row| wanted(&row.status));
-    if any(|status| matches!(status, RowStatus::InDoubt { .. })) {
+    let any =
+        |predicate: fn(&RowStatus) -> bool| step.rows.iter().any(|row| predicate(&row.status));
+    if any(RowStatus::is_in_doubt) {
         return StepCondition::InDoubt;
     }
-    if any(|status| matches!(status, RowStatus::Stopped { .. })) {
+    if any(RowStatus::is_stopped) {
         return StepCondition::Failed;
     }
     if any(|status| matches!(status, RowStatus::Running { .. } | RowStatus::Waiting)) {
         return StepCondition::Running;
     }
-    let Some((_, model)) = state.step_model(&step.id) else {
+    let Some(model) = state.model(&step.id) else {
         return StepCondition::Verifying;
     };
-    let overdue = step.rows.iter().any(|row| {
-        row_gates(model, row, now)
-            .iter()
-            .any(|gate| gate.overdue && !gate.open)
-    });
+    let overdue = step
+        .rows
+        .iter()
+        .any(|row| row_gates(model, row, now).iter().any(|gate| gate.overdue));
     if overdue {
         StepCondition::Blocked
     } else {
@@ -86,20 +87,15 @@ fn active_condition(state: &State, step: &StepState, now: Stamp) -> StepConditio
 
 /// All checks of a host at this moment; empty before they start.
 pub fn row_gates(model: &Step, row: &Row, now: Stamp) -> Vec<GateView> {
-    let since = match &row.status {
-        RowStatus::Verifying { since } => *since,
-        RowStatus::Waiting
-        | RowStatus::Running { .. }
-        | RowStatus::Stopped { .. }
-        | RowStatus::InDoubt { .. }
-        | RowStatus::LeftOut { .. }
-        | RowStatus::Done { .. } => now,
+    let since = match row.status {
+        RowStatus::Verifying { since } => since,
+        _ => now,
     };
     model
         .gates
         .iter()
         .zip(&row.gates)
-        .map(|(gate, state)| gate_view(gate, state, since, now))
+        .map(|(gate, gate_state)| gate_view(gate, gate_state, since, now))
         .collect()
 }
 
@@ -110,7 +106,7 @@ pub fn awaits_recheck(state: &State, model: &Step) -> bool {
 
 /// The reasons why a step is blocked, each with its host if it concerns only one. Empty if the step can continue.
 pub fn blocks(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, String)> {
-    let (Some(step), Some((_, model))) = (state.step(id), state.step_model(id)) else {
+    let (Some(step), Some(model)) = (state.step(id), state.model(id)) else {
         return Vec::new();
     };
     match &step.status {
@@ -121,19 +117,19 @@ pub fn blocks(state: &State, id: &StepId, now: Stamp) -> Vec<(Option<HostName>, 
             .map(|why| (None, why))
             .collect(),
         StepStatus::Active => {
-            let rows = step.rows.iter().flat_map(|row| {
+            let row_reasons = step.rows.iter().flat_map(|row| {
                 row_blocks(model, row, now)
                     .into_iter()
                     .map(|why| (Some(row.host.clone()), why))
             });
-            let back = state
+            let returned_host = state
                 .says_who_runs_again()
                 .filter(|_| state.has_its_turn(id));
-            let whole = back
+            let step_reasons = returned_host
                 .into_iter()
                 .chain(out_of_turn(state, id))
                 .map(|why| (None, why));
-            whole.chain(rows).collect()
+            step_reasons.chain(row_reasons).collect()
         }
     }
 }
@@ -147,14 +143,14 @@ pub(super) fn out_of_turn(state: &State, id: &StepId) -> Option<String> {
             title(state, &current.id)
         ));
     }
-    let gone = title(state, &state.drifted()?.id);
+    let drifted = title(state, &state.drifted()?.id);
     Some(format!(
-        "{gone} has to run again first: Firstlight runs it when no action is running and no result is unknown"
+        "{drifted} has to run again first: Firstlight runs it when no action is running and no result is unknown"
     ))
 }
 
 fn title(state: &State, id: &StepId) -> String {
-    format!("\u{201c}{}\u{201d}", state.title(id))
+    format!("“{}”", state.title(id))
 }
 
 fn locked_reason(state: &State, id: &StepId) -> String {
@@ -171,11 +167,13 @@ fn locked_reason(state: &State, id: &StepId) -> String {
 
 /// Why the session cannot go back to a step; `None` if it can. Only steps that changed nothing can simply run again.
 pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
-    let at = state.position(id)?;
+    let position = state.position(id)?;
     let Some(current) = state.current_position() else {
         return Some("all steps are completed".to_owned());
     };
-    let always = state.model_at(at).is_some_and(|(phase, _)| phase.always);
+    let always = state
+        .model_at(position)
+        .is_some_and(|(phase, _)| phase.always);
     match &state.life {
         Life::Walking => {}
         // The phases that always run can be repeated until the end.
@@ -185,7 +183,7 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
             return Some("the session has not started, or it is over".to_owned());
         }
     }
-    if at >= current {
+    if position >= current {
         return Some("that step is not completed".to_owned());
     }
     if !state.attempts.is_empty() || !state.rechecking.is_empty() || state.drifted().is_some() {
@@ -193,20 +191,21 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
             "an action is running, has an unknown result, or has to run again first".to_owned(),
         );
     }
-    let since = state.steps.get(at..=current).unwrap_or_default();
-    let mut before = state.steps.get(..at).unwrap_or_default().iter();
-    let has_before = before.any(|step| step.has_acted());
+    let since = state.steps.get(position..=current).unwrap_or_default();
+    let mut before = state.steps.get(..position).unwrap_or_default().iter();
+    let has_acted_before = before.any(|step| step.has_acted());
     let changed = since
         .iter()
-        .filter(|step| !(has_before && state.runs_again_with(id, &step.id)))
+        .filter(|step| !(has_acted_before && state.runs_again_with(id, &step.id)))
         .find(|step| {
-            let may_come_again = state.step_model(&step.id).is_some_and(|(phase, model)| {
+            let can_repeat = state.step_model(&step.id).is_some_and(|(phase, model)| {
                 // The steps of the cleanup are made to run more than once.
-                let cleans = phase.always && model.idempotent && model.danger == Danger::Changes;
+                let is_cleanup =
+                    phase.always && model.idempotent && model.danger == Danger::Changes;
                 model.danger == Danger::Reads
-                    || cleans && !state.still_changed().any(|entry| entry.step == step.id)
+                    || is_cleanup && !state.still_changed().any(|entry| entry.step == step.id)
             });
-            !may_come_again && step.has_acted()
+            !can_repeat && step.has_acted()
         });
     changed.map(|step| {
         format!(
@@ -219,16 +218,15 @@ pub fn no_way_back(state: &State, id: &StepId) -> Option<String> {
 /// Lists the missing answers and confirmations of the current step.
 pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<String> {
     let mut missing = Vec::new();
-    let acts = model.actions.iter().any(|action| !action.kind.looks());
     missing.extend(
         state
             .says_who_runs_again()
-            .filter(|_| acts && state.waits_for_returned_host(&step.id)),
+            .filter(|_| model.has_changes() && state.waits_for_returned_host(&step.id)),
     );
-    missing.extend(state.left_out_target(model).map(|left_out| {
+    missing.extend(state.left_out_target(model).map(|excluded| {
         format!(
             "{}, and this step would run there: press b to choose another host",
-            left_out.words()
+            excluded.words()
         )
     }));
     let unticked = state
@@ -241,33 +239,34 @@ pub(super) fn not_ready(state: &State, step: &StepState, model: &Step) -> Vec<St
             more => format!("tick {more} boxes"),
         });
     }
-    let context = super::Context::here(state);
+    let context = Context::here(state);
     missing.extend(not_known(state, model, &context));
-    let lost: Vec<&Input> = state.lost_secrets(model).collect();
-    for input in model.inputs.iter().filter(|input| !lost.contains(input)) {
-        let asked = input
-            .when
-            .as_ref()
-            .is_none_or(|when| context.applies(when).unwrap_or(true));
-        if asked && !input.optional && context.answer(input).is_none() {
-            missing.push(format!("\u{201c}{}\u{201d} is not answered", input.title));
+    let lost_secrets: Vec<&Input> = state.lost_secrets(model).collect();
+    for input in model
+        .inputs
+        .iter()
+        .filter(|input| !lost_secrets.contains(input))
+    {
+        let is_asked = context.comes(input.when.as_ref()) != Some(false);
+        if is_asked && !input.optional && context.answer(input).is_none() {
+            missing.push(format!("“{}” is not answered", input.title));
         }
     }
-    missing.extend(lost.into_iter().map(is_lost));
+    missing.extend(lost_secrets.into_iter().map(is_lost));
     if missing.is_empty()
         && let Target::Host(host) = &model.on
-        && let Err(unknown) = context.text(host)
+        && let Err(error) = context.text(host)
     {
         // The step that would have found the host was skipped, or did not pass its checks.
         missing.push(format!(
-            "it is unknown on which host this step runs: {unknown}"
+            "it is unknown on which host this step runs: {error}"
         ));
     }
     missing
 }
 
-/// Adds that it will never be known whether a step is needed, or whether the session should have ended before it.
-fn not_known(state: &State, model: &Step, context: &super::Context<'_>) -> Vec<String> {
+/// Reports if it will never be known whether a step is needed, or whether the session should have ended before it.
+fn not_known(state: &State, model: &Step, context: &Context<'_>) -> Vec<String> {
     if state.life != Life::Walking {
         return Vec::new();
     }
@@ -276,12 +275,10 @@ fn not_known(state: &State, model: &Step, context: &super::Context<'_>) -> Vec<S
         .as_ref()
         .and_then(|when| context.never_known(when));
     let needed = needed.map(|why| format!("it is unknown whether this step is needed: {why}"));
-    let done = state.all_steps().filter(|step| step.is_done());
-    let ended = done.filter_map(|step| {
-        let (_, earlier) = state.step_model(&step.id)?;
+    let ended = state.done_models().filter_map(|earlier| {
         let why = context.never_known(&earlier.ends.as_ref()?.when)?;
         Some(format!(
-            "it is unknown whether the session ends with \u{201c}{}\u{201d}: {why}",
+            "it is unknown whether the session ends with “{}”: {why}",
             earlier.title
         ))
     });
@@ -298,8 +295,9 @@ fn row_blocks(model: &Step, row: &Row, now: Stamp) -> Vec<String> {
         RowStatus::InDoubt { why, .. } => vec![format!("unknown whether it happened: {why}")],
         RowStatus::Verifying { .. } => {
             let views = row_gates(model, row, now);
-            let shut = views.iter().zip(&row.gates).filter(|(view, _)| !view.open);
-            shut.map(|(view, gate)| format!("{}: {}", gate.order.say, view.reason))
+            let not_passed = views.iter().zip(&row.gates).filter(|(view, _)| !view.open);
+            not_passed
+                .map(|(view, gate)| format!("{}: {}", gate.order.say, view.reason))
                 .collect()
         }
     }
@@ -318,11 +316,12 @@ pub struct Clock {
 
 /// Events that were still to come when the session ended, because nobody waited for them.
 pub fn to_come(state: &State, now: Stamp) -> Vec<Clock> {
-    let open = state.runbook().clocks.iter().filter(|clock| {
+    let pending = state.runbook().clocks.iter().filter(|clock| {
         let until = clock.until.as_ref().and_then(|until| state.step(until));
         !until.is_some_and(StepState::is_done)
     });
-    open.filter_map(|clock| known(state, clock))
+    pending
+        .filter_map(|clock| known(state, clock))
         .filter(|clock| clock.at_ms > now.utc_ms)
         .collect()
 }
@@ -337,12 +336,9 @@ pub fn clocks(state: &State) -> Vec<Clock> {
 }
 
 fn known(state: &State, clock: &runbook::model::Clock) -> Option<Clock> {
-    let context = super::Context::here(state);
+    let context = Context::here(state);
     let at_ms = context.text(&clock.at).ok()?.trim().parse().ok()?;
-    let means = clock
-        .means
-        .as_ref()
-        .and_then(|means| context.text(means).ok());
+    let means = context.known(clock.means.as_ref());
     Some(Clock {
         title: clock.title.clone(),
         at_ms,

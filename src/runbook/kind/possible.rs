@@ -50,24 +50,24 @@ pub struct LaterCheck {
 
 impl LaterCheck {
     /// Returns the guards and gates of a step whose texts can be rendered with these names.
-    pub fn of(step: &Step, mode: Mode, names: &dyn Lookup) -> Vec<Self> {
+    pub fn of(step: &Step, mode: Mode, lookup: &dyn Lookup) -> Vec<Self> {
         let gates = step
             .gates
             .iter()
             .filter(|gate| {
                 let mut when = gate.when.iter();
-                when.all(|when| template::holds(when, mode, names) == Ok(true))
+                when.all(|when| template::holds(when, mode, lookup) == Ok(true))
             })
             .map(|gate| &gate.kind);
-        let known = step.guard.iter().chain(gates).filter_map(|kind| {
+        let checks = step.guard.iter().chain(gates).filter_map(|kind| {
             let mut kind = kind.clone();
-            template::render_kind(&mut kind, names).ok()?;
+            template::render_kind(&mut kind, lookup).ok()?;
             Some(Self {
                 step: step.title.clone(),
                 kind,
             })
         });
-        known.collect()
+        checks.collect()
     }
 }
 
@@ -124,11 +124,6 @@ impl Kind {
         .into()
     }
 
-    /// Returns the later steps that this check predicts. The session fills in what it knows about them.
-    pub fn later_steps(&mut self) -> Option<&mut Possible> {
-        self.get_mut()
-    }
-
     /// True if it predicts later steps.
     pub fn predicts_steps(&self) -> bool {
         self.get::<Possible>().is_some()
@@ -176,31 +171,27 @@ impl Spec for Possible {
         if self.steps.is_empty() {
             return "the programs that later steps need are installed".to_owned();
         }
-        let steps: Vec<String> = self
-            .steps
-            .iter()
-            .map(|step| format!("\u{201c}{step}\u{201d}"))
-            .collect();
+        let steps: Vec<String> = self.steps.iter().map(|step| format!("“{step}”")).collect();
         format!("these later steps can be done now: {}", steps.join(", "))
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
-        let path = path.key("steps");
         if self.steps.is_empty() {
-            checker.report(&path, "there is no step: add its id to `steps`", None);
+            checker.error(
+                &path.key("steps"),
+                "there is no step: add its id to `steps`",
+            );
         }
-        let steps = self
-            .steps
-            .iter()
-            .enumerate()
-            .map(|(at, step)| (path.index(at), step.as_str()));
-        checker.unique("step", steps);
+        checker.unique(
+            "step",
+            path.list("steps", self.steps.iter().map(String::as_str)),
+        );
     }
 
-    fn references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
+    fn references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
         self.steps
             .iter()
-            .for_each(|step| give(&["steps"], Reference::LaterStep(step)));
+            .for_each(|step| visit(&["steps"], Reference::LaterStep(step)));
     }
 
     fn registers(&self) -> Vec<&str> {

@@ -1,4 +1,4 @@
-//! Events about checks.
+//! Events about gates.
 
 use std::sync::Arc;
 
@@ -30,8 +30,8 @@ impl State {
         row.looked_back = None;
         row.gates = gates
             .iter()
-            .map(|order| GateState {
-                order: Arc::new(order.clone()),
+            .map(|rendered| GateState {
+                order: Arc::new(rendered.clone()),
                 seen: None,
                 overridden: None,
             })
@@ -53,20 +53,17 @@ impl State {
         else {
             return Ok(());
         };
-        let register = self
-            .model(step)
-            .and_then(|model| model.gates.get(*gate)?.register.clone());
-        if let Some(register) = register
+        if let Some(register) = self.gate_register(step, *gate).cloned()
             && *finding == Finding::Holds
         {
             self.set_outputs(&register, host, outputs);
         }
-        let state = self.gate_mut(step, host, *gate)?;
-        let since = match &state.seen {
-            Some(before) if before.finding == *finding => before.since,
+        let gate_state = self.gate_mut(step, host, *gate)?;
+        let since = match &gate_state.seen {
+            Some(previous) if previous.finding == *finding => previous.since,
             _ => at,
         };
-        state.seen = Some(Seen {
+        gate_state.seen = Some(Seen {
             finding: *finding,
             text: seen.clone(),
             details: details.clone(),
@@ -85,14 +82,14 @@ impl State {
         seen: &str,
         at: Stamp,
     ) -> Applied {
-        let state = self.gate_mut(step, host, gate)?;
-        state.overridden = Some(reason.to_owned());
-        let say = state.order.say.clone();
+        let gate_state = self.gate_mut(step, host, gate)?;
+        gate_state.overridden = Some(reason.to_owned());
+        let description = gate_state.order.say.clone();
         self.overrides.push(Override {
             at,
             step: step.clone(),
             host: host.clone(),
-            gate: say,
+            gate: description,
             seen: seen.to_owned(),
             reason: reason.to_owned(),
         });
@@ -113,12 +110,12 @@ impl State {
         if finding == Finding::Holds {
             return Ok(());
         }
-        let say = self.gate_mut(step, host, gate)?.order.say.clone();
+        let description = self.gate_mut(step, host, gate)?.order.say.clone();
         let drift = Drift {
             step: step.clone(),
             host: host.clone(),
             gate,
-            say,
+            say: description,
             finding,
             seen: seen.to_owned(),
         };
@@ -126,12 +123,9 @@ impl State {
         Ok(())
     }
 
-    /// The same decision also asks for these checks.
+    /// Marks the gates of earlier steps as being rechecked. The same decision also requests these checks.
     pub(super) fn begin_recheck(&mut self) {
-        let gates = self
-            .gates_to_recheck()
-            .map(|(step, row, gate, _)| (step.id.clone(), row.host.clone(), gate));
-        self.rechecking = gates.collect();
+        self.rechecking = self.gates_to_recheck().collect();
     }
 
     /// Old findings do not count after a gap: all running checks start again, with their full time.

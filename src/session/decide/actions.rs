@@ -1,13 +1,13 @@
 //! Starts the actions of a step on a host, and those that undo changes.
 
-use super::{Decided, Draft, Refusal, cannot_render, not_yet, person::BY_HAND_ONLY};
+use super::{Decided, Draft, Refusal, cannot_render, not_yet, operator::BY_HAND_ONLY};
 use crate::{
     ActionRequest, AttemptId, Context, EarlierOutputs, Effect, Event, Outcome, RowStatus,
     UndoEntry, UndoId, questions::is_lost,
 };
 use runbook::{
     kind::Kind,
-    model::{Action, Danger, HostName, Register, Step, StepId, Undo},
+    model::{Action, Danger, HostName, Register, Step, StepId},
 };
 
 impl Draft<'_> {
@@ -17,8 +17,8 @@ impl Draft<'_> {
             return Ok(());
         }
         let model = self.model(id)?;
-        let lost = self.state.lost_secrets(model).next().map(is_lost);
-        if let Some(why) = lost {
+        let lost_secret = self.state.lost_secrets(model).next().map(is_lost);
+        if let Some(why) = lost_secret {
             return self.stop_row(id, host, why);
         }
         let next = self.state.row(id, host).map_or(0, |row| row.next);
@@ -54,11 +54,7 @@ impl Draft<'_> {
     /// Runs all actions of a host again, or its checks if there are none.
     pub(super) fn start_over(&mut self, id: &StepId, host: &HostName) -> Decided {
         let model = self.model(id)?;
-        if model
-            .actions
-            .first()
-            .is_some_and(|action| action.kind.undoes())
-        {
+        if model.action_kinds().next().is_some_and(Kind::undoes) {
             return not_yet(
                 "an undone change is not undone twice; Firstlight still runs the checks",
             );
@@ -79,26 +75,32 @@ impl Draft<'_> {
         })
     }
 
-    /// Starts the action with the number `at`.
+    /// Starts an action of a step on a host.
     pub(crate) fn attempt(
         &mut self,
         model: &Step,
         host: &HostName,
-        at: usize,
+        action_index: usize,
         action: &Action,
     ) -> Decided {
-        let mut order = self.order(model, host, action.kind.clone());
-        if let Err(refusal) = self.render_order(model, &mut order) {
-            return self.refuse_attempt(self.order(model, host, action.kind.clone()), at, &refusal);
-        }
+        let request = match self.render_order(model, host, &action.kind) {
+            Ok(request) => request,
+            Err(refusal) => {
+                return self.refuse_attempt(
+                    self.order(model, host, action.kind.clone()),
+                    action_index,
+                    &refusal,
+                );
+            }
+        };
         self.record_start(
-            &order,
-            at,
+            &request,
+            action_index,
             None,
-            order.kind.inverse(),
+            request.kind.inverse(),
             action.register.clone(),
         )?;
-        self.effect(Effect::Attempt(order));
+        self.effect(Effect::Attempt(request));
         Ok(())
     }
 
@@ -115,81 +117,93 @@ impl Draft<'_> {
         }
     }
 
-    /// Fills in the values of an action, and adds its safety checks and the outputs that they need.
-    fn render_order(&self, model: &Step, order: &mut ActionRequest) -> Decided {
-        let ActionRequest {
-            attempt,
-            step,
-            host,
-            kind,
-            guards,
-            known,
-            ..
-        } = order;
-        *kind = self.rendered(step, host, kind)?;
-        kind.settle_names(&format!("{}-{attempt}", self.state.session.opened.session));
-        if !kind.looks() {
-            guards.extend(self.programs_guard(step, host));
+    /// Creates the next attempt with its values filled in, its safety checks, and the outputs that they need.
+    fn render_order(
+        &self,
+        model: &Step,
+        host: &HostName,
+        kind: &Kind,
+    ) -> Result<ActionRequest, Refusal> {
+        let step = &model.id;
+        let mut request = self.order(model, host, self.rendered(step, host, kind)?);
+        let session = &self.state.session.opened.session;
+        request
+            .kind
+            .settle_names(&format!("{session}-{}", request.attempt));
+        if !request.kind.looks() {
+            request.guards.extend(self.programs_guard(step, host));
             for guard in &model.guard {
-                if self.state.guard_counts(model, host, guard, kind) {
-                    guards.push(self.rendered(step, host, guard)?);
+                if self.state.guard_counts(model, host, guard, &request.kind) {
+                    request.guards.push(self.rendered(step, host, guard)?);
                 }
             }
         }
-        *known = self.known_on(host, kind);
-        known.extend(guards.iter().flat_map(|guard| self.known_for(guard)));
-        Ok(())
+        request.known = self.known_on(host, &request.kind);
+        for guard in &request.guards {
+            request.known.extend(self.known_for(guard));
+        }
+        Ok(request)
     }
 
     /// Records an action that cannot start because a value is missing. The host can try again when the value is there.
-    fn refuse_attempt(&mut self, mut order: ActionRequest, at: usize, why: &Refusal) -> Decided {
-        order.timeout_ms = 0;
-        self.record_start(&order, at, None, None, None)?;
+    fn refuse_attempt(
+        &mut self,
+        mut request: ActionRequest,
+        action_index: usize,
+        refusal: &Refusal,
+    ) -> Decided {
+        request.timeout_ms = 0;
+        self.record_start(&request, action_index, None, None, None)?;
         self.finished(
-            order.attempt,
+            request.attempt,
             &Outcome::Refused {
-                why: why.to_string(),
+                why: refusal.to_string(),
             },
         )
     }
 
     /// Undoes one change. The safety checks of the step run before it, on the host of the change.
-    pub(crate) fn undo_entry(&mut self, model: &Step, at: usize, entry: UndoEntry) -> Decided {
-        let mut order = self.order(model, &entry.host, entry.kind);
+    pub(crate) fn undo_entry(
+        &mut self,
+        model: &Step,
+        action_index: usize,
+        entry: UndoEntry,
+    ) -> Decided {
+        let mut request = self.order(model, &entry.host, entry.kind);
         for guard in &model.guard {
-            order
+            request
                 .guards
                 .push(self.rendered(&model.id, &entry.host, guard)?);
         }
-        self.record_start(&order, at, Some(entry.id), None, None)?;
-        order.known = self.known_on(&order.host, &order.kind);
-        self.effect(Effect::Attempt(order));
+        self.record_start(&request, action_index, Some(entry.id), None, None)?;
+        request.known = self.known_on(&request.host, &request.kind);
+        self.effect(Effect::Attempt(request));
         Ok(())
     }
 
     fn record_start(
         &mut self,
-        order: &ActionRequest,
+        request: &ActionRequest,
         action: usize,
         undoes: Option<UndoId>,
         inverse: Option<Kind>,
         register: Option<Register>,
     ) -> Decided {
         self.emit(Event::AttemptStarted {
-            attempt: order.attempt,
-            step: order.step.clone(),
-            host: order.host.clone(),
+            attempt: request.attempt,
+            step: request.step.clone(),
+            host: request.host.clone(),
             action,
             undoes,
-            kind: order.kind.clone(),
-            guards: order.guards.clone(),
+            kind: request.kind.clone(),
+            guards: request.guards.clone(),
             inverse,
             register,
-            timeout_ms: order.timeout_ms,
+            timeout_ms: request.timeout_ms,
         })
     }
 
-    /// The runbook's own actions to undo a step on a host.
+    /// Renders the runbook's own actions that undo a step on a host.
     pub(super) fn own_undo(
         &self,
         id: &StepId,
@@ -199,19 +213,17 @@ impl Draft<'_> {
         let mut undo = Vec::new();
         // If an action found everything done already, it is not undone: a service that was down before is not started.
         let acted = self.state.row(id, host).is_some_and(|row| row.has_acted);
-        let acted = acted || model.actions.iter().all(|action| action.kind.looks());
-        if let Undo::Actions(undoing) = &model.undo
-            && acted
-        {
-            for one in undoing {
-                let counts = one
-                    .when
-                    .as_ref()
-                    .map(|when| Context::new(&self.state, host).applies(when))
-                    .transpose();
-                if counts.map_err(cannot_render("whether it can be undone"))? != Some(false) {
-                    undo.push(self.rendered(id, host, &one.kind)?);
-                }
+        if !acted && model.has_changes() {
+            return Ok(undo);
+        }
+        let context = Context::new(&self.state, host);
+        for action in model.undo.actions() {
+            let applies = action
+                .when
+                .as_ref()
+                .map_or(Ok(true), |when| context.applies(when));
+            if applies.map_err(cannot_render("whether it can be undone"))? {
+                undo.push(self.rendered(id, host, &action.kind)?);
             }
         }
         Ok(undo)
@@ -219,7 +231,7 @@ impl Draft<'_> {
 
     /// Adds the undo of steps that failed halfway to the list of changes.
     pub(super) fn register_half_done(&mut self) -> Decided {
-        let half = self
+        let half_done = self
             .state
             .half_done()
             .filter_map(|(model, row)| match &row.status {
@@ -228,7 +240,7 @@ impl Draft<'_> {
                 }
                 _ => None,
             });
-        for (step, host, why) in half.collect::<Vec<_>>() {
+        for (step, host, why) in half_done.collect::<Vec<_>>() {
             let undo = self.own_undo(&step, self.model(&step)?, &host)?;
             self.emit(Event::RowVerifying {
                 step: step.clone(),
@@ -241,7 +253,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Fills in the values of an action or a check that does not belong to the hosts of its step.
+    /// Renders an action or a check for a host. A missing value is a refusal that names the step.
     pub(super) fn rendered(
         &self,
         step: &StepId,

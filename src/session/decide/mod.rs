@@ -1,15 +1,15 @@
 //! Decides which events follow from a command, or refuses it with a reason.
 //!
-//! A [`Draft`] holds the future state. Each event is applied to it at once, so that the next decision already sees the
-//! result.
+//! A [`DecisionDraft`] holds the future state. Each event is applied to it at once, so that the next decision already
+//! sees the result.
 
 mod actions;
 mod advance;
 mod gates;
 mod hosts;
-mod known;
-mod person;
+mod operator;
 mod recheck;
+mod requests;
 mod result;
 mod resume;
 
@@ -21,8 +21,8 @@ use runbook::{
     template::RenderError,
 };
 
-/// Most events for one command. Even a runbook with 1,000 steps that are not needed stays below this; more would be an
-/// endless loop.
+/// The largest number of events for one command. Even a runbook with 1,000 steps that are not needed stays below this;
+/// more would be an endless loop.
 const EVENTS_MAX: usize = 10_000;
 
 /// The result of a command.
@@ -52,7 +52,7 @@ pub enum Refusal {
     #[error("say why, in a few words: it goes into the record")]
     NoReason,
     /// The typed phrase is wrong.
-    #[error("this is not the phrase \u{201c}{phrase}\u{201d}; nothing was started")]
+    #[error("this is not the phrase “{phrase}”; nothing was started")]
     WrongPhrase {
         /// The right phrase.
         phrase: String,
@@ -63,9 +63,8 @@ pub enum Refusal {
     /// The answer does not fit the question.
     #[error("{input}: {why}")]
     BadAnswer {
-        /// The question.
         input: String,
-        /// The contradiction.
+        /// The problem with the answer.
         why: String,
     },
     /// A value is missing.
@@ -103,11 +102,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
             } => {}
             // These checks started before the end, and their results are no longer needed.
             Command::Looked { .. } | Command::ClockJumped { .. } => {
-                return Ok(Decision {
-                    events: draft.events,
-                    effects: draft.effects,
-                    next: draft.state,
-                });
+                return Ok(draft.into_decision());
             }
             _ => return Err(Refusal::Over),
         }
@@ -119,11 +114,7 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
     } else {
         draft.advance()?;
     }
-    Ok(Decision {
-        events: draft.events,
-        effects: draft.effects,
-        next: draft.state,
-    })
+    Ok(draft.into_decision())
 }
 
 pub(super) type Decided = Result<(), Refusal>;
@@ -139,6 +130,14 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
+    fn into_decision(self) -> Decision {
+        Decision {
+            events: self.events,
+            effects: self.effects,
+            next: self.state,
+        }
+    }
+
     pub(super) fn emit(&mut self, event: Event) -> Decided {
         if self.events.len() >= EVENTS_MAX {
             return Err(Refusal::Defect(

@@ -10,7 +10,7 @@ use text::units::Stamp;
 pub struct Agreed(Vec<With>);
 
 impl Agreed {
-    /// Only the confirmation for a step that runs again with another answer.
+    /// The confirmations that cover one step, which runs again with another answer.
     pub fn only_for(model: &Step) -> Self {
         Self(model.with.clone())
     }
@@ -25,9 +25,8 @@ impl Agreed {
         }
     }
 
-    /// Adds a confirmation.
-    pub fn take(&mut self, with: With) {
-        self.0.push(with);
+    pub fn take(&mut self, confirmation: With) {
+        self.0.push(confirmation);
     }
 
     /// True if a step was confirmed with an earlier step or command that is complete.
@@ -54,18 +53,12 @@ impl Agreed {
         let step = state
             .current()
             .filter(|step| step.status == StepStatus::Ready && step.reopened.is_none())?;
-        let (_, model) = state.step_model(&step.id)?;
-        let with = self.covering(state, model)?;
+        let with = self.covering(state, state.model(&step.id)?)?;
         if state.held || !blocks(state, &step.id, now).is_empty() {
             return None;
         }
         let shown = match with {
-            With::Step(with) => {
-                let title = state
-                    .model(with)
-                    .map_or(with.as_str(), |model| model.title.as_str());
-                format!("confirmed together with \u{201c}{title}\u{201d}")
-            }
+            With::Step(id) => format!("confirmed together with “{}”", state.title(id)),
             With::Begin => "confirmed at the start of the session".to_owned(),
             With::Abandon => "confirmed with the abort".to_owned(),
         };
@@ -88,17 +81,18 @@ pub fn goes_on_with<'a>(state: &'a State, step: &Step) -> Vec<&'a str> {
     state
         .runbook()
         .all_steps()
-        .skip_while(|one| one.id != step.id)
+        .skip_while(|later| later.id != step.id)
         .skip(1)
-        .filter(|one| is_open(state, &one.id) && one.when.is_none())
-        .filter(|one| one.with.iter().any(|with| shared.contains(&with)))
+        .filter(|later| is_open(state, &later.id) && later.when.is_none())
+        .filter(|later| later.with.iter().any(|with| shared.contains(&with)))
         // Steps that another open step confirms wait for that one.
-        .filter(|one| {
-            !one.with
+        .filter(|later| {
+            !later
+                .with
                 .iter()
                 .any(|with| matches!(with, With::Step(id) if is_open(state, id)))
         })
-        .map(|one| &*one.title)
+        .map(|later| &*later.title)
         .collect()
 }
 
@@ -117,21 +111,21 @@ fn is_open(state: &State, id: &StepId) -> bool {
 /// The commands that accept the consequences, record the proposed answers and start the session.
 pub fn begin(state: &State) -> Vec<Command> {
     let context = Context::here(state);
-    let open = state
+    let unaccepted = state
         .runbook()
         .consequences
         .iter()
         .filter(|item| !state.acknowledged.contains(&item.id));
-    let acknowledge = open.map(|item| Command::Acknowledge {
+    let acknowledge = unaccepted.map(|item| Command::Acknowledge {
         item: item.id.clone(),
         shown: context.show(&item.text),
     });
-    let asked = state
+    let inputs = state
         .runbook()
         .inputs
         .iter()
         .filter(|input| state.is_asked(input));
-    let proposed = asked.filter_map(|input| match context.proposed(input)? {
+    let proposed = inputs.filter_map(|input| match context.proposed(input)? {
         Answer::Text(text) if context.answer(input) != Some(Answer::Text(text.clone())) => {
             Some(Command::Answer {
                 input: input.id.clone(),
@@ -148,14 +142,9 @@ pub fn begin(state: &State) -> Vec<Command> {
 
 /// The last completed step before this one that a person answered. People mostly go back to change an answer.
 pub fn asked_before(state: &State, step: &StepId) -> Option<StepId> {
-    let earlier = state.steps.get(..state.position(step)?)?.iter().rev();
-    let mut done = earlier.filter(|step| step.is_done());
-    let asked = done.find(|step| {
-        state
-            .model(&step.id)
-            .is_some_and(|model| was_asked(state, model))
-    })?;
-    Some(asked.id.clone())
+    let earlier = state.steps_with_models().take(state.position(step)?);
+    let answered = earlier.filter(|(step, model)| step.is_done() && was_asked(state, model));
+    answered.last().map(|(step, _)| step.id.clone())
 }
 
 /// True if a person was asked. A step that was confirmed with another one may still have a person's answer.
