@@ -156,8 +156,8 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Compari
             learned: spans_of_actions(actions, Action::is_learned),
         });
     }
-    all.voting = number(all.members.iter().filter(|member| votes(member)).count());
-    all.unknown = number(all.members.iter().filter(|member| !member.known).count());
+    all.voting = count_members(&all, votes);
+    all.unknown = count_members(&all, |member| !member.known);
 
     // A replica with a new log has not truncated anything.
     let begin = current
@@ -185,8 +185,16 @@ fn number(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
+fn starts_as(member: &Member, status: Status) -> bool {
+    member.known && member.opens && member.status == Some(status)
+}
+
 fn votes(member: &Member) -> bool {
-    member.known && member.opens && member.status == Some(Status::Voting)
+    starts_as(member, Status::Voting)
+}
+
+fn count_members(all: &Comparison, is: impl Fn(&Member) -> bool) -> u32 {
+    number(all.members.iter().filter(|member| is(member)).count())
 }
 
 /// Whether anybody ever wrote to it.
@@ -280,8 +288,8 @@ fn differences(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
     let mut rest: Vec<&[ActionAt]> = held
         .iter()
         .map(|one| {
-            let kept = one.actions.partition_point(|at| at.position() < begin);
-            one.actions.get(kept..).unwrap_or_default()
+            let truncated = one.actions.partition_point(|at| at.position() < begin);
+            one.actions.split_at(truncated).1
         })
         .collect();
     let mut different: Vec<u64> = Vec::new();
@@ -291,14 +299,13 @@ fn differences(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
         .map(ActionAt::position)
         .min()
     {
-        let mut values: Vec<Option<&ActionAt>> = Vec::with_capacity(rest.len());
-        for one in &mut rest {
-            let here = one.first().filter(|at| at.position() == position);
-            if here.is_some() {
-                one.split_off_first();
-            }
-            values.push(here.filter(|at| at.action.is_learned()));
-        }
+        let values: Vec<Option<&ActionAt>> = rest
+            .iter_mut()
+            .map(|one| {
+                one.first().filter(|at| at.position() == position)?;
+                one.split_off_first().filter(|at| at.action.is_learned())
+            })
+            .collect();
         let mut known = values.iter().flatten();
         let Some(first) = known.next() else { continue };
         if known.all(|at| at.action.kind == first.action.kind && at.digest == first.digest) {
@@ -329,14 +336,8 @@ fn value_word(at: &ActionAt) -> String {
 fn restarts(all: &mut Comparison, auto: bool) {
     let quorum = all.quorum;
     let group = number(group_size(quorum as usize));
-    let [empty, starting] = [Status::Empty, Status::Starting].map(|status| {
-        let members = all.members.iter();
-        number(
-            members
-                .filter(|member| member.known && member.opens && member.status == Some(status))
-                .count(),
-        )
-    });
+    let [empty, starting] = [Status::Empty, Status::Starting]
+        .map(|status| count_members(all, |member| starts_as(member, status)));
     let (voting, unknown) = (all.voting, all.unknown);
     for member in &mut all.members {
         member.restart = match member.status {

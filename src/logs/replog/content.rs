@@ -15,9 +15,10 @@ use serde::{Deserialize, Serialize};
 use super::entry::{Chunks, Decoded, ReadEntry, Refusal, Snapshot, decode};
 use super::finding::{Finding, Findings, MAX_SPANS, Severity};
 use super::held_tasks::HeldTasks;
+use super::leveldb::Recall;
 use super::positions::Span;
 use super::record::ActionKind;
-use super::restore::{ActionAt, Payloads};
+use super::restore::ActionAt;
 use super::scheduler_state::{BadOp, Held, State};
 use aurora::log_entry::{EntryClass, Frame, LogEntry, LogEntryError, Op, Transaction, classify};
 use aurora::snapshot::brief_operations;
@@ -149,7 +150,7 @@ struct OpenFrame {
 pub(crate) struct Reader<'s> {
     content: Content,
     state: State,
-    payloads: Payloads<'s>,
+    payloads: Recall<'s>,
     open: Option<OpenFrame>,
     /// There was a state in the log, but it is incomplete.
     lost: bool,
@@ -187,7 +188,7 @@ impl<'s> Reader<'s> {
         Self {
             content: Content::default(),
             state: State::default(),
-            payloads: Payloads::new(source),
+            payloads: Recall::new(source),
             open: None,
             lost: false,
             unknown: Vec::new(),
@@ -228,7 +229,7 @@ impl<'s> Reader<'s> {
         match at.action.kind {
             Some(ActionKind::Append { .. }) => match value.and_then(|value| at.bytes_in(value)) {
                 Some(bytes) => self.append(at, bytes),
-                None => match self.payloads.get(at) {
+                None => match at.payload(&mut self.payloads) {
                     Some(bytes) => self.append(at, &bytes),
                     None => self.unread(),
                 },
@@ -508,8 +509,7 @@ impl<'s> Reader<'s> {
                 content.whole_entries + content.frames_aborted + content.md5_mismatches > 0;
             let text = format!("{} entries are not from Aurora", content.undecodable);
             let (severity, text) = if aurora {
-                let fatal = content.fatal_at.get_or_insert(first);
-                *fatal = (*fatal).min(first);
+                content.fatal_at = Some(content.fatal_at.unwrap_or(first).min(first));
                 (
                     Severity::Damage,
                     format!("{text}: every new leader crashes on the first one"),
@@ -546,23 +546,15 @@ impl<'s> Reader<'s> {
 fn operations(transaction: &Transaction) -> String {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for op in transaction.operations() {
-        let name = match op {
-            Some(op) => {
-                Op::name_of(op.id()).map_or_else(|| format!("operation {}", op.id()), str::to_owned)
-            }
+        let name = match op.map(|op| op.id()) {
+            Some(id) => Op::name_of(id).map_or_else(|| format!("operation {id}"), str::to_owned),
             None => "unreadable".to_owned(),
         };
         *counts.entry(name).or_default() += 1;
     }
     let named: Vec<String> = counts
-        .iter()
-        .map(|(name, n)| {
-            if *n == 1 {
-                name.clone()
-            } else {
-                format!("{name} x{n}")
-            }
-        })
+        .into_iter()
+        .map(|(name, n)| if n == 1 { name } else { format!("{name} x{n}") })
         .collect();
     named.join(", ")
 }

@@ -7,7 +7,8 @@ use std::io::{self, BufRead as _, Read};
 
 use flate2::read::ZlibDecoder;
 
-use super::restore::{ActionAt, Payloads};
+use super::leveldb::Recall;
+use super::restore::ActionAt;
 use super::scheduler_state::State;
 use aurora::log_entry::{Frame, INFLATED_BYTES_MAX, LogEntry, LogEntryError, Transaction};
 use aurora::snapshot::{WalkError, WalkedEntry, walk_entry_from};
@@ -58,22 +59,20 @@ const STATES: [[u8; 3]; 2] = [[0x0c, 0, 1], [0x0c, 0, 6]];
 /// Decodes the entry that a stream holds.
 pub(super) fn decode(read: &mut dyn Read) -> ReadEntry {
     let mut head = [0; 3];
-    let count = fill(read, &mut head);
-    if count == 3 && head == DEFLATED {
-        return ReadEntry {
-            entry: deflated(read),
-            deflated: true,
-        };
-    }
-    let begun = head.get(..count).unwrap_or_default();
+    let head = fill(read, &mut head);
+    let is_deflated = head == DEFLATED;
     ReadEntry {
-        entry: plain(begun, read, false),
-        deflated: false,
+        entry: if is_deflated {
+            deflated(read)
+        } else {
+            plain(head, read, false)
+        },
+        deflated: is_deflated,
     }
 }
 
-/// As many bytes as there are.
-fn fill(read: &mut dyn Read, buffer: &mut [u8]) -> usize {
+/// Fills the buffer as far as possible, and returns the filled part.
+fn fill<'b>(read: &mut dyn Read, buffer: &'b mut [u8]) -> &'b [u8] {
     let mut filled = 0;
     while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
         match read.read(rest) {
@@ -81,12 +80,12 @@ fn fill(read: &mut dyn Read, buffer: &mut [u8]) -> usize {
             Ok(count) => filled += count,
         }
     }
-    filled
+    buffer.split_at(filled).0
 }
 
 fn deflated(read: &mut dyn Read) -> Result<Decoded, Refusal> {
     let mut len = [0; 4];
-    if fill(read, &mut len) < 4 {
+    if fill(read, &mut len).len() < 4 {
         return Err(incomplete());
     }
     let len = u64::try_from(i32::from_be_bytes(len))
@@ -97,17 +96,14 @@ fn deflated(read: &mut dyn Read) -> Result<Decoded, Refusal> {
         left: INFLATED_BYTES_MAX,
         over: false,
     };
-    let mut head = [0; 3];
-    let count = fill(&mut inflating, &mut head);
-    let found = plain(head.get(..count).unwrap_or_default(), &mut inflating, true);
+    let found = plain(fill(&mut inflating, &mut [0; 3]), &mut inflating, true);
     if inflating.over {
         return Err(Refusal::Limit(LogEntryError::InflatedTooLarge.to_string()));
     }
     let found = found?;
     // All of the data and the closing byte must be there, because a scheduler decodes the outer entry first.
     io::copy(&mut data, &mut io::sink()).map_err(|_| incomplete())?;
-    let mut end = [0xff];
-    if data.limit() > 0 || fill(read, &mut end) == 0 || end != [0] {
+    if data.limit() > 0 || fill(read, &mut [0xff]) != [0] {
         return Err(incomplete());
     }
     Ok(found)
@@ -190,16 +186,16 @@ impl<R: Read> Read for Limited<R> {
 }
 
 /// The data of a frame's chunks, one chunk at a time.
-pub(super) struct Chunks<'a, 'p, 's> {
-    payloads: &'p mut Payloads<'s>,
+pub(super) struct Chunks<'a, 's> {
+    payloads: &'a mut Recall<'s>,
     rest: std::slice::Iter<'a, ActionAt>,
     data: io::Cursor<Vec<u8>>,
     /// A chunk could not be read again.
     pub unread: bool,
 }
 
-impl<'a, 'p, 's> Chunks<'a, 'p, 's> {
-    pub fn new(payloads: &'p mut Payloads<'s>, chunks: &'a [ActionAt]) -> Self {
+impl<'a, 's> Chunks<'a, 's> {
+    pub fn new(payloads: &'a mut Recall<'s>, chunks: &'a [ActionAt]) -> Self {
         Self {
             payloads,
             rest: chunks.iter(),
@@ -209,14 +205,14 @@ impl<'a, 'p, 's> Chunks<'a, 'p, 's> {
     }
 }
 
-impl Read for Chunks<'_, '_, '_> {
+impl Read for Chunks<'_, '_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.data.fill_buf()?.is_empty() {
             let Some(at) = self.rest.next() else {
                 return Ok(0);
             };
             let Some(Ok(LogEntry::Frame(Frame::Chunk(data)))) =
-                self.payloads.get(at).as_deref().map(LogEntry::decode)
+                at.payload(self.payloads).as_deref().map(LogEntry::decode)
             else {
                 self.unread = true;
                 return Ok(0);

@@ -105,8 +105,7 @@ impl Finding {
         };
         let spans = describe(&self.positions);
         let positions = match self.positions.as_slice() {
-            [] => String::new(),
-            _ if self.names(&spans) => String::new(),
+            all if all.is_empty() || self.names(&spans) => String::new(),
             [only] if only.first == only.last => format!(" (position {spans})"),
             _ => format!(" (positions {spans})"),
         };
@@ -170,10 +169,9 @@ impl Findings {
 
     pub fn append(&mut self, other: Self) {
         self.dropped += other.dropped;
-        other
-            .list
-            .into_iter()
-            .for_each(|finding| self.push(finding));
+        for finding in other.list {
+            self.push(finding);
+        }
     }
 
     /// Returns all findings, the most serious first.

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use super::content::{self, Content, Replay, SnapshotAt};
 use super::finding::{Finding, Findings, Severity};
 use super::held_tasks::HeldTasks;
-use super::leveldb::{self, Db, FileKind, Profile, is_kind, open};
+use super::leveldb::{self, Db, FileKind, Profile, Recall, is_kind, open};
 use super::positions::{Span, positions};
 use super::rebuild;
 use super::record::Status;
-use super::restore::{ActionAt, Payloads, ReplicaRestore};
+use super::restore::{ActionAt, ReplicaRestore};
 use text::directory::{FileEntry, Source, SourceError};
 
 /// The view of a real replica after it opened the directory.
@@ -211,7 +211,7 @@ impl Inspection {
 
     /// Reads the bytes of an APPEND again; `None` for other actions, or if the file has changed.
     pub fn payload(&self, source: &dyn Source, at: &ActionAt) -> Option<Vec<u8>> {
-        Payloads::new(source).get(at)
+        at.payload(&mut Recall::new(source))
     }
 }
 
@@ -275,15 +275,16 @@ pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
             findings.push(Finding::info("read-again", text));
         }
         if let Some(log) = growing_log(&names, &now).filter(|_| moved.is_empty()) {
-            let findings = &mut summary.findings;
             // The replica was writing at its end.
-            findings.retain(|finding| {
+            summary.findings.retain(|finding| {
                 finding.code != "wal-torn" || finding.file.as_deref() != Some(&log)
             });
             let text = format!(
                 "{log} grew while it was read: a replica is writing, and newer entries are not shown"
             );
-            findings.push(Finding::info("log-grew", text).in_file(&log));
+            summary
+                .findings
+                .push(Finding::info("log-grew", text).in_file(&log));
         }
         Finding::sort(&mut summary.findings);
         return inspection;
@@ -512,16 +513,11 @@ fn add_findings(db: &Db, summary: &Summary, findings: &mut Findings) {
                 "readable, but no replica can open the log",
             )
         };
-        findings.push(
-            Finding::damage(
-                code,
-                format!(
-                    "{} in the files: {what}",
-                    positions(salvage.hidden, &salvage.hidden_spans)
-                ),
-            )
-            .over(&salvage.hidden_spans),
+        let text = format!(
+            "{} in the files: {what}",
+            positions(salvage.hidden, &salvage.hidden_spans)
         );
+        findings.push(Finding::damage(code, text).over(&salvage.hidden_spans));
     }
     if !view.opens {
         return;
@@ -578,28 +574,16 @@ fn position_findings(view: &MesosView, findings: &mut Findings) {
         );
         findings.push(Finding::info("begun-anew", text).over(&[Span::at(at)]));
     }
-    if let Some(unlearned) = view.unlearned.filter(|n| *n > 0) {
-        findings.push(
-            Finding::info(
-                "unlearned",
-                format!(
-                    "{} written but not learned; the next leader completes them",
-                    positions(unlearned, &view.unlearned_spans)
-                ),
-            )
-            .over(&view.unlearned_spans),
-        );
+    if let Some(count @ 1..) = view.unlearned {
+        let unlearned = positions(count, &view.unlearned_spans);
+        let text = format!("{unlearned} written but not learned; the next leader completes them");
+        findings.push(Finding::info("unlearned", text).over(&view.unlearned_spans));
     }
-    if let Some(holes) = view.holes.filter(|n| *n > 0 && view.actions > 0) {
-        findings.push(
-            Finding::warning(
-                "holes",
-                format!(
-                    "{} missing: normal on a replica that was down, otherwise damage",
-                    positions(holes, &view.hole_spans)
-                ),
-            )
-            .over(&view.hole_spans),
-        );
+    if let Some(count @ 1..) = view.holes
+        && view.actions > 0
+    {
+        let holes = positions(count, &view.hole_spans);
+        let text = format!("{holes} missing: normal on a replica that was down, otherwise damage");
+        findings.push(Finding::warning("holes", text).over(&view.hole_spans));
     }
 }

@@ -39,7 +39,7 @@ pub use record::{
 };
 pub use surroundings::{Account, FileFacts, FileSort, Lock, Surroundings};
 pub use text::directory::{FileEntry, Files, Source, SourceError};
-pub use writer::{Changes, Values, Writer, begun_files, files_around, initialized_files};
+pub use writer::{Changes, NewFile, Values, Writer, begun_files, files_around, initialized_files};
 
 /// Returns how many replicas belong to a quorum size: Mesos expects a group in which the quorum is the smallest
 /// majority.

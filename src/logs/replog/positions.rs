@@ -133,16 +133,14 @@ pub(crate) fn subtract_from_all(spans: &[Span], taken: &[Span]) -> Vec<Span> {
 pub(crate) fn union(mut sorted: Vec<Span>) -> Vec<Span> {
     sorted.retain(|span| span.first <= span.last);
     sorted.sort_unstable();
-    let mut joined: Vec<Span> = Vec::new();
-    for span in sorted {
-        match joined.last_mut() {
-            Some(held) if span.first <= held.last.saturating_add(1) => {
-                held.last = held.last.max(span.last);
-            }
-            _ => joined.push(span),
+    sorted.dedup_by(|next, before| {
+        let touches = next.first <= before.last.saturating_add(1);
+        if touches {
+            before.last = before.last.max(next.last);
         }
-    }
-    joined
+        touches
+    });
+    sorted
 }
 
 /// Returns the number of positions in all ranges.

@@ -17,9 +17,10 @@ use super::{
     content::Replay,
     finding::listed,
     inspect::{Inspection, inspect},
+    leveldb::Recall,
     positions::{Span, count, describe, spans_of, subtract},
     record::{Action, ActionKind},
-    restore::{ActionAt, Payloads},
+    restore::ActionAt,
     verdict::one_line,
     writer::{LogFiles, NewFile},
 };
@@ -130,28 +131,22 @@ pub fn rebuild(
     if let Some(base) = base.filter(|base| !parts.iter().any(|part| part.name == *base)) {
         return Err(RebuildError::NoSuchReplica(base.to_owned()));
     }
-    let mut read = Vec::new();
-    for part in parts {
-        read.push((part, Readable::of(part)?));
-    }
+    let mut read = parts
+        .iter()
+        .map(Readable::of)
+        .collect::<Result<Vec<_>, _>>()?;
     if let Some(begin) = begin {
         check_begin(begin, &read)?;
     }
-    read.sort_by_key(|(part, readable)| {
-        std::cmp::Reverse((base == Some(part.name.as_str()), readable.rank()))
-    });
+    read.sort_by_key(|readable| std::cmp::Reverse((base == Some(readable.name), readable.rank())));
     let mut merged = Merged::default();
     let refused: Vec<_> = read
         .iter()
         .enumerate()
-        .map(|(at, (_, readable))| merged.take(at, readable))
+        .map(|(at, readable)| merged.take(at, readable))
         .collect();
     merged.cut_before_begin();
-    let entries = merged
-        .held
-        .values()
-        .filter(|held| held.at.action.is_append())
-        .count() as u64;
+    let entries = merged.appends().count() as u64;
     let last = merged.held.keys().next_back().filter(|_| entries > 0);
     let whole = Span::new(merged.begin, *last.ok_or(RebuildError::Nothing)?);
     let missing = subtract(whole, &spans_of(merged.held.keys().copied()));
@@ -159,8 +154,8 @@ pub fn rebuild(
         return Err(RebuildError::TooMuchMissing(count(&missing)));
     }
     let replicas = read.iter().zip(refused).enumerate();
-    let replicas = replicas
-        .map(|(at, ((part, readable), refused))| merged.contribution(at, part, readable, refused));
+    let replicas =
+        replicas.map(|(at, (readable, refused))| merged.contribution(at, readable, refused));
     let report = RebuildReport {
         begin: whole.first,
         end: whole.last,
@@ -170,15 +165,10 @@ pub fn rebuild(
         missing: listed(missing),
         replicas: replicas.collect(),
     };
-    let promised = read
-        .iter()
-        .map(|(_, readable)| readable.promised)
-        .max()
-        .unwrap_or(0);
-    let mut sources = Sources::of(read.iter().map(|(part, _)| *part));
+    let promised = read.iter().map(|readable| readable.promised).max();
     let files = match begin {
-        Some(begin) => merged.written_beyond(begin, &mut sources)?,
-        None => merged.written_in_place(promised, &mut sources)?,
+        Some(begin) => merged.written_beyond(begin, &mut read)?,
+        None => merged.written_in_place(promised.unwrap_or(0), &mut read)?,
     };
     Ok(Rebuilt { files, report })
 }
@@ -234,53 +224,25 @@ pub fn readable_files(part: &Part<'_>) -> Result<Option<Vec<NewFile>>, RebuildEr
     if merged.held.is_empty() {
         return Ok(None);
     }
-    let mut sources = Sources::of([part]);
     let mut files = LogFiles::voting(readable.promised);
+    let mut sources = [readable];
     for held in merged.held.values() {
-        files.add(&held.at.action, &sources.bytes(held)?);
+        files.add(&held.at.action, &held.payload(&mut sources)?);
     }
     Ok(Some(files.finish()))
 }
 
-/// The name and the values of each replica.
-struct Sources<'s>(Vec<(&'s str, Payloads<'s>)>);
-
-impl<'s> Sources<'s> {
-    fn of(parts: impl IntoIterator<Item = &'s Part<'s>>) -> Self {
-        Self(
-            parts
-                .into_iter()
-                .map(|part| (part.name.as_str(), Payloads::new(part.source)))
-                .collect(),
-        )
-    }
-
-    /// Reads the bytes of an entry again.
-    fn bytes(&mut self, held: &Held) -> Result<Vec<u8>, RebuildError> {
-        if !held.at.action.is_append() {
-            return Ok(Vec::new());
-        }
-        let (name, payloads) = self.0.get_mut(held.part).ok_or(RebuildError::Nothing)?;
-        payloads
-            .get(&held.at)
-            .ok_or_else(|| RebuildError::Changed((*name).to_owned()))
-    }
-}
-
 /// Checks that the new log begins after every replica, including those that are not used.
-fn check_begin(begin: Begin, read: &[(&Part<'_>, Readable)]) -> Result<(), RebuildError> {
-    let ends = read.iter().map(|(part, readable)| {
-        let highest = readable.actions.keys().next_back().copied();
-        (
-            part,
-            OldEnds {
-                highest,
-                promised: readable.promised,
-                unread: Vec::new(),
-            },
-        )
+fn check_begin(begin: Begin, read: &[Readable<'_>]) -> Result<(), RebuildError> {
+    let ends = read.iter().map(|readable| {
+        let old = OldEnds {
+            highest: readable.end(),
+            promised: readable.promised,
+            unread: Vec::new(),
+        };
+        (readable.name, old)
     });
-    let Some((part, old)) = ends
+    let Some((name, old)) = ends
         .filter(|(_, old)| !old.is_behind(begin))
         .max_by_key(|(_, old)| old.beyond())
     else {
@@ -288,7 +250,7 @@ fn check_begin(begin: Begin, read: &[(&Part<'_>, Readable)]) -> Result<(), Rebui
     };
     Err(RebuildError::TooLow {
         at: begin.position(),
-        name: part.name.clone(),
+        name: name.to_owned(),
         end: old.highest.unwrap_or(0),
         promised: old.promised,
         safe: old.beyond(),
@@ -296,7 +258,9 @@ fn check_begin(begin: Begin, read: &[(&Part<'_>, Readable)]) -> Result<(), Rebui
 }
 
 /// Everything that can be read from one replica, even if a real replica would ignore it.
-struct Readable {
+struct Readable<'s> {
+    name: &'s str,
+    payloads: Recall<'s>,
     actions: BTreeMap<u64, ActionAt>,
     begin: u64,
     promised: u64,
@@ -308,8 +272,8 @@ const CHANGED_BYTES: &str = "block-checksum";
 /// Finding for a write-ahead log that may come from another directory.
 const STRAY: &str = "wal-stray";
 
-impl Readable {
-    fn of(part: &Part<'_>) -> Result<Self, RebuildError> {
+impl<'s> Readable<'s> {
+    fn of(part: &'s Part<'_>) -> Result<Self, RebuildError> {
         let inspection = inspect(part.source);
         let view = &inspection.mesos_view;
         if !view.certain && inspection.exists {
@@ -343,6 +307,8 @@ impl Readable {
             .max();
         let metadata = view.promised.max(inspection.salvage.promised);
         Ok(Self {
+            name: &part.name,
+            payloads: Recall::new(part.source),
             begin: begin_of(held.values()),
             promised: promised.max(metadata).unwrap_or(0),
             replay: inspection
@@ -360,7 +326,11 @@ impl Readable {
             Replay::TransactionsOnly => 1,
             _ => 0,
         };
-        (state, self.actions.keys().next_back().copied())
+        (state, self.end())
+    }
+
+    fn end(&self) -> Option<u64> {
+        self.actions.keys().next_back().copied()
     }
 }
 
@@ -406,6 +376,19 @@ struct Held {
     at: ActionAt,
 }
 
+impl Held {
+    /// Reads the bytes of an APPEND again from its replica. Other actions have none.
+    fn payload(&self, sources: &mut [Readable<'_>]) -> Result<Vec<u8>, RebuildError> {
+        if !self.at.action.is_append() {
+            return Ok(Vec::new());
+        }
+        let source = sources.get_mut(self.part).ok_or(RebuildError::Nothing)?;
+        self.at
+            .payload(&mut source.payloads)
+            .ok_or_else(|| RebuildError::Changed(source.name.to_owned()))
+    }
+}
+
 #[derive(Default)]
 struct Merged {
     begin: u64,
@@ -417,7 +400,7 @@ type Refused = Option<(String, Vec<Span>)>;
 
 impl Merged {
     /// Adds the entries of a replica, unless it has another log.
-    fn take(&mut self, part: usize, readable: &Readable) -> Refused {
+    fn take(&mut self, part: usize, readable: &Readable<'_>) -> Refused {
         let refused = self.refusal(readable);
         if refused.is_some() {
             return refused;
@@ -438,7 +421,11 @@ impl Merged {
         None
     }
 
-    fn refusal(&self, readable: &Readable) -> Refused {
+    fn appends(&self) -> impl Iterator<Item = &Held> {
+        self.held.values().filter(|held| held.at.action.is_append())
+    }
+
+    fn refusal(&self, readable: &Readable<'_>) -> Refused {
         let begin = self.begin.max(readable.begin);
 
         let differing = readable.actions.range(begin..).filter(|(position, at)| {
@@ -450,26 +437,22 @@ impl Merged {
         });
         let differs = spans_of(differing.map(|(position, _)| *position));
         if !differs.is_empty() {
-            return Some((
-                format!(
-                    "it has different entries at positions {}",
-                    describe(&differs)
-                ),
-                listed(differs),
-            ));
+            let why = format!(
+                "it has different entries at positions {}",
+                describe(&differs)
+            );
+            return Some((why, listed(differs)));
         }
         let end = self
             .held
             .keys()
             .next_back()
             .filter(|end| readable.begin > end.saturating_add(1))?;
-        Some((
-            format!(
-                "its log begins at position {}, and the others end at {end}",
-                readable.begin
-            ),
-            Vec::new(),
-        ))
+        let why = format!(
+            "its log begins at position {}, and the others end at {end}",
+            readable.begin
+        );
+        Some((why, Vec::new()))
     }
 
     /// Removes truncated entries. A tombstone right before the beginning marks it, and is kept.
@@ -483,13 +466,7 @@ impl Merged {
         });
     }
 
-    fn contribution(
-        &self,
-        at: usize,
-        part: &Part<'_>,
-        readable: &Readable,
-        refused: Refused,
-    ) -> Contribution {
+    fn contribution(&self, at: usize, readable: &Readable<'_>, refused: Refused) -> Contribution {
         let holds = spans_of(
             readable
                 .actions
@@ -503,7 +480,7 @@ impl Merged {
             .map(|(position, _)| *position);
         let (refused, differs) = refused.unzip();
         Contribution {
-            name: part.name.clone(),
+            name: readable.name.to_owned(),
             count: count(&holds),
             holds: listed(holds),
             gives: listed(spans_of(given)),
@@ -517,7 +494,7 @@ impl Merged {
     fn written_in_place(
         &self,
         promised: u64,
-        sources: &mut Sources<'_>,
+        sources: &mut [Readable<'_>],
     ) -> Result<Vec<NewFile>, RebuildError> {
         let mut files = LogFiles::voting(promised);
         let mut next = self.begin;
@@ -529,7 +506,7 @@ impl Merged {
                 learned: Some(true),
                 ..held.at.action
             };
-            files.add(&action, &sources.bytes(held)?);
+            files.add(&action, &held.payload(sources)?);
             next = position.saturating_add(1).max(self.begin);
         }
         Ok(files.finish())
@@ -540,12 +517,11 @@ impl Merged {
     fn written_beyond(
         &self,
         begin: Begin,
-        sources: &mut Sources<'_>,
+        sources: &mut [Readable<'_>],
     ) -> Result<Vec<NewFile>, RebuildError> {
         let mut files = LogFiles::beginning_at(begin.position(), begin.promised());
-        let entries = self.held.values().filter(|held| held.at.action.is_append());
-        for (position, held) in (begin.position() + 1..).zip(entries) {
-            let bytes = sources.bytes(held)?;
+        for (position, held) in (begin.position() + 1..).zip(self.appends()) {
+            let bytes = held.payload(sources)?;
             let append = ActionKind::Append {
                 len: bytes.len() as u64,
             };

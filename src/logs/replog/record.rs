@@ -411,14 +411,20 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, mut n: u64) {
     out.push(n as u8);
 }
 
+/// Appends bytes after their length.
+pub(crate) fn put_prefixed(out: &mut Vec<u8>, bytes: &[u8]) {
+    put_varint(out, bytes.len() as u64);
+    out.extend_from_slice(bytes);
+}
+
 fn put_field(out: &mut Vec<u8>, tag: u8, n: u64) {
     out.push(tag);
     put_varint(out, n);
 }
 
 fn put_bytes(out: &mut Vec<u8>, tag: u8, bytes: &[u8]) {
-    put_field(out, tag, bytes.len() as u64);
-    out.extend_from_slice(bytes);
+    out.push(tag);
+    put_prefixed(out, bytes);
 }
 
 /// Encodes a metadata record, byte for byte as Mesos does.

@@ -1,7 +1,7 @@
 //! Restores the state of a replica from LevelDB's entries, as Mesos does, and collects what Mesos would ignore.
 //!
 //! Like Mesos, this parses every value, ignores its key, and uses the last value of each position. It keeps the
-//! actions without their bytes; [`Payloads`] reads those again.
+//! actions without their bytes; [`ActionAt::payload`] reads those again.
 
 use std::{ops::Range, sync::Arc};
 
@@ -12,7 +12,6 @@ use super::leveldb::{Recall, Stored, ValuePlace};
 use super::positions::{Positions, Span, count, spans_of, subtract, subtract_from_all};
 use super::rebuild;
 use super::record::{Action, ActionKind, Key, Record, Status, key};
-use text::directory::Source;
 
 /// One action that Mesos sees.
 #[derive(Debug, Clone)]
@@ -52,6 +51,12 @@ impl ActionAt {
         let (from, to) = self.bytes?;
         value.get(from as usize..to as usize)
     }
+
+    /// Reads the bytes of an APPEND again; `None` for other actions, or if the file has changed.
+    pub(super) fn payload(&self, reader: &mut Recall<'_>) -> Option<Vec<u8>> {
+        let bytes = self.bytes_in(reader.value(&self.file, self.place)?)?;
+        (digest(bytes) == self.digest).then(|| bytes.to_vec())
+    }
 }
 
 /// Returns the ranges of these actions, which must be sorted.
@@ -62,21 +67,6 @@ pub(super) fn spans_of_actions(actions: &[ActionAt], include: fn(&Action) -> boo
             .filter(|at| include(&at.action))
             .map(ActionAt::position),
     )
-}
-
-/// Reads values again. Keeps the last block or record, since neighbouring values are often in the same one.
-pub(crate) struct Payloads<'s>(Recall<'s>);
-
-impl<'s> Payloads<'s> {
-    pub fn new(source: &'s dyn Source) -> Self {
-        Self(Recall::new(source))
-    }
-
-    /// Returns the bytes of an APPEND; `None` for other actions, or if the file has changed.
-    pub fn get(&mut self, at: &ActionAt) -> Option<Vec<u8>> {
-        let bytes = at.bytes_in(self.0.value(&at.file, at.place)?)?;
-        (digest(bytes) == at.digest).then(|| bytes.to_vec())
-    }
 }
 
 /// The newest entry of a key, in any file.
@@ -195,30 +185,22 @@ impl ReplicaRestore {
     }
 
     fn restore(&mut self, stored: &Stored) {
-        let record = match &stored.record {
-            Some(Ok(record)) => record,
-            Some(Err(bad)) => {
-                self.failed.get_or_insert_with(|| bad.to_string());
-                self.findings.push(record_finding(
-                    stored,
-                    "record-unreadable",
-                    "its value is not a Mesos record",
-                ));
-                return;
-            }
-            None => return,
-        };
+        let Some(record) = &stored.record else { return };
         match record {
-            Record::Metadata { status, promised } => self.loaded = Some((*status, *promised)),
-            Record::Promise { proposal } => self.loaded = Some((Status::Voting, *proposal)),
-            Record::PartMissing(part) => {
-                self.failed
-                    .get_or_insert_with(|| format!("Check failed: record.has_{part}() "));
+            Err(bad) => self.fail(
+                stored,
+                bad.to_string(),
+                "record-unreadable",
+                "its value is not a Mesos record",
+            ),
+            Ok(Record::PartMissing(part)) => {
+                let error = format!("Check failed: record.has_{part}() ");
                 let what = format!("its record lacks its {part}");
-                self.findings
-                    .push(record_finding(stored, "record-part-missing", &what));
+                self.fail(stored, error, "record-part-missing", &what);
             }
-            Record::Action(action, bytes) => {
+            Ok(Record::Metadata { status, promised }) => self.loaded = Some((*status, *promised)),
+            Ok(Record::Promise { proposal }) => self.loaded = Some((Status::Voting, *proposal)),
+            Ok(Record::Action(action, bytes)) => {
                 key_finding(stored, action, &mut self.findings);
                 if action.is_learned() {
                     self.begin = self.begin.max(match action.kind {
@@ -242,6 +224,12 @@ impl ReplicaRestore {
                 }
             }
         }
+    }
+
+    /// Reports a record that makes the open fail. `error` is the message of Mesos.
+    fn fail(&mut self, stored: &Stored, error: String, code: &str, what: &str) {
+        self.failed.get_or_insert(error);
+        self.findings.push(record_finding(stored, code, what));
     }
 
     /// Returns the replica's view, its actions by position, the ignored actions, and what is in the files.

@@ -13,7 +13,7 @@ use super::record::{
 use text::directory::Source;
 
 /// The name and the bytes of a file of a new log.
-pub(super) type NewFile = (&'static str, Vec<u8>);
+pub type NewFile = (&'static str, Vec<u8>);
 
 /// Returns the files of a log that `mesos-log initialize` has just created, without LevelDB's text log. The
 /// write-ahead log has the same 40 bytes every time.
@@ -129,8 +129,7 @@ fn blank_files() -> Vec<NewFile> {
         &[2, 3, 9, 0, 3, 4, 4, 0],
         &[2, 4, 9, 0, 3, 6, 4, 0],
     ] {
-        let record = leveldb::log_record(manifest.len() as u64, edit);
-        manifest.extend(record);
+        manifest.extend(leveldb::log_record(manifest.len() as u64, edit));
     }
     vec![
         ("LOCK", Vec::new()),
@@ -244,7 +243,7 @@ impl Writer {
         let mut changes = if highest == 0 {
             writer.first()
         } else {
-            writer.roll(u32::from(!damaged))
+            writer.flush_at(u32::from(!damaged))
         };
         let live: Vec<&String> = changes.write.iter().map(|(name, _)| name).collect();
         let delete = names.iter().map(|file| &file.name).filter(|name| {
@@ -263,15 +262,16 @@ impl Writer {
             .into_iter()
             .map(|(name, bytes)| (name.to_owned(), bytes))
             .collect();
-        write.push(("000004.log".to_owned(), Vec::new()));
+        write.push((FIRST_LOG.to_owned(), Vec::new()));
         Changes {
             write,
             delete: Vec::new(),
         }
     }
 
-    /// Writes tables from the unsaved entries, and starts a new write-ahead log and manifest.
-    fn roll(&mut self, level: u32) -> Changes {
+    /// Writes the unsaved entries to tables of this level, and starts a new write-ahead log and manifest. For a level
+    /// other than 0, their keys must be higher than all existing ones.
+    pub fn flush_at(&mut self, level: u32) -> Changes {
         let mut changes = Changes::default();
         let mut part = Entries::new();
         let mut size = 0;
@@ -346,13 +346,7 @@ impl Writer {
 
     /// Turns the write-ahead log into a table.
     pub fn flush(&mut self) -> Changes {
-        self.roll(0)
-    }
-
-    /// Turns the write-ahead log into tables of a deeper level. Their keys must be higher than all existing
-    /// ones.
-    pub fn flush_at(&mut self, level: u32) -> Changes {
-        self.roll(level)
+        self.flush_at(0)
     }
 }
 

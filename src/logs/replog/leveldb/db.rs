@@ -10,7 +10,7 @@ use super::manifest::{self, Version};
 use super::merge::{Each, compare, merge};
 use super::table::Handle;
 use super::tables::{costs, meta_span};
-use super::wal::{self, LogReader};
+use super::wal::{self, LogReader, SEQUENCE_MAX};
 use crate::replog::digest::digest;
 use crate::replog::finding::{Finding, Findings, Severity};
 use crate::replog::record::{self, Record};
@@ -25,9 +25,6 @@ const ENTRIES_MAX: u64 = 50_000_000;
 /// Maximum number of entries in write-ahead logs, which are in memory until they are sorted. A replica's log of
 /// 4 MB has some thousands.
 const WAL_ENTRIES_MAX: usize = 500_000;
-
-/// The highest sequence number that the library can store.
-const SEQUENCE_MAX: u64 = (1 << 56) - 1;
 
 /// Finding for a file that was renamed, compressed or converted after the replica wrote it. Its content is unknown.
 const PACKED: &str = "file-packed";
@@ -255,9 +252,9 @@ impl Opener<'_> {
     ) -> Result<(), String> {
         let named = self.manifest_name(current)?;
         let name = up_to_zero(&named);
-        let reader = LogReader::new(self.source, name, self.profile.strict_eof());
-        let scan = manifest::scan(reader, self.profile == Profile::Leveldb123);
-        if scan.failed == Some(SourceError::NotFound) {
+        let mut reader = LogReader::new(self.source, name, self.profile.strict_eof());
+        let (scanned, error) = manifest::scan(&mut reader, self.profile == Profile::Leveldb123);
+        if reader.failed == Some(SourceError::NotFound) {
             self.damage(
                 "manifest-missing",
                 name,
@@ -270,8 +267,8 @@ impl Opener<'_> {
                 format!("IO error: {io}")
             });
         }
-        *version = scan.version;
-        if let Some(error) = &scan.failed {
+        *version = scanned;
+        if let Some(error) = &reader.failed {
             return Err(self.unread(name, error, "manifest-unreadable", true));
         }
         if version.cut {
@@ -280,7 +277,7 @@ impl Opener<'_> {
             self.findings
                 .push(Finding::warning("limit-tables", text).in_file(name));
         }
-        for drop in &scan.drops {
+        for drop in &reader.drops {
             let (code, severity) = if drop.torn {
                 ("manifest-torn", Severity::Warning)
             } else {
@@ -296,10 +293,10 @@ impl Opener<'_> {
                     .at(drop.offset),
             );
         }
-        let Some(text) = scan.error else {
+        let Some(text) = error else {
             return Ok(());
         };
-        if scan.drops.iter().all(|drop| drop.torn) {
+        if reader.drops.iter().all(|drop| drop.torn) {
             self.damage(
                 "manifest-corrupt",
                 name,
@@ -323,22 +320,16 @@ impl Opener<'_> {
         };
         let named = String::from_utf8_lossy(name).into_owned();
         let name = up_to_zero(&named);
-        let impossible = if matches!(name, "" | "." | "..") {
-            Some((
-                "CURRENT names no file, and no replica can open this log",
-                "Is a directory",
-            ))
-        } else if name.find('/').unwrap_or(name.len()) > NAME_BYTES_MAX {
-            Some((
-                "CURRENT names a file that cannot exist",
-                "File name too long",
-            ))
-        } else {
-            None
-        };
-        if let Some((text, error)) = impossible {
+        let path = self.source.path();
+        if matches!(name, "" | "." | "..") {
+            let text = "CURRENT names no file, and no replica can open this log";
             self.damage("current-bad", "CURRENT", text);
-            return Err(format!("IO error: {}/{named}: {error}", self.source.path()));
+            return Err(format!("IO error: {path}/{named}: Is a directory"));
+        }
+        if name.find('/').unwrap_or(name.len()) > NAME_BYTES_MAX {
+            let text = "CURRENT names a file that cannot exist";
+            self.damage("current-bad", "CURRENT", text);
+            return Err(format!("IO error: {path}/{named}: File name too long"));
         }
         if name.ends_with('\r') {
             let text = "changed when it was copied as text: copy the whole directory again, in binary mode";
@@ -376,13 +367,9 @@ impl Opener<'_> {
     /// whether a replica would read it.
     pub fn unread(&mut self, name: &str, error: &SourceError, code: &str, matters: bool) -> String {
         self.uncertain |= matters;
-        self.findings.push(
-            Finding::warning(
-                code,
-                format!("{name} could not be read: {error}; its content is unknown"),
-            )
-            .in_file(name),
-        );
+        let text = format!("{name} could not be read: {error}; its content is unknown");
+        self.findings
+            .push(Finding::warning(code, text).in_file(name));
         let reason = error.reason();
         format!("IO error: {}/{name}: {reason}", self.source.path())
     }
@@ -414,16 +401,14 @@ impl Opener<'_> {
             missing.push(meta.number);
             let name = format!("{:06}.ldb", meta.number);
             let cost = Vec::from_iter(meta_span(meta));
+            let text = format!(
+                "the manifest lists {name}, which does not exist{}",
+                costs(&cost)
+            );
             self.findings.push(
-                Finding::damage(
-                    "table-missing",
-                    format!(
-                        "the manifest lists {name}, which does not exist{}",
-                        costs(&cost)
-                    ),
-                )
-                .in_file(&name)
-                .over(&cost),
+                Finding::damage("table-missing", text)
+                    .in_file(&name)
+                    .over(&cost),
             );
         }
         missing.sort_unstable();
@@ -437,8 +422,10 @@ impl Opener<'_> {
         let mut logs: Vec<(u64, &FileEntry)> = self
             .names
             .iter()
-            .filter(|file| is_kind(&file.name, FileKind::Wal))
-            .filter_map(|file| Some((parse_name(&file.name)?.0, file)))
+            .filter_map(|file| match parse_name(&file.name)? {
+                (number, FileKind::Wal) => Some((number, file)),
+                _ => None,
+            })
             .take(FILES_MAX)
             .collect();
         for file in self.names {

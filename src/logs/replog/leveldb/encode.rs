@@ -8,15 +8,10 @@ use std::collections::BTreeMap;
 use super::manifest::TableMeta;
 use super::table::{RESTART, crc_masked};
 use super::wal::{BLOCK, FIRST, FULL, HEADER, LAST, MIDDLE};
-use crate::replog::record::put_varint;
+use crate::replog::record::{put_prefixed, put_varint};
 
 /// Size at which a table's block is closed, as the library's default.
 const TABLE_BLOCK: usize = 4096;
-
-fn prefixed(out: &mut Vec<u8>, bytes: &[u8]) {
-    put_varint(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
-}
 
 /// A record in log framing, to be appended to a file that has `file_len` bytes.
 pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
@@ -54,9 +49,9 @@ pub(crate) fn batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
     out.extend_from_slice(&(ops.len() as u32).to_le_bytes());
     for (key, value) in ops {
         out.push(u8::from(value.is_some()));
-        prefixed(&mut out, key);
+        put_prefixed(&mut out, key);
         if let Some(value) = value {
-            prefixed(&mut out, value);
+            put_prefixed(&mut out, value);
         }
     }
     out
@@ -70,7 +65,7 @@ pub(crate) fn manifest<'t>(
     tables: impl Iterator<Item = &'t TableMeta>,
 ) -> Vec<u8> {
     let mut edit = vec![1];
-    prefixed(&mut edit, super::manifest::COMPARATOR);
+    put_prefixed(&mut edit, super::manifest::COMPARATOR);
     for (tag, value) in [(2, log_number), (9, 0), (3, next_file), (4, last_sequence)] {
         edit.push(tag);
         put_varint(&mut edit, value);
@@ -80,8 +75,8 @@ pub(crate) fn manifest<'t>(
         put_varint(&mut edit, u64::from(table.level));
         put_varint(&mut edit, table.number);
         put_varint(&mut edit, table.size);
-        prefixed(&mut edit, &table.smallest);
-        prefixed(&mut edit, &table.largest);
+        put_prefixed(&mut edit, &table.smallest);
+        put_prefixed(&mut edit, &table.largest);
     }
     log_record(0, &edit)
 }

@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::bytes::Cursor;
-use super::wal::{Drop, LogReader};
-use text::directory::SourceError;
+use super::wal::LogReader;
 
 /// Number of levels in the library; an edit with a higher one is corrupt.
 const LEVELS: u32 = 7;
@@ -39,16 +38,6 @@ pub(crate) struct Version {
     pub cut: bool,
 }
 
-/// The result of reading a manifest.
-pub(crate) struct ManifestScan {
-    pub version: Version,
-    /// Error message with which an open would fail.
-    pub error: Option<String>,
-    pub drops: Vec<Drop>,
-    /// Why not everything was read.
-    pub failed: Option<SourceError>,
-}
-
 /// Fields that a manifest must have.
 #[derive(Default)]
 struct RequiredFields {
@@ -57,8 +46,10 @@ struct RequiredFields {
     last_sequence: bool,
 }
 
-/// Reads a manifest. `nonempty_keys` is the check of LevelDB 1.22 and later: an empty internal key is corrupt.
-pub(crate) fn scan(mut reader: LogReader<'_>, nonempty_keys: bool) -> ManifestScan {
+/// Reads a manifest as far as it is valid. Also returns the error with which an open would fail.
+///
+/// `nonempty_keys` is the check of LevelDB 1.22 and later: an empty internal key is corrupt.
+pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version, Option<String>) {
     let mut version = Version::default();
     let mut seen = RequiredFields::default();
     let mut error = None;
@@ -83,12 +74,7 @@ pub(crate) fn scan(mut reader: LogReader<'_>, nonempty_keys: bool) -> ManifestSc
         };
         Some(format!("Corruption: {missing}"))
     });
-    ManifestScan {
-        version,
-        error,
-        drops: reader.drops,
-        failed: reader.failed,
-    }
+    (version, error)
 }
 
 fn apply(

@@ -45,21 +45,19 @@ impl<'s> Recall<'s> {
 
     fn load(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<Piece> {
         let window = self.window.take().filter(|window| window.name == *file);
-        let mut window = window.unwrap_or_else(|| Window::new(self.source, file, AHEAD));
+        let window = window.unwrap_or_else(|| Window::new(self.source, file, AHEAD));
         match place {
             ValuePlace::Deleted => None,
             ValuePlace::Wal { record, .. } => {
                 let (found, window) = LogReader::record_at(window, record);
                 self.window = Some(window);
-                found.map(|record| record.bytes.into())
+                Some(found?.bytes.into())
             }
-            ValuePlace::Table { block, .. } => {
-                let found = table::block_again(&mut window, block)
-                    .ok()
-                    .map(|block| block.bytes);
-                self.window = Some(window);
-                found
-            }
+            ValuePlace::Table { block, .. } => Some(
+                table::block_again(self.window.insert(window), block)
+                    .ok()?
+                    .bytes,
+            ),
         }
     }
 }

@@ -38,16 +38,14 @@ type Range = (Box<[u8]>, Box<[u8]>);
 /// Joins overlapping ranges and sorts them.
 fn joined(mut ranges: Vec<Range>) -> Vec<Arc<Range>> {
     ranges.sort_unstable();
-    let mut joined: Vec<Range> = Vec::new();
-    for range in ranges {
-        match joined.last_mut() {
-            Some(before) if range.0 <= before.1 => {
-                before.1 = range.1.max(std::mem::take(&mut before.1));
-            }
-            _ => joined.push(range),
+    ranges.dedup_by(|next, before| {
+        let overlaps = next.0 <= before.1;
+        if overlaps && next.1 > before.1 {
+            before.1.clone_from(&next.1);
         }
-    }
-    joined.into_iter().map(Arc::new).collect()
+        overlaps
+    });
+    ranges.into_iter().map(Arc::new).collect()
 }
 
 /// Returns the range of a table's keys, according to the manifest.
@@ -170,7 +168,7 @@ impl Opener<'_> {
         ahead: usize,
     ) -> Option<OpenTable<'s>> {
         let (file, meta) = (&planned.file, planned.meta.as_ref());
-        let known: Vec<Span> = meta.and_then(meta_span).into_iter().collect();
+        let known = meta.and_then(meta_span);
         let mut window = Window::new(source, &file.name, ahead);
         let index = match table::open(&mut window, meta.map_or(file.len, |meta| meta.size)) {
             Ok(index) => index,
@@ -184,19 +182,19 @@ impl Opener<'_> {
                 return None;
             }
             Err(TableFault::Ours(_)) => {
-                self.limit(&file.name, 0, &known);
+                self.limit(&file.name, 0, known.as_slice());
                 return None;
             }
             Err(TableFault::Text(text)) => {
                 if planned.fate != Fate::Stray {
                     let text = format!(
                         "the whole table is ignored without an error when a replica opens this log ({text}){}",
-                        costs(&known)
+                        costs(known.as_slice())
                     );
                     self.findings.push(
                         Finding::damage("table-damaged", text)
                             .in_file(&file.name)
-                            .over(&known),
+                            .over(known.as_slice()),
                     );
                 }
                 return Some(OpenTable::scanned(window, planned.fate));
@@ -208,7 +206,7 @@ impl Opener<'_> {
                 Finding::damage("index-checksum", message)
                     .in_file(&file.name)
                     .at(index.handle.offset)
-                    .over(&known),
+                    .over(known.as_slice()),
             );
         }
         let live = planned.fate == Fate::Live;
@@ -217,8 +215,7 @@ impl Opener<'_> {
                 && (!index.snappy || self.profile.snappy())
                 && self.name_known(&file.name),
             snappy: index.snappy,
-            previous: known.first().map(|span| span.first),
-            last: known.first().map(|span| span.last),
+            previous: known.map(|span| span.first),
             range: planned.range.clone(),
             index_at: index.handle.offset,
             index: Some(index.entries),
@@ -250,16 +247,42 @@ impl Opener<'_> {
     }
 
     fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, cost: &[Span]) {
-        match fault {
+        let (code, what) = match fault {
             _ if fate == Fate::Stray => return,
             BlockFault::TooLarge => return self.limit(name, offset, cost),
             BlockFault::Unread(error) => {
                 self.unread(name, error, "table-unreadable", true);
                 return;
             }
-            _ => {}
-        }
-        let (code, what) = describe_fault(fault);
+            BlockFault::BadHandle => (
+                "block-handle",
+                "an index entry does not say where its block is; the block is ignored without an error",
+            ),
+            BlockFault::Truncated => (
+                "block-outside",
+                "a block lies outside the file; it is ignored without an error",
+            ),
+            BlockFault::BadType => (
+                "block-type",
+                "a block with unknown compression is ignored without an error",
+            ),
+            BlockFault::BadSnappy => (
+                "block-snappy",
+                "a block cannot be uncompressed; it is ignored without an error",
+            ),
+            BlockFault::BadContents => (
+                "block-contents",
+                "a block has impossible restart points; it is ignored without an error",
+            ),
+            BlockFault::EntryCut => (
+                "block-entry",
+                "an entry of a block is impossible; it and the rest of the block are ignored without an error",
+            ),
+            BlockFault::Checksum => (
+                "block-checksum",
+                "a block has a wrong checksum; Mesos does not check it, and uses the changed data",
+            ),
+        };
         let costs = costs(if fault.hides() { cost } else { &[] });
         let finding = Finding::damage(code, format!("{what}{costs}"));
         self.findings
@@ -341,10 +364,10 @@ struct OpenTable<'s> {
     range: Option<Arc<Range>>,
     visible: bool,
     snappy: bool,
-    /// First position that the next block can contain, and the last one of the table, if known.
+    /// First position that the next block can contain, if known.
     previous: Option<u64>,
-    last: Option<u64>,
-    known: Vec<Span>,
+    /// The positions of the table, according to the manifest.
+    known: Option<Span>,
     /// Positions that were found, for tables that need a finding.
     positions: Positions,
 }
@@ -386,8 +409,7 @@ impl<'s> OpenTable<'s> {
             visible: false,
             snappy: false,
             previous: None,
-            last: None,
-            known: Vec::new(),
+            known: None,
             positions: Positions::default(),
         }
     }
@@ -506,7 +528,7 @@ impl<'s> OpenTable<'s> {
 
     /// Returns the positions that a block up to this key can contain.
     fn cost(&mut self, upper: Option<u64>) -> Option<Span> {
-        let last = upper?.min(self.last.unwrap_or(u64::MAX));
+        let last = upper?.min(self.known.unwrap_or(Span::ALL).last);
         let first = self.previous.replace(last.saturating_add(1))?;
         (first <= last).then_some(Span { first, last })
     }
@@ -525,7 +547,7 @@ impl<'s> OpenTable<'s> {
                 Finding::damage("index-damaged", message)
                     .in_file(name)
                     .at(self.index_at)
-                    .over(&self.known),
+                    .over(self.known.as_slice()),
             );
         }
         let spans = std::mem::take(&mut self.positions).finish();
@@ -568,42 +590,6 @@ impl<'s> OpenTable<'s> {
                 .in_file(name)
                 .over(&spans),
         );
-    }
-}
-
-fn describe_fault(fault: &BlockFault) -> (&'static str, &'static str) {
-    match fault {
-        BlockFault::BadHandle => (
-            "block-handle",
-            "an index entry does not say where its block is; the block is ignored without an error",
-        ),
-        BlockFault::Truncated => (
-            "block-outside",
-            "a block lies outside the file; it is ignored without an error",
-        ),
-        BlockFault::BadType => (
-            "block-type",
-            "a block with unknown compression is ignored without an error",
-        ),
-        BlockFault::BadSnappy => (
-            "block-snappy",
-            "a block cannot be uncompressed; it is ignored without an error",
-        ),
-        BlockFault::BadContents => (
-            "block-contents",
-            "a block has impossible restart points; it is ignored without an error",
-        ),
-        BlockFault::EntryCut => (
-            "block-entry",
-            "an entry of a block is impossible; it and the rest of the block are ignored without an error",
-        ),
-        BlockFault::TooLarge | BlockFault::Unread(_) => {
-            ("block-unread", "a block could not be read")
-        }
-        BlockFault::Checksum => (
-            "block-checksum",
-            "a block has a wrong checksum; Mesos does not check it, and uses the changed data",
-        ),
     }
 }
 

@@ -8,49 +8,32 @@ use super::table::{MAGIC, crc_masked};
 use super::{Profile, wal};
 use crate::replog::{
     Action, ActionKind, ComparedReplica, Files, Inspection, METADATA_KEY, ReplicaGroup, Severity,
-    Span, Status, compare, encode_action, encode_metadata, inspect_as, key_of,
+    Span, Status, compare, encode_action, encode_metadata, inspect_as, key_of, record::put_varint,
 };
 use aurora::log_entry::{LogEntry, Transaction, split_into_frames};
 
 fn nop(position: u64, tombstone: bool, learned: bool) -> Vec<u8> {
-    let kind = Some(ActionKind::Nop { tombstone });
+    let mut action = Action::learned(position, 1, ActionKind::Nop { tombstone });
+    action.learned = Some(learned);
+    encode_action(&action, &[])
+}
+
+fn entry(position: u64, payload: &[u8]) -> Vec<u8> {
+    let len = payload.len() as u64;
     encode_action(
-        &Action {
-            position,
-            promised: 1,
-            performed: Some(1),
-            learned: Some(learned),
-            kind,
-        },
-        &[],
+        &Action::learned(position, 1, ActionKind::Append { len }),
+        payload,
     )
 }
 
 fn append(position: u64, len: usize) -> Vec<u8> {
-    let kind = Some(ActionKind::Append { len: len as u64 });
     let bytes: Vec<u8> = (0..len).map(|n| (n as u64 ^ position) as u8).collect();
-    encode_action(
-        &Action {
-            position,
-            promised: 1,
-            performed: Some(1),
-            learned: Some(true),
-            kind,
-        },
-        &bytes,
-    )
+    entry(position, &bytes)
 }
 
 fn truncate(position: u64, to: u64) -> Vec<u8> {
-    let kind = Some(ActionKind::Truncate { to });
     encode_action(
-        &Action {
-            position,
-            promised: 1,
-            performed: Some(1),
-            learned: Some(true),
-            kind,
-        },
+        &Action::learned(position, 1, ActionKind::Truncate { to }),
         &[],
     )
 }
@@ -201,11 +184,7 @@ fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
         .unwrap();
     log[at + 40] ^= 1;
     let inspection = look(&files);
-    let lost = inspection
-        .findings
-        .iter()
-        .find(|finding| finding.code == "wal-corrupt")
-        .unwrap();
+    let lost = inspection.finding("wal-corrupt").unwrap();
     assert_eq!(
         lost.positions.first().map(|span| span.first),
         Some(10),
@@ -235,11 +214,7 @@ fn zeros_in_place_of_records_are_said() {
     made.wal(9, &batches);
     let found = |files: &Files, code: &str| {
         let inspection = look(files);
-        let finding = inspection
-            .findings
-            .iter()
-            .find(|finding| finding.code == code)
-            .cloned();
+        let finding = inspection.finding(code).cloned();
         (finding.unwrap(), seen(&inspection).last().copied())
     };
     let whole = made.files();
@@ -272,14 +247,7 @@ fn zeros_in_place_of_records_are_said() {
         "{finding:?}"
     );
     // An old replica takes room ahead, and is only killed.
-    assert_eq!(
-        inspect_as(&tail, Profile::Leveldb14)
-            .findings
-            .iter()
-            .filter(|finding| finding.code == "wal-torn")
-            .count(),
-        0
-    );
+    assert!(!inspect_as(&tail, Profile::Leveldb14).has("wal-torn"));
     let mut middle = whole;
     middle.get_mut("000009.log").unwrap()[32_768..65_536].fill(0);
     let (finding, last) = found(&middle, "wal-zeros");
@@ -415,11 +383,7 @@ fn names_of_tables_and_what_is_not_listed() {
     };
     let mixed = look(&made("sst").files());
     assert_eq!(seen(&mixed), [1, 2]);
-    let stray = mixed
-        .findings
-        .iter()
-        .find(|finding| finding.code == "table-unreferenced")
-        .unwrap();
+    let stray = mixed.finding("table-unreferenced").unwrap();
     assert_eq!(
         (stray.file.as_deref(), stray.positions.as_slice()),
         (Some("000005.ldb"), [Span { first: 3, last: 3 }].as_slice())
@@ -727,13 +691,9 @@ fn one_block(block: &[u8], kind: u8) -> Vec<u8> {
     file
 }
 
-fn varint(mut n: u64) -> Vec<u8> {
+fn varint(n: u64) -> Vec<u8> {
     let mut out = Vec::new();
-    while n >= 0x80 {
-        out.push(n as u8 | 0x80);
-        n >>= 7;
-    }
-    out.push(n as u8);
+    put_varint(&mut out, n);
     out
 }
 
@@ -850,21 +810,6 @@ type Case = (&'static str, Vec<Vec<u8>>, [u64; 5]);
 /// in a write-ahead log, whose values are read again.
 #[test]
 fn content_is_in_the_order_of_positions_whatever_the_keys() {
-    let entry = |position: u64, payload: &[u8]| {
-        let kind = Some(ActionKind::Append {
-            len: payload.len() as u64,
-        });
-        encode_action(
-            &Action {
-                position,
-                promised: 1,
-                performed: Some(1),
-                learned: Some(true),
-                kind,
-            },
-            payload,
-        )
-    };
     let noop = LogEntry::Noop.encode();
     let frames = split_into_frames(&LogEntry::Transaction(Transaction::of(&[])).encode(), 12);
     let [header, one, two] = frames.as_slice() else {

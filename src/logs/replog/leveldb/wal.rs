@@ -30,6 +30,8 @@ pub(super) const FULL: u8 = 1;
 pub(super) const FIRST: u8 = 2;
 pub(super) const MIDDLE: u8 = 3;
 pub(super) const LAST: u8 = 4;
+/// The highest sequence number that the library can store.
+pub(super) const SEQUENCE_MAX: u64 = (1 << 56) - 1;
 /// Drops kept per file.
 const DROPS_MAX: usize = 1_000;
 /// Maximum number of readable records in ignored places that wait to be returned.
@@ -128,90 +130,81 @@ impl<'s> LogReader<'s> {
         if let Some(hidden) = self.hidden.pop() {
             return Some(hidden);
         }
-        let mut scratch: Option<(u64, Vec<u8>)> = None;
+        // The fragments of an incomplete record, joined.
+        let mut scratch: Option<LogRecord> = None;
         loop {
             let (offset, step) = self.physical();
             match step {
                 Step::Fragment(kind @ (FULL | FIRST), range) => {
                     // Old writers sometimes write an empty first fragment, which is no loss.
-                    if let Some((start, whole)) = scratch.take()
-                        && !whole.is_empty()
+                    if let Some(partial) = scratch.take()
+                        && !partial.bytes.is_empty()
                     {
-                        self.report(
-                            start,
-                            whole.len(),
+                        self.report_partial(
+                            &partial,
                             &format!("partial record without end({kind})"),
-                            &whole,
                         );
                     }
-                    let bytes = self.bytes(range).to_vec();
+                    scratch = Some(LogRecord {
+                        offset,
+                        bytes: self.bytes(range).to_vec(),
+                        hidden: false,
+                    });
                     if kind == FULL {
-                        return Some(LogRecord {
-                            offset,
-                            bytes,
-                            hidden: false,
-                        });
+                        return scratch;
                     }
-                    scratch = Some((offset, bytes));
                 }
-                Step::Fragment(kind @ (MIDDLE | LAST), range) => match scratch.take() {
-                    Some((offset, mut bytes)) => {
-                        bytes.extend_from_slice(self.bytes(range));
+                Step::Fragment(kind @ (MIDDLE | LAST), range) => match &mut scratch {
+                    Some(partial) => {
+                        partial.bytes.extend_from_slice(self.bytes(range));
                         if kind == LAST {
-                            return Some(LogRecord {
-                                offset,
-                                bytes,
-                                hidden: false,
-                            });
+                            return scratch;
                         }
-                        scratch = Some((offset, bytes));
                     }
                     None => {
                         let place = if kind == MIDDLE { 1 } else { 2 };
-                        self.report(
-                            offset,
-                            range.len(),
-                            &format!("missing start of fragmented record({place})"),
-                            &[],
-                        );
+                        let reason = format!("missing start of fragmented record({place})");
+                        self.report(offset, range.len(), &reason, &[]);
                     }
                 },
                 Step::Fragment(kind, range) => {
-                    let (offset, held) = scratch.take().unwrap_or((offset, Vec::new()));
+                    let (offset, held) = scratch.take().map_or((offset, Vec::new()), |partial| {
+                        (partial.offset, partial.bytes)
+                    });
                     // The library reads it as a signed byte, and prints it as a long unsigned number.
                     let kind = i32::from(kind.cast_signed()).cast_unsigned();
-                    self.report(
-                        offset,
-                        range.len() + held.len(),
-                        &format!("unknown record type {kind}"),
-                        &held,
-                    );
+                    let reason = format!("unknown record type {kind}");
+                    self.report(offset, range.len() + held.len(), &reason, &held);
                 }
                 Step::Bad => {
-                    if let Some((start, whole)) = scratch.take() {
-                        self.report(start, whole.len(), "error in middle of record", &whole);
+                    if let Some(partial) = scratch.take() {
+                        self.report_partial(&partial, "error in middle of record");
                     }
                     if let Some(hidden) = self.hidden.pop() {
                         return Some(hidden);
                     }
                 }
                 Step::Eof => {
-                    if let Some((start, whole)) = scratch.take() {
-                        self.torn(start, whole.len(), "partial record without end(3)", &whole);
+                    if let Some(LogRecord { offset, bytes, .. }) = scratch {
+                        self.torn(offset, bytes.len(), "partial record without end(3)", &bytes);
                     }
                     return None;
                 }
             }
-            if let Some((_, whole)) = &scratch
-                && whole.len() > RECORD_BYTES_MAX
+            if let Some(partial) = &scratch
+                && partial.bytes.len() > RECORD_BYTES_MAX
             {
                 self.failed = Some(SourceError::TooLarge {
-                    len: whole.len() as u64,
+                    len: partial.bytes.len() as u64,
                     limit: RECORD_BYTES_MAX as u64,
                 });
                 return None;
             }
         }
+    }
+
+    fn report_partial(&mut self, record: &LogRecord, reason: &str) {
+        self.report(record.offset, record.bytes.len(), reason, &record.bytes);
     }
 
     fn bytes(&self, range: Range<usize>) -> &[u8] {
@@ -260,11 +253,7 @@ impl<'s> LogReader<'s> {
         };
         if head.data.end > self.block.len() {
             self.rest = self.block.len();
-            let held = self
-                .block
-                .get(head.data.start..)
-                .unwrap_or_default()
-                .to_vec();
+            let held = self.bytes(head.data.start..self.block.len()).to_vec();
             if !self.eof || self.strict_eof {
                 self.report(offset, whole, "bad record length", &held);
                 return (offset, Step::Bad);
@@ -468,7 +457,7 @@ impl<'a> Iterator for Batch<'a> {
             return None;
         }
         // Sequence numbers above 56 bits overlap with the type byte, in the library too.
-        let sequence = self.first.wrapping_add(u64::from(self.found)) & ((1 << 56) - 1);
+        let sequence = self.first.wrapping_add(u64::from(self.found)) & SEQUENCE_MAX;
         let (op, problem) = match self.cursor.byte() {
             Some(1) => (
                 self.cursor.prefixed().zip(self.cursor.prefixed().map(Some)),

@@ -6,13 +6,13 @@ use super::weigh::{BAD, Weighing, host_list};
 use crate::replog::positions::{counted, describe};
 
 impl AnswerCheck {
-    fn new(question: Question, answered: Answer, evidence: Answer, says: String) -> Self {
+    fn new(question: Question, answered: Answer, evidence: Answer, says: &str) -> Self {
         Self {
             question,
             asked: question.text().to_owned(),
             answered,
             evidence,
-            says,
+            says: says.to_owned(),
             contradicts: matches!(
                 (answered, evidence),
                 (Answer::Yes, Answer::No) | (Answer::No, Answer::Yes)
@@ -32,25 +32,20 @@ impl Weighing<'_> {
         };
         let messages = &self.evidence.messages;
         let says = if messages.says.is_empty() {
-            "unknown".to_owned()
+            "unknown"
         } else {
-            messages.says.clone()
+            &messages.says
         };
         let (corrupt, damage) = self.corrupt();
         vec![
-            AnswerCheck::new(
-                Question::A1,
-                answers.failing_over,
-                leads,
-                self.leading().to_owned(),
-            ),
+            AnswerCheck::new(Question::A1, answers.failing_over, leads, self.leading()),
             AnswerCheck::new(
                 Question::A2,
                 answers.unusual_messages,
                 messages.unusual,
                 says,
             ),
-            AnswerCheck::new(Question::A3, answers.log_corrupt, corrupt, damage),
+            AnswerCheck::new(Question::A3, answers.log_corrupt, corrupt, &damage),
         ]
     }
 

@@ -520,13 +520,12 @@ impl Verdict {
         let Decision::OneReplicaOnly { host, then } = &self.decision else {
             return Vec::new();
         };
-        std::iter::once(host)
-            .chain(then)
+        let hosts = std::iter::once(host).chain(then).map(String::as_str);
+        hosts
             .filter(|host| {
                 self.other_states()
-                    .any(|pointer| pointer.replica.as_ref() == Some(*host))
+                    .any(|pointer| pointer.replica.as_deref() == Some(host))
             })
-            .map(String::as_str)
             .collect()
     }
 

@@ -1,10 +1,8 @@
 //! Finds data that is still in the files, although no replica would load it: a new log can be built from it.
 
-use super::Replica;
 use super::model::{Decision, Pointer, Reason};
 use super::replica_state::{ReplicaState, lacking};
 use super::weigh::{Weighing, host_list};
-use crate::replog::Summary;
 use crate::replog::positions::{Span, counted, describe, subtract_from_all, union};
 
 impl Weighing<'_> {
@@ -35,19 +33,18 @@ impl Weighing<'_> {
     /// Decides to build a new log if no quorum is good, but damaged replicas still have a state. The replica
     /// with the highest end is the base.
     pub fn rebuildable(&mut self) -> Option<Decision> {
-        let damaged: Vec<(&Replica, &Summary)> = self
+        let (damaged, salvages): (Vec<_>, Vec<_>) = self
             .replicas_in(&[ReplicaState::Damaged])
             .into_iter()
-            .filter_map(|replica| Some((replica, replica.summary.as_ref()?)))
-            .filter(|(_, summary)| summary.salvage.holds_state())
-            .collect();
-        let (best, summary) = damaged
+            .filter_map(|replica| Some((replica, &replica.summary.as_ref()?.salvage)))
+            .filter(|(_, salvage)| salvage.holds_state())
+            .unzip();
+        let (best, salvage) = damaged
             .iter()
-            .copied()
-            .max_by_key(|(_, summary)| summary.salvage.end)?;
-        let begin = summary.salvage.begin.unwrap_or(0);
-        let whole = Span::new(begin, summary.salvage.end.unwrap_or(begin));
-        let damaged: Vec<&Replica> = damaged.iter().map(|(replica, _)| *replica).collect();
+            .zip(salvages)
+            .max_by_key(|(_, salvage)| salvage.end)?;
+        let begin = salvage.begin.unwrap_or(0);
+        let whole = Span::new(begin, salvage.end.unwrap_or(begin));
         let (names, missing) = (host_list(&damaged), self.unreadable(&[whole]));
         let but = if missing.is_empty() {
             String::new()

@@ -248,13 +248,11 @@ pub fn one_line(summary: &Summary) -> String {
         Some(at) if view.written() == 0 => format!("{status}, begins at position {at}, {holds}"),
         _ => format!("{status}, positions {begin} to {end}, {holds}"),
     };
-    match summary.damage() {
-        Some(Finding {
-            code,
-            file: Some(file),
-            ..
-        }) => format!("{line}; {code} in {file}"),
-        Some(Finding { code, .. }) => format!("{line}; {code}"),
-        None => line,
+    let Some(Finding { code, file, .. }) = summary.damage() else {
+        return line;
+    };
+    match file {
+        Some(file) => format!("{line}; {code} in {file}"),
+        None => format!("{line}; {code}"),
     }
 }

@@ -183,11 +183,10 @@ impl<'e> Weighing<'e> {
                 ));
                 break;
             }
-            let what = replica.summary.as_ref().and_then(no_log);
-            let what = what.map_or_else(
-                || "read its log directory as root or as the scheduler's user".to_owned(),
-                |no| format!("give the path of {no}"),
-            );
+            let what = match replica.summary.as_ref().and_then(no_log) {
+                Some(expected) => format!("give the path of {expected}"),
+                None => "read its log directory as root or as the scheduler's user".to_owned(),
+            };
             self.missing.push(format!("{}: {what}", replica.host));
         }
         let out = &self.evidence.left_out;
@@ -250,12 +249,10 @@ impl<'e> Weighing<'e> {
             .into_iter()
             .filter(|old| !old.may_catch_up)
         {
-            for (_, state) in self
-                .replica_states
-                .iter_mut()
-                .filter(|(replica, _)| replica.host == old.host)
-            {
-                *state = ReplicaState::Old;
+            for (replica, state) in &mut self.replica_states {
+                if replica.host == old.host {
+                    *state = ReplicaState::Old;
+                }
             }
             self.add_reason(
                 format!("{}. {}", old.is, old.remedy),
@@ -542,32 +539,27 @@ impl<'e> Weighing<'e> {
         // Old replicas come first, because they can undo the restore.
         let old = self.replicas_in(&[ReplicaState::Old]);
         let bad = [old.clone(), self.replicas_in(&BAD)].concat();
-        let bad: Vec<String> = bad.iter().map(|replica| replica.host.clone()).collect();
-        let text = match bad.as_slice() {
-            [] => return self.all_good(),
-            // The reason already says what to do.
-            [host] if !old.is_empty() => {
-                return Decision::OneReplicaOnly {
-                    host: host.clone(),
-                    then: Vec::new(),
-                };
-            }
-            [host] => format!(
-                "a quorum is good without {host}: rename its log directory, do not initialize a new one, and start its scheduler. It copies the log from the others"
-            ),
-            [first, ..] => format!(
-                "a quorum is good, but {} are not. Repair one after another, {first} first, and wait until each one \
-                 votes",
-                bad.join(", ")
-            ),
+        let mut hosts = bad.iter().map(|replica| replica.host.clone());
+        let Some(host) = hosts.next() else {
+            return self.all_good();
         };
-        let mut bad = bad.into_iter();
-        let host = bad.next().unwrap_or_default();
+        let then: Vec<String> = hosts.collect();
+        let text = if !then.is_empty() {
+            format!(
+                "a quorum is good, but {} are not. Repair one after another, {host} first, and wait until each one \
+                 votes",
+                host_list(&bad)
+            )
+        } else if old.is_empty() {
+            format!(
+                "a quorum is good without {host}: rename its log directory, do not initialize a new one, and start its scheduler. It copies the log from the others"
+            )
+        } else {
+            // The reason about the old replica already says what to do.
+            return Decision::OneReplicaOnly { host, then };
+        };
         self.add_decisive_reason(text, vec![Pointer::on(&host, "not-good", &[])]);
-        Decision::OneReplicaOnly {
-            host,
-            then: bad.collect(),
-        }
+        Decision::OneReplicaOnly { host, then }
     }
 
     /// Returns the good replica with learned positions that fewer than a quorum have. `None` if a replica was
