@@ -272,11 +272,8 @@ fn describe_difference(name: &str, ms: i64, right: &str) -> String {
 }
 
 fn signed_duration(ms: i64) -> String {
-    format!(
-        "{}{}",
-        if ms < 0 { "-" } else { "" },
-        duration(ms.unsigned_abs())
-    )
+    let sign = if ms < 0 { "-" } else { "" };
+    format!("{sign}{}", duration(ms.unsigned_abs()))
 }
 
 fn diagnosis(scan: &Scan, message: &str) -> Diagnosis {
@@ -349,8 +346,8 @@ impl Scan {
         ];
         samples.extend(single.into_iter().flatten());
         times.extend(samples.into_iter().map(|sample| &mut sample.time_ms));
-        for time_ms in times {
-            *time_ms = time_ms.map(|ms| ms - by_ms);
+        for time_ms in times.into_iter().flatten() {
+            *time_ms -= by_ms;
         }
     }
 }

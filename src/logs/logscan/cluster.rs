@@ -68,11 +68,7 @@ pub fn across(hosts: &Scans) -> Vec<Diagnosis> {
         );
     }
     let pieces = pieces_of_one_log(hosts);
-    let positions = if pieces.is_some() {
-        None
-    } else {
-        lost_positions(hosts)
-    };
+    let positions = lost_positions(hosts).filter(|_| pieces.is_none());
     let told = [
         loopback_diagnosis(hosts),
         recent_leaders(hosts),
@@ -104,11 +100,7 @@ fn leaders(hosts: &Scans) -> impl Iterator<Item = Leader<'_>> {
 }
 
 fn newest_leader(hosts: &Scans) -> Option<Leader<'_>> {
-    let has_several = hosts
-        .values()
-        .filter(|scan| !scan.elections.is_empty())
-        .count()
-        > 1;
+    let has_several = hosts_where(hosts, |scan| !scan.elections.is_empty()).len() > 1;
     leaders(hosts)
         .filter(|(.., election)| election.started_ms.is_some() || !has_several)
         .max_by_key(|(.., election)| election.started_ms)
@@ -378,10 +370,9 @@ fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
                 .iter()
                 .any(|election| recent.contains(&election))
         });
-        let words = "ended because they could not read or write the log: no quorum votes, or the leader's own replica does not";
         let causes = [EndCause::Quorum];
         let words = format!(
-            "{} {words} ({} led)",
+            "{} ended because they could not read or write the log: no quorum votes, or the leader's own replica does not ({} led)",
             count_leaders(&recent, &causes),
             plural(led.count() as u64, "host")
         );
@@ -540,9 +531,8 @@ fn lost_positions(hosts: &Scans) -> Option<Diagnosis> {
         .iter()
         .filter(|end| end.is_behind(last))
         .min_by_key(|end| end.position)?;
-    let words = "the ones that are behind must not form a quorum alone";
     let message = format!(
-        "{} ended at {}, {} at {}: {words}",
+        "{} ended at {}, {} at {}: the ones that are behind must not form a quorum alone",
         first.host, first.position, last.host, last.position
     );
     Some(shown_by(

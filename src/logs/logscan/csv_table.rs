@@ -87,12 +87,9 @@ impl CsvTable {
             matches!(head(cell), Head::Levelled(_)) && is_quoted(cell, first)
                 || is_timed && is_line_start(cell)
         });
-        let text = match levelled {
-            Some(text) => text,
-            // After its time, a line may lack its level.
-            None if is_timed => longest_words(cells, separator, time)?,
-            None => return None,
-        };
+        // After its time, a line may lack its level.
+        let text =
+            levelled.or_else(|| longest_words(cells, separator, time).filter(|_| is_timed))?;
         Some(Self {
             separator,
             text,

@@ -242,12 +242,11 @@ pub fn messages(hosts: &[HostLogSummary]) -> Messages {
         .map(String::as_str)
         .filter(|kind| is_obstacle(kind))
         .collect();
-    let kept_out = match Vec::from_iter(obstacles).as_slice() {
-        [] => String::new(),
-        kinds => format!(
-            "; a scheduler could not open its log, which looks healthy ({})",
-            kinds.join(", ")
-        ),
+    let kept_out = if obstacles.is_empty() {
+        String::new()
+    } else {
+        let kinds = Vec::from_iter(obstacles).join(", ");
+        format!("; a scheduler could not open its log, which looks healthy ({kinds})")
     };
     Messages {
         unusual: Answer::No,

@@ -154,10 +154,9 @@ impl FileReader {
 
     /// Returns the kind of an archive that was not read, and how to unpack it.
     pub fn archive(&self) -> Option<&'static str> {
-        if let FileFormat::Archive(is) = self.form {
-            Some(is)
-        } else {
-            None
+        match self.form {
+            FileFormat::Archive(advice) => Some(advice),
+            _ => None,
         }
     }
 

@@ -3,17 +3,13 @@
 //! It has whole seconds, and a time zone whose abbreviation may have several meanings (CST, IST). It is therefore
 //! never converted to a time, only compared with one.
 
-use super::time::{Clock, month_number};
+use super::time::{Clock, OFFSET_MS_MAX, OFFSET_STEP_MS, month_number};
 
 /// The text before the date of a snapshot that a scheduler reads from its log.
 pub const SNAPSHOT_APPLIED: &str = "Applying snapshot taken on ";
 
 /// Zones whose abbreviation shows the offset.
 const UTC: [&str; 5] = ["UTC", "GMT", "Z", "UCT", "Etc/UTC"];
-/// Offsets of zones are whole quarters of an hour, in milliseconds.
-const QUARTER_MS: i64 = 15 * 60 * 1000;
-/// The offset farthest from UTC, in milliseconds: 14 hours.
-const OFFSET_MS_MAX: i64 = 14 * 3_600_000;
 
 /// A date as it was written.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +50,7 @@ impl JavaDate {
         let offset = self.wall_ms - at_ms.div_euclid(1000) * 1000;
         match self.offset_ms() {
             Some(known) => offset == known,
-            None => offset % QUARTER_MS == 0 && offset.abs() <= OFFSET_MS_MAX,
+            None => offset % OFFSET_STEP_MS == 0 && offset.abs() <= OFFSET_MS_MAX,
         }
     }
 

@@ -10,14 +10,14 @@ use std::borrow::Cow;
 use super::{
     log_store::in_line,
     rotation::name_of_set,
-    time::{Clock, HOUR_MS, complete, is_number, iso_time, number, syslog_time, time_of_day},
+    time::{
+        Clock, HOUR_MS, OFFSET_MS_MAX, OFFSET_STEP_MS, complete, is_number, iso_time, number,
+        syslog_time, time_of_day,
+    },
     timestamp::{SharedZone, ZonedTime, full, stamp, zoned},
 };
 use text::units::zone_word;
 
-/// Time zones differ by whole quarters of an hour, from one hour to 14 hours. In milliseconds.
-const QUARTER_MS: i64 = 15 * 60 * 1000;
-const ZONES_MS: i64 = 14 * HOUR_MS;
 /// The longest delay between a line's own time and that of the log store, in milliseconds.
 const LATE_MS: i64 = 60_000;
 /// The part of a line in which the text before its message must end, in bytes.
@@ -85,9 +85,9 @@ pub(super) fn with_outer_time<'a>(line: Line<'a>, stamp: Option<ZonedTime<'a>>) 
 /// Parses a line without its level, which may be in a separate column, and removes the rest of its prefix.
 fn without_level(text: &str) -> Line<'_> {
     let (origin, message) = match origin(text.trim_start()) {
-        (Some(origin), message) => (Some(origin), message),
         (None, _) => split_source_position(text)
             .map_or((None, text), |(place, message)| (Some(place), message)),
+        split => split,
     };
     Line {
         origin,
@@ -153,8 +153,9 @@ fn without_line_number(text: &str, separator: char) -> &str {
 /// Returns the time of a line without a zone, with the help of the time at which a log store received it.
 fn corrected_zone(line: i64, entry: i64) -> i64 {
     let apart = line - entry;
-    let zone = (apart + QUARTER_MS / 2).div_euclid(QUARTER_MS) * QUARTER_MS;
-    let is_zone = (HOUR_MS..=ZONES_MS).contains(&zone.abs()) && (apart - zone).abs() <= LATE_MS;
+    let zone = (apart + OFFSET_STEP_MS / 2).div_euclid(OFFSET_STEP_MS) * OFFSET_STEP_MS;
+    let is_zone =
+        (HOUR_MS..=OFFSET_MS_MAX).contains(&zone.abs()) && (apart - zone).abs() <= LATE_MS;
     if is_zone { line - zone } else { line }
 }
 

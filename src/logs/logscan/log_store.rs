@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::{
     line::parse,
+    summary::ZoneWord,
     time::{Clock, DAY_MS, is_number, on_day},
     timestamp::{parse_named_month, split_zone, zoned},
 };
@@ -92,8 +93,8 @@ pub(super) struct Entry {
     pub number: u64,
     /// The text of its time, if that cannot be read.
     pub odd_time: Option<String>,
-    /// The abbreviation of its time zone, if it has several meanings, and whether the host's zone is one of them.
-    pub zone: Option<(String, bool)>,
+    /// The abbreviation of its time zone, if it has several meanings.
+    pub zone: Option<ZoneWord>,
 }
 
 /// Returns the entries in a line that consists of one or more objects.
@@ -334,11 +335,11 @@ fn since_epoch(number: f64) -> Option<i64> {
 }
 
 /// Returns the abbreviation of a time zone, if it has several meanings.
-pub(super) fn shared_zone(text: &str, clock: &Clock) -> Option<(String, bool)> {
+pub(super) fn shared_zone(text: &str, clock: &Clock) -> Option<ZoneWord> {
     let (_, word) = split_zone(text, clock)?;
     zoned(DateTime::default(), word, clock)?
         .zone
-        .map(|zone| (zone.word.to_owned(), zone.settled))
+        .map(ZoneWord::from)
 }
 
 /// Parses a time in the format of a log store.

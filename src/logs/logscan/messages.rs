@@ -19,8 +19,8 @@ use super::{
     patterns::{EmbeddedMessage, Pattern, Table},
     rotation::name_of_set,
     scan::{KnownLine, Scanner},
-    summary::{Sample, ZoneWord},
-    tally::{RawSample, text_of, to_sample},
+    summary::Sample,
+    tally::{RawSample, text_of},
     time::{Clock, HOUR_MS},
     timestamp::{SharedZone, ZonedTime},
 };
@@ -159,11 +159,7 @@ impl Scanner {
         }
     }
 
-    /// Returns whether the current time is outside of the requested period.
-    fn is_outside_period(&self) -> bool {
-        !self.is_in_period(self.time_ms)
-    }
-
+    /// Returns whether a time is between `--since` and `--until`.
     fn is_in_period(&self, time_ms: Option<i64>) -> bool {
         let early = self
             .from_ms
@@ -309,9 +305,9 @@ impl Scanner {
         for text in text.lines().map(clean_line) {
             let text = &*text;
             let parsed = parse(text, clock.as_ref().unwrap_or(&self.clock));
-            let zone = entry.zone.as_ref().map(|(word, settled)| SharedZone {
-                word,
-                settled: *settled,
+            let zone = entry.zone.as_ref().map(|zone| SharedZone {
+                word: &zone.word,
+                settled: zone.settled,
             });
             let host = entry.host.as_deref().or(parsed.host);
             let parsed = with_outer_time(parsed, entry.time_ms.map(|ms| ZonedTime { ms, zone }));
@@ -363,10 +359,7 @@ impl Scanner {
                 .as_ref()
                 .is_none_or(|known| known.settled && !zone.settled)
         {
-            self.scan.zone_word = Some(ZoneWord {
-                word: zone.word.to_owned(),
-                settled: zone.settled,
-            });
+            self.scan.zone_word = Some(zone.into());
         }
         let message = parsed.message.as_bytes();
         let floating = table.may_match_anywhere(line);
@@ -425,7 +418,7 @@ impl Scanner {
             fatal,
             floating,
         } = *parsed_line;
-        if self.is_outside_period() {
+        if !self.is_in_period(self.time_ms) {
             self.scan.outside += 1;
             self.scan.outside_known =
                 self.scan.outside_known || table.find(message, floating).is_some();
@@ -525,7 +518,7 @@ impl Scanner {
 
     /// Counts a line that looks like a scheduler's, but cannot be read.
     pub(super) fn count_unread(&mut self, line: &[u8]) {
-        if !self.is_outside_period() {
+        if self.is_in_period(self.time_ms) {
             self.add_unread(line, 1);
         }
     }
@@ -547,7 +540,7 @@ impl Scanner {
     fn sample(&self, time_ms: Option<i64>, line: &[u8]) -> Sample {
         let mut sample = RawSample::default();
         sample.set(self.place(), time_ms, line);
-        to_sample(&self.files, &sample)
+        sample.to_sample(&self.files)
     }
 
     /// Reads a line that may continue the one before it, as in wrapped text.

@@ -65,7 +65,7 @@ pub fn is_obstacle(kind: &str) -> bool {
 
 /// Reports why the replica of one host cannot open its log, if the data is not the reason.
 pub(super) fn obstacles(scan: &Scan) -> Vec<Diagnosis> {
-    let obstacles = OBSTACLES
+    OBSTACLES
         .iter()
         .filter_map(|Obstacle { kind, says, todo }| {
             let last = scan.last_of(kind)?;
@@ -82,8 +82,8 @@ pub(super) fn obstacles(scan: &Scan) -> Vec<Diagnosis> {
                 format!("{says}. {log}: do not restore a backup. {todo}")
             };
             Some(scan.diagnosis(kind, !opened, &[kind], &message))
-        });
-    obstacles.collect()
+        })
+        .collect()
 }
 
 /// Returns the directory in `IO error: DIR/FILE: why` or `IO error: lock DIR/LOCK: why`, if it is safe to paste into a

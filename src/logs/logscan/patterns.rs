@@ -205,7 +205,7 @@ fn is_end(rest: &[u8]) -> bool {
         || more.iter().all(|byte| matches!(byte, b',' | b'.'))
         || matches!(
             more,
-            [] | [
+            [
                 b'"' | b'\'' | b'`' | b'<' | b'|' | b'\\' | b'*' | b';' | b'{' | b']',
                 ..
             ]
@@ -371,13 +371,8 @@ impl Table {
         &'b self,
         block: &'b [u8],
     ) -> Option<impl Iterator<Item = usize> + 'b> {
-        Some(
-            self.known
-                .anywhere
-                .as_ref()?
-                .find_iter(block)
-                .map(|found| found.start()),
-        )
+        let search = self.known.anywhere.as_ref()?;
+        Some(search.find_iter(block).map(|found| found.start()))
     }
 
     /// Returns the first pattern that matches a message, with the status in it. With `floating`, patterns that match

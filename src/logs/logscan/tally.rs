@@ -56,6 +56,22 @@ impl RawSample {
         self.bytes
             .extend_from_slice(bytes.get(..SAMPLE_BYTES).unwrap_or(bytes));
     }
+
+    /// Returns the sample in readable form.
+    pub fn to_sample(&self, files: &[String]) -> Sample {
+        let text = text_of(&self.bytes);
+        let is_plain = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+        Sample {
+            file: files.get(self.file).cloned().unwrap_or_default(),
+            line: self.line,
+            time_ms: self.time_ms,
+            text: if is_plain {
+                text.into_owned()
+            } else {
+                text.replace(char::is_control, " ")
+            },
+        }
+    }
 }
 
 impl Tally {
@@ -90,7 +106,7 @@ impl Tally {
             minutes_dropped: self.minutes_dropped,
             first_ms: self.first_ms,
             last_ms: self.last_ms,
-            samples: samples.map(|sample| to_sample(files, sample)).collect(),
+            samples: samples.map(|sample| sample.to_sample(files)).collect(),
         };
         Some((pattern.kind.clone(), count))
     }
@@ -156,23 +172,4 @@ impl Tally {
 /// Converts bytes to text. Nearly all are valid UTF-8, and checking that first is much faster.
 pub(super) fn text_of(bytes: &[u8]) -> Cow<'_, str> {
     std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
-}
-
-/// Returns a sample in readable form.
-pub(super) fn to_sample(files: &[String], kept: &RawSample) -> Sample {
-    let text = text_of(&kept.bytes);
-    let is_plain = text.bytes().all(|byte| matches!(byte, b' '..=b'~'));
-    let text = if is_plain {
-        text.into_owned()
-    } else {
-        text.chars()
-            .map(|c| if c.is_control() { ' ' } else { c })
-            .collect()
-    };
-    Sample {
-        file: files.get(kept.file).cloned().unwrap_or_default(),
-        line: kept.line,
-        time_ms: kept.time_ms,
-        text,
-    }
 }

@@ -16,6 +16,9 @@ pub(super) const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// or 2100 only after eight.
 const YEARS_BACK: i64 = 8;
 pub(super) const HOUR_MS: i64 = 3_600_000;
+/// The offsets of time zones are multiples of a quarter of an hour, and at most 14 hours.
+pub(super) const OFFSET_STEP_MS: i64 = HOUR_MS / 4;
+pub(super) const OFFSET_MS_MAX: i64 = 14 * HOUR_MS;
 
 /// The caller's time and zone, because most lines have no year and no zone.
 #[derive(Debug, Clone, PartialEq, Eq)]

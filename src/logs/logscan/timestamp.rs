@@ -4,6 +4,7 @@ use jiff::{civil::DateTime, tz::TimeZone};
 
 use super::{
     log_store::parse_spreadsheet_time,
+    summary::ZoneWord,
     time::{Clock, iso_time, month_number, on_day, time_of_day},
 };
 use text::units::zone_word::{self, Said};
@@ -28,6 +29,15 @@ pub struct SharedZone<'a> {
     pub word: &'a str,
     /// True if the host's own zone is one of them. Otherwise the time was still read in the host's zone.
     pub settled: bool,
+}
+
+impl From<SharedZone<'_>> for ZoneWord {
+    fn from(SharedZone { word, settled }: SharedZone<'_>) -> Self {
+        Self {
+            word: word.to_owned(),
+            settled,
+        }
+    }
 }
 
 impl ZonedTime<'_> {
@@ -61,7 +71,7 @@ pub(super) fn stamp<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     };
     parse_numbers(text, clock)
         .or_else(|| parse_iso(text, clock))
-        .or_else(|| parse_named_month_with_zone(text, clock))
+        .or_else(|| parse_month_name(text).and_then(|(wall, zone)| zoned(wall, zone, clock)))
 }
 
 /// Reads the time in the format of `journalctl --output=short-full`: a weekday, a date, a time and a zone.
@@ -120,20 +130,13 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         date.parse().ok()?,
         time_of_day(&format!("{time}{fraction}"))?,
     )?;
-    zoned(wall, first_word(rest).0, clock).map(|stamp| ZonedTime {
-        ms: stamp.ms + late,
-        ..stamp
-    })
+    let mut stamp = zoned(wall, first_word(rest).0, clock)?;
+    stamp.ms += late;
+    Some(stamp)
 }
 
 fn leading_digits(text: &str) -> usize {
     text.bytes().take_while(u8::is_ascii_digit).count()
-}
-
-/// Nov 22 15:35:34 CST 2026, Nov 22 03:35:34 PM CST 2026, 22 Nov 2026 15:35:34 CST
-fn parse_named_month_with_zone<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
-    let (wall, zone) = parse_month_name(text)?;
-    zoned(wall, zone, clock)
 }
 
 /// Parses a time in a cell with the name of the month: `22-Nov-2026 15:35`.
@@ -141,7 +144,8 @@ pub(super) fn parse_named_month(text: &str) -> Option<DateTime> {
     parse_month_name(&text.replace('-', " ")).map(|(wall, _)| wall)
 }
 
-/// Parses a time with the name of the month, and returns the word after it.
+/// Parses a time with the name of the month, and returns the word after it: `Nov 22 15:35:34 CST 2026`,
+/// `Nov 22 03:35:34 PM CST 2026`, `22 Nov 2026 15:35:34 CST`.
 fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
     let (first, rest) = first_word(text);
     let (second, rest) = first_word(rest);

@@ -56,12 +56,8 @@ impl Unpack {
                 // Other code asks for the hosts in an archive.
                 Some(Packed::Tar | Packed::Zip) | None => FileFormat::Plain,
             };
-            return self.next(&begin, take);
+            return self.feed(&begin, take);
         }
-        self.next(bytes, take)
-    }
-
-    fn next(&mut self, bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> bool {
         let decoder = match &mut self.form {
             FileFormat::Gzip(decoder) => decoder,
             FileFormat::Over(_) | FileFormat::Other(_) => return false,
