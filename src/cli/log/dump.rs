@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
         output::{print, print_exact},
         page::Page,
     },
@@ -54,16 +54,17 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
     let inspection = inspect_as(&source, args.leveldb.profile());
     let view = &inspection.mesos_view;
     if let Some(finding) = inspection.finding("directory-unreadable") {
-        return Err(EndsWith::new(Exit::Unreadable, format!("{dir}: {}", finding.message)).into());
+        return Err(Exit::Unreadable.because(format!("{dir}: {}", finding.message)));
     }
     if !inspection.summary.exists {
         let why =
             format!("{dir} does not exist. Check the path (-native_log_file_path) and the host");
-        return Err(EndsWith::new(Exit::Unreadable, why).into());
+        return Err(Exit::Unreadable.because(why));
     }
-    let held = [inspection.actions(), inspection.hidden()]
-        .into_iter()
-        .flatten()
+    let held = inspection
+        .actions()
+        .iter()
+        .chain(inspection.hidden())
         .map(|at| at.action.position);
     let (first, last) = (held.clone().min(), held.max());
     let whole = Span::new(

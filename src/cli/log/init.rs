@@ -3,10 +3,7 @@
 use clap::Args;
 use serde_json::json;
 
-use super::{
-    first_position::BeginArgs,
-    new_log::{OwnerArgs, Planned, files_json, heading, make, plan},
-};
+use super::new_log::{NewLogArgs, Planned, files_json, heading, make, plan};
 use crate::{
     cli::{
         output::{print, print_json},
@@ -15,7 +12,7 @@ use crate::{
     exit::Exit,
 };
 use ::text::words;
-use logs::replog::{Begin, Status, Summary, begun_files, initialized_files};
+use logs::replog::{Begin, NewFile, Status, Summary, begun_files, initialized_files};
 use text::digest::sha256_hex;
 
 #[derive(Debug, Args)]
@@ -24,21 +21,13 @@ pub struct InitArgs {
     #[arg(value_name = "DIR")]
     dir: String,
     #[command(flatten)]
-    owner: OwnerArgs,
-    #[command(flatten)]
-    begin: BeginArgs,
-    /// Show what would be written, and write nothing.
-    #[arg(long)]
-    dry_run: bool,
-    /// Print JSON.
-    #[arg(long)]
-    json: bool,
+    new_log: NewLogArgs,
 }
 
 /// Writes the log, or shows what would be written.
-pub(super) fn init(args: &InitArgs) -> anyhow::Result<Exit> {
+pub(super) fn init(InitArgs { dir, new_log: args }: &InitArgs) -> anyhow::Result<Exit> {
     let begin = args.begin.position()?;
-    let planned = plan(&args.dir, &args.owner)?;
+    let planned = plan(dir, args)?;
     let files = begin.map_or_else(initialized_files, begun_files);
     if !args.dry_run {
         make(&planned, &files, &|found| is_new(found, begin))?;
@@ -57,10 +46,10 @@ fn is_new(found: &Summary, begin: Option<Begin>) -> bool {
 }
 
 fn report(
-    args: &InitArgs,
+    args: &NewLogArgs,
     planned: &Planned,
     begin: Option<Begin>,
-    files: &[(&'static str, Vec<u8>)],
+    files: &[NewFile],
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
     if args.json {

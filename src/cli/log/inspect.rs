@@ -1,20 +1,16 @@
 //! `log inspect`: shows what a replica would find in a directory, and what it would silently lose.
 
-use std::{
-    collections::BTreeMap,
-    ffi::OsString,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, ffi::OsString, path::Path};
 
 use clap::{Args, ValueEnum};
 
 use super::{
-    report::{InspectOptions, Report, report},
+    report::{InspectOptions, report},
     text,
 };
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
         output::{print, print_json},
         suggested_command::{Kept, way_on},
     },
@@ -133,7 +129,7 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
     }
     if dirs.len() > 1 && !dirs.iter().any(|dir| Path::new(dir).exists()) {
         let why = "none of these directories exists. Check the paths (-native_log_file_path) and the host";
-        return Err(EndsWith::new(Exit::Unreadable, why).into());
+        return Err(Exit::Unreadable.because(why));
     }
     let copies = if args.alike {
         Vec::new()
@@ -151,7 +147,7 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
         );
     }
     let logs = super::scan::summaries(&args.logs, args.zone.as_deref())?;
-    let found: Report = report(&InspectOptions {
+    let found = report(&InspectOptions {
         logs: &logs,
         dirs: &dirs,
         copies: &copies,
@@ -181,17 +177,11 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
 
 /// Finds two names for one directory.
 fn two_names_of_one(dirs: &[String]) -> Option<(&str, &str)> {
-    let mut known: Vec<(PathBuf, &str)> = Vec::new();
-    for dir in dirs {
-        let Ok(real) = std::fs::canonicalize(dir) else {
-            continue;
-        };
-        if let Some((_, first)) = known.iter().find(|(path, _)| *path == real) {
-            return Some((first, dir));
-        }
-        known.push((real, dir));
-    }
-    None
+    let mut known = BTreeMap::new();
+    dirs.iter().map(String::as_str).find_map(|dir| {
+        let real = std::fs::canonicalize(dir).ok()?;
+        Some((known.insert(real, dir)?, dir))
+    })
 }
 
 /// LevelDB's text files and its lock, which are not part of the log.

@@ -124,7 +124,7 @@ fn scan(path: &Path, text: &[u8]) -> Scan {
 /// Returns files whose lines are all in another file, each with that file.
 pub(super) fn copies(files: &BTreeMap<PathBuf, Begin>) -> BTreeMap<PathBuf, PathBuf> {
     let mut found = BTreeMap::new();
-    let mut whole: BTreeMap<(Option<&Path>, String), &PathBuf> = BTreeMap::new();
+    let mut whole = BTreeMap::new();
     for file in files.keys() {
         let name = file_name(file);
         if whole_log(&name).is_none() {

@@ -17,18 +17,19 @@ use std::{
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::first_position::BeginArgs;
 use super::inspect::without_end_slashes;
 use super::surroundings::user_and_group;
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
         page::{Page, command},
     },
     exit::Exit,
 };
 use ::text::{digest::sha256_hex, words};
 use hosts::Disk;
-use logs::replog::{LOST, Summary, inspect, verdict::one_line};
+use logs::replog::{LOST, NewFile, Summary, inspect, verdict::one_line};
 
 /// Mode of the files, as a replica creates them.
 const FILE_MODE: u32 = 0o644;
@@ -36,7 +37,7 @@ const FILE_MODE: u32 = 0o644;
 const DIR_MODE: u32 = 0o755;
 
 #[derive(Debug, Args)]
-pub(super) struct OwnerArgs {
+pub(super) struct NewLogArgs {
     /// The owner of the new log, by name or number: the scheduler's user. Without it, the owner of the empty directory,
     /// or you.
     #[arg(long)]
@@ -44,6 +45,14 @@ pub(super) struct OwnerArgs {
     /// The mode of the directory, in octal. Without it, the mode of the empty directory, or 755.
     #[arg(long, value_parser = octal)]
     mode: Option<u32>,
+    #[command(flatten)]
+    pub begin: BeginArgs,
+    /// Show what would be written, and write nothing.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Print JSON.
+    #[arg(long)]
+    pub json: bool,
 }
 
 fn octal(text: &str) -> Result<u32, String> {
@@ -79,53 +88,48 @@ fn failed(doing: &str, path: &Path, error: &io::Error) -> anyhow::Error {
         io::ErrorKind::StorageFull => "; free space on this file system first",
         _ => "",
     };
-    EndsWith::new(
-        Exit::Failed,
-        format!("{doing} {}: {error}{next}", path.display()),
-    )
-    .into()
+    Exit::Failed.because(format!("{doing} {}: {error}{next}", path.display()))
 }
 
 /// Checks the directory and its owner, before anything is written.
-pub(super) fn plan(dir: &str, owned: &OwnerArgs) -> anyhow::Result<Planned> {
+pub(super) fn plan(dir: &str, owned: &NewLogArgs) -> anyhow::Result<Planned> {
     let target = PathBuf::from(without_end_slashes(dir));
+    let shown = target.display();
     let (Some(parent), Some(name)) = (target.parent(), target.file_name()) else {
         return Err(bad_input(format!(
-            "{} cannot be a log: name a separate directory",
-            target.display()
+            "{shown} cannot be a log: name a separate directory"
         )));
     };
     let parent = or_current(parent);
     let there = match fs::symlink_metadata(&target) {
-        Ok(found) => Some(found),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        Err(error) => return Err(bad_input(format!("reading {}: {error}", target.display()))),
-    };
-    let shown = target.display();
-    match &there {
-        Some(found) if found.is_symlink() => {
+        Ok(found) if found.is_symlink() => {
             return Err(bad_input(format!(
                 "{shown} is a symbolic link; name its target"
             )));
         }
-        Some(found) if !found.is_dir() => {
+        Ok(found) if !found.is_dir() => {
             return Err(bad_input(format!(
                 "{shown} is not a directory; see -native_log_file_path for the right one"
             )));
         }
-        Some(_) => empty(&target)?,
-        None if !parent.is_dir() => {
+        Ok(found) => {
+            empty(&target)?;
+            Some(found)
+        }
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            return Err(bad_input(format!("reading {shown}: {error}")));
+        }
+        Err(_) if !parent.is_dir() => {
             return Err(bad_input(format!(
                 "{} does not exist: create it first",
                 parent.display()
             )));
         }
-        None => {}
-    }
-    let owner = match (&owned.user, &there) {
-        (Some(user), _) => Some(account(user)?),
-        (None, Some(found)) => Some((found.uid(), found.gid())),
-        (None, None) => None,
+        Err(_) => None,
+    };
+    let owner = match &owned.user {
+        Some(user) => Some(account(user)?),
+        None => there.as_ref().map(|found| (found.uid(), found.gid())),
     };
     let (at, own, handed_on) = match &there {
         Some(found) => (target.clone(), found.mode() & 0o777, found.mode() & 0o7000),
@@ -188,7 +192,7 @@ type IsRight<'f> = dyn Fn(&Summary) -> bool + 'f;
 /// Writes the log, and checks it before and after it gets its name. Removes it again if that fails.
 pub(super) fn make(
     planned: &Planned,
-    files: &[(&'static str, Vec<u8>)],
+    files: &[NewFile],
     is_right: &IsRight<'_>,
 ) -> anyhow::Result<()> {
     let mut made = Vec::new();
@@ -218,7 +222,7 @@ fn write_file(path: &Path, bytes: &[u8], made: &mut Vec<PathBuf>) -> io::Result<
 /// Writes the log. `made` lists the files to remove if that fails.
 fn write(
     planned: &Planned,
-    files: &[(&'static str, Vec<u8>)],
+    files: &[NewFile],
     is_right: &IsRight<'_>,
     made: &mut Vec<PathBuf>,
 ) -> anyhow::Result<()> {
@@ -294,11 +298,11 @@ fn verify(path: &Path, is_right: &IsRight<'_>) -> anyhow::Result<()> {
         path.display(),
         one_line(&found)
     );
-    Err(EndsWith::new(Exit::Failed, why).into())
+    Err(Exit::Failed.because(why))
 }
 
 /// Describes the files of a new log for the JSON output.
-pub(super) fn files_json(files: &[(&'static str, Vec<u8>)]) -> Vec<Value> {
+pub(super) fn files_json(files: &[NewFile]) -> Vec<Value> {
     files.iter().map(|(name, bytes)| json!({ "name": name, "bytes": bytes.len(), "sha256": sha256_hex(bytes) })).collect()
 }
 

@@ -9,13 +9,12 @@ use serde_json::json;
 
 use super::surroundings::surround;
 use super::{
-    first_position::BeginArgs,
     inspect::without_end_slashes,
-    new_log::{OwnerArgs, Planned, files_json, heading, make, plan},
+    new_log::{NewLogArgs, Planned, files_json, heading, make, plan},
 };
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
         output::{print, print_json},
     },
     exit::Exit,
@@ -36,21 +35,13 @@ pub struct RebuildArgs {
     #[arg(long, value_name = "DIR")]
     to: String,
     #[command(flatten)]
-    owner: OwnerArgs,
-    #[command(flatten)]
-    begin: BeginArgs,
-    /// Show what would be written, and write nothing.
-    #[arg(long)]
-    dry_run: bool,
-    /// Print JSON.
-    #[arg(long)]
-    json: bool,
+    new_log: NewLogArgs,
 }
 
 /// Builds the log and writes it, or shows what would be written.
 pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
-    let begin = args.begin.position()?;
-    let planned = plan(&args.to, &args.owner)?;
+    let begin = args.new_log.begin.position()?;
+    let planned = plan(&args.to, &args.new_log)?;
     let dirs: Vec<String> = args
         .dirs
         .iter()
@@ -73,16 +64,16 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
         })
         .collect();
     let (built, found) = recover(&parts, None, begin).map_err(|error| match error {
-        RebuildError::Unread(_) => EndsWith::new(Exit::Unreadable, error.to_string()).into(),
+        RebuildError::Unread(_) => Exit::Unreadable.because(error.to_string()),
         _ => bad_input(format!("{error}. Nothing was written")),
     })?;
     one_log(&built)?;
-    if !args.dry_run {
+    if !args.new_log.dry_run {
         make(&planned, &built.files, &|written| {
             written.mesos_view == found.mesos_view && written.content == found.content
         })?;
     }
-    report(args, &planned, &built, &found)?;
+    report(&args.new_log, &planned, &built, &found)?;
     Ok(Exit::Done)
 }
 
@@ -102,7 +93,7 @@ fn one_log(built: &Rebuilt) -> anyhow::Result<()> {
 }
 
 fn report(
-    args: &RebuildArgs,
+    args: &NewLogArgs,
     planned: &Planned,
     built: &Rebuilt,
     found: &Summary,

@@ -100,7 +100,7 @@ pub(super) struct InspectOptions<'a> {
 
 /// Reads every directory and judges them together.
 pub(super) fn report(asked: &InspectOptions<'_>) -> Report {
-    let mut read: Vec<(Inspection, Surroundings)> = Vec::new();
+    let mut read = Vec::new();
     for dir in asked.dirs {
         let path = Path::new(dir);
         let inspection = inspect_as(&Disk::new(path), asked.library.profile());
@@ -203,13 +203,14 @@ fn are_from_different_times(directories: &[Directory]) -> bool {
     (MOMENT_MS..=COPIED_WITHIN_MS).contains(&spread)
 }
 
+fn paths_where(directories: &[Directory], is: fn(&Directory) -> bool) -> Vec<&str> {
+    let matching = directories.iter().filter(|one| is(one));
+    matching.map(|one| one.summary.path.as_str()).collect()
+}
+
 /// Returns another headline for healthy logs if a replica cannot use its log, or if not everything could be read.
 fn healthy_headline(directories: &[Directory], hindered: bool) -> Option<String> {
-    let unread: Vec<&str> = directories
-        .iter()
-        .filter(|one| !one.known())
-        .map(|one| one.summary.path.as_str())
-        .collect();
+    let unread = paths_where(directories, |one| !one.known());
     if hindered {
         Some("the log is healthy, but NOT EVERY REPLICA CAN USE IT: an owner, a mode or a disk is wrong".to_owned())
     } else if unread.is_empty() {
@@ -313,12 +314,7 @@ impl Report {
             _ => {}
         }
         // A mistyped path looks like a lost log.
-        let gone = self
-            .directories
-            .iter()
-            .filter(|one| !one.summary.exists)
-            .map(|one| one.summary.path.as_str());
-        let gone = gone.collect::<Vec<_>>().join(" or ");
+        let gone = paths_where(&self.directories, |one| !one.summary.exists).join(" or ");
         if !gone.is_empty() {
             headline = format!("{gone} does not exist. If this path is right: {headline}");
         }

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
         locate,
         output::{print, print_json},
     },
@@ -162,11 +162,8 @@ impl Report {
             .map(|(host, log)| (host.clone(), log.scan.clone()))
             .collect();
         let mut found = on_one_clock(&mut scans);
-        for (host, scan) in scans
-            .iter()
-            .filter(|(_, scan)| scan.clock_ahead_ms.is_some())
-        {
-            if let Some(log) = hosts.get_mut(host) {
+        for (log, scan) in hosts.values_mut().zip(scans.values()) {
+            if scan.clock_ahead_ms.is_some() {
                 (log.diagnoses, log.scan) = (scan.diagnoses(), scan.clone());
             }
         }
@@ -307,14 +304,11 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
         by_host: args.host.is_none() && !args.files.iter().any(|file| file.contains('=')),
     };
     let hosts = if args.follow {
-        let mut all = found.into_iter();
-        let (Some((host, places)), None) = (all.next(), all.next()) else {
-            return Err(one_file());
+        let mut all = found.iter().map(|(host, places)| (host, places.as_slice()));
+        let (Some((host, [Location::File(path)])), None) = (all.next(), all.next()) else {
+            return Err(Exit::Usage.because("--follow needs exactly one file"));
         };
-        let [Location::File(path)] = places.as_slice() else {
-            return Err(one_file());
-        };
-        BTreeMap::from([(host, followed(args, path, scanner.start())?)])
+        BTreeMap::from([(host.clone(), followed(args, path, scanner.start())?)])
     } else {
         all_hosts(&found, &scanner, args.zone.is_none(), &mut not_read)?
     };
@@ -373,11 +367,7 @@ impl ScannerOptions<'_> {
 }
 
 fn unreadable(why: String) -> anyhow::Error {
-    EndsWith::new(Exit::Unreadable, why).into()
-}
-
-fn one_file() -> anyhow::Error {
-    EndsWith::new(Exit::Usage, "--follow needs exactly one file").into()
+    Exit::Unreadable.because(why)
 }
 
 /// Reads the logs of all hosts. `guesses_zone` is true if the user named no time zone.
@@ -540,7 +530,7 @@ fn zone(text: Option<&str>) -> anyhow::Result<TimeZone> {
     let Some(text) = text else {
         return Ok(locate::zone());
     };
-    Ok(zone::read(text).map_err(|why| EndsWith::new(Exit::Usage, why))?)
+    zone::read(text).map_err(|why| Exit::Usage.because(why))
 }
 
 fn this_zone() -> String {
@@ -554,7 +544,7 @@ fn this_zone() -> String {
 /// Reads a time of the command line, as milliseconds since 1970.
 fn moment(text: Option<&str>, zone: &TimeZone, now: Timestamp) -> anyhow::Result<Option<i64>> {
     let read = text.map(|text| read_moment(text, zone, now)).transpose();
-    Ok(read.map_err(|why| EndsWith::new(Exit::Usage, why))?)
+    read.map_err(|why| Exit::Usage.because(why))
 }
 
 fn read_moment(text: &str, zone: &TimeZone, now: Timestamp) -> Result<i64, String> {

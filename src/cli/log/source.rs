@@ -168,23 +168,17 @@ pub(super) fn sources(
             found.push(Source::stream(Location::Stdin, path, named));
             continue;
         }
-        let files = files(&without_end_slashes(path), &mut not_read)?;
-        found.extend(
-            files
-                .into_iter()
-                .map(|file| Source::of_file(file, named.clone())),
-        );
+        for file in files(&without_end_slashes(path), &mut not_read)? {
+            found.push(Source::of_file(file, named.clone()));
+        }
     }
     let begins = without_copies(&mut found)?;
     remove_dates(&mut found, &begins);
     part_hosts(&mut found, &begins);
-    found.extend(journal.iter().map(|unit| {
-        Source::stream(
-            Location::Journal(unit.clone()),
-            unit,
-            host.map(str::to_owned),
-        )
-    }));
+    for unit in journal {
+        let place = Location::Journal(unit.clone());
+        found.push(Source::stream(place, unit, host.map(str::to_owned)));
+    }
     let names = HostNames::of(&found);
     let mut hosts: BTreeMap<String, Vec<Source>> = BTreeMap::new();
     for source in found {
@@ -534,10 +528,10 @@ pub(super) fn read(place: &Location, to: &mut Scanner) -> Result<Option<String>,
     match place {
         Location::Stdin => {
             let mut unpack = Unpack::default();
-            let read = pump(&mut io::stdin().lock(), &mut |bytes| {
+            pump(&mut io::stdin().lock(), &mut |bytes| {
                 unpack.feed(bytes, &mut |log| to.feed(log))
-            });
-            read.map_err(|error| error.to_string())?;
+            })
+            .map_err(|error| error.to_string())?;
             Ok(unpack.finish(&mut |log| to.feed(log)))
         }
         Location::Journal(unit) => match journal(unit, to) {
@@ -572,11 +566,8 @@ fn file(path: &Path, to: &mut Scanner) -> io::Result<Option<String>> {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             read => read?,
         };
-        if count == 0
-            || !unpack.feed(bytes.get(..count).unwrap_or_default(), &mut |log| {
-                to.feed(log);
-            })
-        {
+        let new = bytes.split_at(count).0;
+        if new.is_empty() || !unpack.feed(new, &mut |log| to.feed(log)) {
             break;
         }
         at += count as u64;
@@ -699,11 +690,8 @@ pub(super) fn follow(
                 break;
             }
             at += count as u64;
-            let new = bytes.get(..count).unwrap_or_default();
-            last.extend_from_slice(
-                new.get(count.saturating_sub(LAST_BYTES)..)
-                    .unwrap_or_default(),
-            );
+            let new = bytes.split_at(count).0;
+            last.extend_from_slice(new.split_at(count.saturating_sub(LAST_BYTES)).1);
             last.drain(..last.len().saturating_sub(LAST_BYTES));
             if !take(new) || Instant::now() >= until {
                 return Ok(notes);

@@ -50,9 +50,10 @@ pub fn surround(path: &Path, expected_user: Option<&str>) -> Surroundings {
                     continue;
                 };
                 // A replica also follows links to files, including the lock.
-                let behind = (sort(&own) == FileSort::Link)
-                    .then(|| statat(CWD, entry.path(), AtFlags::empty()).ok());
-                let behind = behind.flatten();
+                let behind = match sort(&own) {
+                    FileSort::Link => statat(CWD, entry.path(), AtFlags::empty()).ok(),
+                    _ => None,
+                };
                 let found = behind.as_ref().unwrap_or(&own);
                 if name == "LOCK" {
                     around.lock = lock(&entry.path(), found.st_dev, found.st_ino);
