@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{
     inspect::{Library, without_end_slashes},
-    text::wrapped,
+    inspect_text::wrapped,
 };
 use crate::{
     cli::{
@@ -18,12 +18,12 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::words;
 use hosts::Disk;
 use logs::replog::{
     Inspection, MesosView, Span, Summary, content::Line, inspect_as, spans_of, subtract,
     verdict::one_line,
 };
+use text::words;
 
 /// Bytes to print at once.
 const CHUNK: usize = 64 * 1024;
@@ -61,20 +61,20 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
             format!("{dir} does not exist. Check the path (-native_log_file_path) and the host");
         return Err(Exit::Unreadable.because(why));
     }
-    let held = inspection
+    let present = inspection
         .actions()
         .iter()
         .chain(inspection.hidden())
-        .map(|at| at.action.position);
-    let (first, last) = (held.clone().min(), held.max());
-    let whole = Span::new(
+        .map(|stored| stored.action.position);
+    let (first, last) = (present.clone().min(), present.max());
+    let range = Span::new(
         args.from.or(view.begin).or(first).unwrap_or(0),
         args.to.or(view.end.max(last)).unwrap_or(0),
     );
-    if whole.first > whole.last {
+    if range.first > range.last {
         let why = format!(
             "there are no positions from {} to {}",
-            whole.first, whole.last
+            range.first, range.last
         );
         return Err(bad_input(why));
     }
@@ -82,9 +82,9 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
         heading(&inspection.summary)?;
     }
     if view.opens || !inspection.actions().is_empty() {
-        rows(&source, &inspection, whole, args.json)?;
+        rows(&source, &inspection, range, args.json)?;
     }
-    hidden(&source, &inspection, whole, args.json)?;
+    hidden(&source, &inspection, range, args.json)?;
     Ok(match view {
         MesosView { certain: false, .. } => Exit::Unreadable,
         MesosView { opens: true, .. } => Exit::Done,
@@ -93,9 +93,9 @@ pub(super) fn dump(args: &DumpArgs) -> anyhow::Result<Exit> {
 }
 
 /// Prints positions in the files that no replica would see.
-fn hidden(source: &Disk, inspection: &Inspection, whole: Span, json: bool) -> anyhow::Result<()> {
+fn hidden(source: &Disk, inspection: &Inspection, range: Span, json: bool) -> anyhow::Result<()> {
     let mut hidden = inspection.hidden().iter();
-    if !hidden.any(|at| whole.contains(at.action.position)) {
+    if !hidden.any(|stored| range.contains(stored.action.position)) {
         return Ok(());
     }
     if !json && inspection.mesos_view.opens {
@@ -105,7 +105,7 @@ fn hidden(source: &Disk, inspection: &Inspection, whole: Span, json: bool) -> an
         ))?;
     }
     let mut rows = Rows::default();
-    inspection.hidden_lines(source, whole, &mut |line| {
+    inspection.hidden_lines(source, range, &mut |line| {
         rows.add(&held_row(&line, json, true));
     });
     rows.end()
@@ -151,21 +151,26 @@ fn heading(summary: &Summary) -> anyhow::Result<()> {
 }
 
 /// Prints the positions in a range, with the gaps between them. There are no gaps after the end of the log.
-fn rows(source: &Disk, inspection: &Inspection, whole: Span, json: bool) -> anyhow::Result<()> {
+fn rows(source: &Disk, inspection: &Inspection, range: Span, json: bool) -> anyhow::Result<()> {
     let view = &inspection.mesos_view;
-    let held = spans_of(inspection.actions().iter().map(|at| at.action.position));
+    let present = spans_of(
+        inspection
+            .actions()
+            .iter()
+            .map(|stored| stored.action.position),
+    );
     let end = view
         .end
-        .or_else(|| held.last().map(|span| span.last))
+        .or_else(|| present.last().map(|span| span.last))
         .unwrap_or(0);
     let known = Span::new(
-        whole.first.max(view.begin.unwrap_or(0)),
-        whole.last.min(end),
+        range.first.max(view.begin.unwrap_or(0)),
+        range.last.min(end),
     );
-    let mut gaps = subtract(known, &held).into_iter().peekable();
+    let mut gaps = subtract(known, &present).into_iter().peekable();
 
     let mut rows = Rows::default();
-    inspection.lines(source, whole, &mut |line| {
+    inspection.lines(source, range, &mut |line| {
         while let Some(span) = gaps.next_if(|span| span.first < line.position) {
             rows.add(&gap_row(span, json, view.certain));
         }

@@ -59,17 +59,18 @@ impl BeginArgs {
 
     /// Returns the ends of the old replicas.
     fn old(&self) -> anyhow::Result<OldEnds> {
-        let mut all: Vec<Summary> = Vec::new();
+        let mut summaries: Vec<Summary> = Vec::new();
         for name in &self.beyond {
             let path = Path::new(name);
             if path.is_dir() {
-                all.push(inspect(&Disk::new(Path::new(&without_end_slashes(name)))).summary);
+                summaries.push(inspect(&Disk::new(Path::new(&without_end_slashes(name)))).summary);
             } else {
-                all.extend(printed(path)?);
+                summaries.extend(printed(path)?);
             }
         }
         let old = OldEnds::of(
-            all.iter()
+            summaries
+                .iter()
                 .map(|summary| (summary.path.as_str(), Some(summary))),
         );
         if !old.unread.is_empty() {
@@ -93,9 +94,9 @@ fn too_far(error: BeginError) -> anyhow::Error {
 
 fn printed(path: &Path) -> anyhow::Result<Vec<Summary>> {
     let shown = path.display();
-    let found =
+    let metadata =
         fs::metadata(path).map_err(|error| bad_input(format!("reading {shown}: {error}")))?;
-    if !found.is_file() || found.len() > PRINTED_MAX {
+    if !metadata.is_file() || metadata.len() > PRINTED_MAX {
         return Err(bad_input(format!(
             "{shown} is neither a replica's directory nor output of `log inspect --json`"
         )));

@@ -11,9 +11,9 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::words;
 use logs::replog::{Begin, NewFile, Status, Summary, begun_files, initialized_files};
 use text::digest::sha256_hex;
+use text::words;
 
 #[derive(Debug, Args)]
 pub struct InitArgs {
@@ -30,19 +30,19 @@ pub(super) fn init(InitArgs { dir, new_log: args }: &InitArgs) -> anyhow::Result
     let planned = plan(dir, args)?;
     let files = begin.map_or_else(initialized_files, begun_files);
     if !args.dry_run {
-        make(&planned, &files, &|found| is_new(found, begin))?;
+        make(&planned, &files, &|summary| is_new(summary, begin))?;
     }
     report(args, &planned, begin, &files)?;
     Ok(Exit::Done)
 }
 
 /// Returns whether a log votes, begins at the right position, and has no entries.
-fn is_new(found: &Summary, begin: Option<Begin>) -> bool {
-    let view = &found.mesos_view;
+fn is_new(summary: &Summary, begin: Option<Begin>) -> bool {
+    let view = &summary.mesos_view;
     view.status == Some(Status::Voting)
         && view.written() == 0
         && view.begun_at == begin.map(Begin::position)
-        && found.damage().is_none()
+        && summary.damage().is_none()
 }
 
 fn report(
@@ -109,6 +109,6 @@ fn elsewhere(page: &mut Page, path: &str, begin: Option<Begin>) {
         return;
     };
     page.words("", "Begin it at the same position on every other host:");
-    let at = begin.position().to_string();
-    page.command(&["firstlight", "log", "init", path, "--begin", &at]);
+    let position = begin.position().to_string();
+    page.command(&["firstlight", "log", "init", path, "--begin", &position]);
 }

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, ffi::OsString, path::Path};
 use clap::{Args, ValueEnum};
 
 use super::{
-    report::{InspectOptions, report},
-    text,
+    inspect_report::{InspectOptions, report},
+    inspect_text,
 };
 use crate::{
     cli::{
@@ -107,8 +107,8 @@ enum AnswerWord {
 }
 
 impl From<AnswerWord> for Answer {
-    fn from(said: AnswerWord) -> Self {
-        match said {
+    fn from(word: AnswerWord) -> Self {
+        match word {
             AnswerWord::Yes => Self::Yes,
             AnswerWord::No => Self::No,
             AnswerWord::Unsure => Self::Unsure,
@@ -123,8 +123,9 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
         .iter()
         .map(|dir| without_end_slashes(dir))
         .collect();
-    if let Some((one, other)) = two_names_of_one(&dirs) {
-        let why = format!("{one} and {other} are the same directory: name each replica only once");
+    if let Some((first, second)) = two_names_of_one(&dirs) {
+        let why =
+            format!("{first} and {second} are the same directory: name each replica only once");
         return Err(bad_input(why));
     }
     if dirs.len() > 1 && !dirs.iter().any(|dir| Path::new(dir).exists()) {
@@ -136,9 +137,9 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
     } else {
         copies(&dirs)
     };
-    for (one, other) in &copies {
+    for (first, second) in &copies {
         tell!(
-            "firstlight: {one} and {other} are equal and count as one replica. If they are from different hosts, add --alike"
+            "firstlight: {first} and {second} are equal and count as one replica. If they are from different hosts, add --alike"
         );
     }
     for file in dirs.iter().filter(|dir| Path::new(dir).is_file()) {
@@ -147,7 +148,7 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
         );
     }
     let logs = super::scan::summaries(&args.logs, args.zone.as_deref())?;
-    let found = report(&InspectOptions {
+    let inspected = report(&InspectOptions {
         logs: &logs,
         dirs: &dirs,
         copies: &copies,
@@ -161,26 +162,26 @@ pub(super) fn inspect(args: &InspectArgs) -> anyhow::Result<Exit> {
         },
     });
     if args.json {
-        print_json(&found)?;
+        print_json(&inspected)?;
     } else {
-        print(&text::page(&found, args.all))?;
+        print(&inspect_text::page(&inspected, args.all))?;
     }
-    let strange = found
+    let not_logs = inspected
         .directories
         .iter()
-        .filter(|one| one.summary.has(NOT_A_LOG));
-    for way in strange.filter_map(|one| way_on(&one.summary.path, Kept::Replica)) {
-        tell!("firstlight: {way}");
+        .filter(|dir| dir.summary.has(NOT_A_LOG));
+    for hint in not_logs.filter_map(|dir| way_on(&dir.summary.path, Kept::Replica)) {
+        tell!("firstlight: {hint}");
     }
-    Ok(found.exit())
+    Ok(inspected.exit())
 }
 
 /// Finds two names for one directory.
 fn two_names_of_one(dirs: &[String]) -> Option<(&str, &str)> {
-    let mut known = BTreeMap::new();
+    let mut by_real_path = BTreeMap::new();
     dirs.iter().map(String::as_str).find_map(|dir| {
         let real = std::fs::canonicalize(dir).ok()?;
-        Some((known.insert(real, dir)?, dir))
+        Some((by_real_path.insert(real, dir)?, dir))
     })
 }
 
@@ -194,15 +195,15 @@ fn copies(dirs: &[String]) -> Vec<(&str, &str)> {
         .filter_map(|dir| Some((dir.as_str(), log_files(dir)?)))
         .filter(|(_, files)| files.values().sum::<u64>() > HOLDS_BYTES)
         .collect();
-    let mut found = Vec::new();
-    for (at, (one, files)) in logs.iter().enumerate() {
-        for (other, theirs) in logs.iter().skip(at + 1) {
-            if files == theirs && have_same_contents(one, other, files) {
-                found.push((*one, *other));
+    let mut pairs = Vec::new();
+    for (index, (first, files)) in logs.iter().enumerate() {
+        for (second, theirs) in logs.iter().skip(index + 1) {
+            if files == theirs && have_same_contents(first, second, files) {
+                pairs.push((*first, *second));
             }
         }
     }
-    found
+    pairs
 }
 
 /// Returns the files of a log with their sizes.
@@ -210,26 +211,26 @@ fn log_files(dir: &str) -> Option<BTreeMap<OsString, u64>> {
     let mut files = BTreeMap::new();
     for entry in std::fs::read_dir(dir).ok()?.flatten() {
         let name = entry.file_name();
-        if let Ok(found) = entry.metadata()
-            && found.is_file()
-            && found.len() > 0
-            && !BESIDE_THE_LOG.iter().any(|beside| name == *beside)
+        if let Ok(metadata) = entry.metadata()
+            && metadata.is_file()
+            && metadata.len() > 0
+            && !BESIDE_THE_LOG.iter().any(|ignored| name == *ignored)
         {
-            files.insert(name, found.len());
+            files.insert(name, metadata.len());
         }
     }
     Some(files)
 }
 
 /// Compares the contents of the smaller files.
-fn have_same_contents(one: &str, other: &str, files: &BTreeMap<OsString, u64>) -> bool {
+fn have_same_contents(first: &str, second: &str, files: &BTreeMap<OsString, u64>) -> bool {
     files
         .iter()
         .filter(|(_, bytes)| **bytes <= COMPARED_BYTES)
         .all(|(name, _)| {
-            let [one, other] =
-                [one, other].map(|dir| std::fs::read(Path::new(dir).join(name)).ok());
-            one == other
+            let [first, second] =
+                [first, second].map(|dir| std::fs::read(Path::new(dir).join(name)).ok());
+            first == second
         })
 }
 

@@ -5,23 +5,23 @@
 //! and the output. Only `init` and `rebuild` write, into a new or empty directory.
 
 mod args;
+mod directory_info;
 mod dump;
+mod file_order;
 mod first_position;
 mod init;
 mod inspect;
-mod log_order;
+mod inspect_report;
+mod inspect_text;
+mod log_files;
 mod new_log;
 mod progress;
 mod rebuild;
-mod report;
 mod scan;
 mod scan_text;
-mod source;
-mod surroundings;
-mod text;
 
 pub use args::{LogCommand, after_help, run};
-pub use report::schema;
+pub use directory_info::surround;
+pub use inspect_report::schema;
+pub(in crate::cli) use log_files::is_surely_log;
 pub use scan::scan_schema;
-pub(in crate::cli) use source::is_surely_log;
-pub use surroundings::surround;

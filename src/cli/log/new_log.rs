@@ -17,9 +17,9 @@ use std::{
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::directory_info::user_and_group;
 use super::first_position::BeginArgs;
 use super::inspect::without_end_slashes;
-use super::surroundings::user_and_group;
 use crate::{
     cli::{
         args::bad_input,
@@ -27,9 +27,9 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::{digest::sha256_hex, words};
 use hosts::Disk;
 use logs::replog::{LOST, NewFile, Summary, inspect, verdict::one_line};
+use text::{digest::sha256_hex, words};
 
 /// Mode of the files, as a replica creates them.
 const FILE_MODE: u32 = 0o644;
@@ -82,17 +82,17 @@ impl Planned {
 }
 
 /// Describes an error of the file system, and how to solve it.
-fn failed(doing: &str, path: &Path, error: &io::Error) -> anyhow::Error {
-    let next = match error.kind() {
+fn failed(operation: &str, path: &Path, error: &io::Error) -> anyhow::Error {
+    let advice = match error.kind() {
         io::ErrorKind::PermissionDenied => "; run as the scheduler's user or with sudo",
         io::ErrorKind::StorageFull => "; free space on this file system first",
         _ => "",
     };
-    Exit::Failed.because(format!("{doing} {}: {error}{next}", path.display()))
+    Exit::Failed.because(format!("{operation} {}: {error}{advice}", path.display()))
 }
 
 /// Checks the directory and its owner, before anything is written.
-pub(super) fn plan(dir: &str, owned: &NewLogArgs) -> anyhow::Result<Planned> {
+pub(super) fn plan(dir: &str, args: &NewLogArgs) -> anyhow::Result<Planned> {
     let target = PathBuf::from(without_end_slashes(dir));
     let shown = target.display();
     let (Some(parent), Some(name)) = (target.parent(), target.file_name()) else {
@@ -101,20 +101,20 @@ pub(super) fn plan(dir: &str, owned: &NewLogArgs) -> anyhow::Result<Planned> {
         )));
     };
     let parent = or_current(parent);
-    let there = match fs::symlink_metadata(&target) {
-        Ok(found) if found.is_symlink() => {
+    let existing = match fs::symlink_metadata(&target) {
+        Ok(metadata) if metadata.is_symlink() => {
             return Err(bad_input(format!(
                 "{shown} is a symbolic link; name its target"
             )));
         }
-        Ok(found) if !found.is_dir() => {
+        Ok(metadata) if !metadata.is_dir() => {
             return Err(bad_input(format!(
                 "{shown} is not a directory; see -native_log_file_path for the right one"
             )));
         }
-        Ok(found) => {
+        Ok(metadata) => {
             empty(&target)?;
-            Some(found)
+            Some(metadata)
         }
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             return Err(bad_input(format!("reading {shown}: {error}")));
@@ -127,27 +127,38 @@ pub(super) fn plan(dir: &str, owned: &NewLogArgs) -> anyhow::Result<Planned> {
         }
         Err(_) => None,
     };
-    let owner = match &owned.user {
+    let owner = match &args.user {
         Some(user) => Some(account(user)?),
-        None => there.as_ref().map(|found| (found.uid(), found.gid())),
+        None => existing
+            .as_ref()
+            .map(|metadata| (metadata.uid(), metadata.gid())),
     };
-    let (at, own, handed_on) = match &there {
-        Some(found) => (target.clone(), found.mode() & 0o777, found.mode() & 0o7000),
+    let (work_dir, default_mode, special_bits) = match &existing {
+        Some(metadata) => (
+            target.clone(),
+            metadata.mode() & 0o777,
+            metadata.mode() & 0o7000,
+        ),
         None => {
             let draft = format!(
                 ".{}.firstlight-{}",
                 name.to_string_lossy(),
                 std::process::id()
             );
-            let above = fs::metadata(parent).map_err(|error| failed("reading", parent, &error))?;
-            (parent.join(draft), DIR_MODE, above.mode() & 0o2000)
+            let parent_metadata =
+                fs::metadata(parent).map_err(|error| failed("reading", parent, &error))?;
+            (
+                parent.join(draft),
+                DIR_MODE,
+                parent_metadata.mode() & 0o2000,
+            )
         }
     };
     Ok(Planned {
         target,
-        at,
+        at: work_dir,
         owner,
-        mode: owned.mode.unwrap_or(own) | handed_on,
+        mode: args.mode.unwrap_or(default_mode) | special_bits,
     })
 }
 
@@ -195,10 +206,11 @@ pub(super) fn make(
     files: &[NewFile],
     is_right: &IsRight<'_>,
 ) -> anyhow::Result<()> {
-    let mut made = Vec::new();
-    if let Err(error) = write(planned, files, is_right, &mut made).and_then(|()| place(planned)) {
+    let mut created = Vec::new();
+    if let Err(error) = write(planned, files, is_right, &mut created).and_then(|()| place(planned))
+    {
         // Only files of this process. The directory is removed only if it is empty.
-        made.iter().for_each(|path| drop(fs::remove_file(path)));
+        created.iter().for_each(|path| drop(fs::remove_file(path)));
         if planned.fresh() {
             drop(fs::remove_dir(&planned.at));
         }
@@ -207,57 +219,57 @@ pub(super) fn make(
     verify(&planned.target, is_right)
 }
 
-fn write_file(path: &Path, bytes: &[u8], made: &mut Vec<PathBuf>) -> io::Result<()> {
+fn write_file(path: &Path, bytes: &[u8], created: &mut Vec<PathBuf>) -> io::Result<()> {
     let mut file = OpenOptions::new()
         .write(true)
         .create_new(true)
         .mode(FILE_MODE)
         .open(path)?;
-    made.push(path.to_owned());
+    created.push(path.to_owned());
     file.write_all(bytes)?;
     file.set_permissions(Permissions::from_mode(FILE_MODE))?;
     file.sync_all()
 }
 
-/// Writes the log. `made` lists the files to remove if that fails.
+/// Writes the log. `created` lists the files to remove if that fails.
 fn write(
     planned: &Planned,
     files: &[NewFile],
     is_right: &IsRight<'_>,
-    made: &mut Vec<PathBuf>,
+    created: &mut Vec<PathBuf>,
 ) -> anyhow::Result<()> {
-    let at = planned.at.as_path();
+    let work_dir = planned.at.as_path();
     if planned.fresh() {
         // Fails if an earlier process left a directory with this name. It may contain anything.
         DirBuilder::new()
             .mode(0o700)
-            .create(at)
-            .map_err(|error| failed("creating", at, &error))?;
+            .create(work_dir)
+            .map_err(|error| failed("creating", work_dir, &error))?;
     }
     for (name, bytes) in files {
-        let path = at.join(name);
-        write_file(&path, bytes, made).map_err(|error| failed("writing", &path, &error))?;
+        let path = work_dir.join(name);
+        write_file(&path, bytes, created).map_err(|error| failed("writing", &path, &error))?;
         give(&path, planned.owner)?;
     }
-    verify(at, is_right)?;
-    give(at, planned.owner)?;
-    let mode = fs::metadata(at)
-        .map_err(|error| failed("reading", at, &error))?
+    verify(work_dir, is_right)?;
+    give(work_dir, planned.owner)?;
+    let mode = fs::metadata(work_dir)
+        .map_err(|error| failed("reading", work_dir, &error))?
         .mode()
         & 0o7777;
     if mode != planned.mode {
-        fs::set_permissions(at, Permissions::from_mode(planned.mode))
-            .map_err(|error| failed("setting the mode of", at, &error))?;
+        fs::set_permissions(work_dir, Permissions::from_mode(planned.mode))
+            .map_err(|error| failed("setting the mode of", work_dir, &error))?;
     }
-    sync(at)
+    sync(work_dir)
 }
 
 fn give(path: &Path, owner: Option<(u32, u32)>) -> anyhow::Result<()> {
     let Some((uid, gid)) = owner else {
         return Ok(());
     };
-    let found = fs::symlink_metadata(path).map_err(|error| failed("reading", path, &error))?;
-    if (found.uid(), found.gid()) == (uid, gid) {
+    let metadata = fs::symlink_metadata(path).map_err(|error| failed("reading", path, &error))?;
+    if (metadata.uid(), metadata.gid()) == (uid, gid) {
         return Ok(());
     }
     chown(path, Some(uid), Some(gid)).map_err(|error| failed("changing the owner of", path, &error))
@@ -289,14 +301,14 @@ fn or_current(dir: &Path) -> &Path {
 
 /// Reads a new log back, and fails unless `is_right` accepts it.
 fn verify(path: &Path, is_right: &IsRight<'_>) -> anyhow::Result<()> {
-    let found = inspect(&Disk::new(path)).summary;
-    if is_right(&found) {
+    let summary = inspect(&Disk::new(path)).summary;
+    if is_right(&summary) {
         return Ok(());
     }
     let why = format!(
         "{} was written, but is wrong: {}. Do not start a scheduler with it",
         path.display(),
-        one_line(&found)
+        one_line(&summary)
     );
     Err(Exit::Failed.because(why))
 }

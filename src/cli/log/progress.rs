@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use ::text::{clean, cut, words};
+use text::{clean, cut, words};
 
 /// Time before the first line, and between two updates.
 const EVERY: Duration = Duration::from_secs(1);
@@ -39,10 +39,10 @@ impl Progress {
 
     /// Updates the line. `read` is the number of bytes so far.
     pub fn at(&mut self, read: u64) {
-        let Some(told) = self.told.filter(|told| told.elapsed() >= EVERY) else {
+        let Some(updated) = self.told.filter(|updated| updated.elapsed() >= EVERY) else {
             return;
         };
-        self.told = Some(told + told.elapsed());
+        self.told = Some(updated + updated.elapsed());
         self.shown = true;
         let (read, len) = (words::bytes(read), words::bytes(self.len));
         // If the terminal was closed, nobody is waiting.

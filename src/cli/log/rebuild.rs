@@ -7,7 +7,7 @@ use std::path::Path;
 use clap::Args;
 use serde_json::json;
 
-use super::surroundings::surround;
+use super::directory_info::surround;
 use super::{
     inspect::without_end_slashes,
     new_log::{NewLogArgs, Planned, files_json, heading, make, plan},
@@ -19,12 +19,12 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::words;
 use hosts::Disk;
 use logs::replog::{
     Lock, Part, RebuildError, Rebuilt, Span, Summary, describe, positions, recover,
     verdict::one_line,
 };
+use text::words;
 
 #[derive(Debug, Args)]
 pub struct RebuildArgs {
@@ -55,7 +55,7 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
         }
     }
     let disks: Vec<Disk> = dirs.iter().map(|dir| Disk::new(Path::new(dir))).collect();
-    let parts: Vec<Part<'_>> = dirs
+    let inputs: Vec<Part<'_>> = dirs
         .iter()
         .zip(&disks)
         .map(|(name, source)| Part {
@@ -63,27 +63,27 @@ pub(super) fn run(args: &RebuildArgs) -> anyhow::Result<Exit> {
             source,
         })
         .collect();
-    let (built, found) = recover(&parts, None, begin).map_err(|error| match error {
+    let (rebuilt, summary) = recover(&inputs, None, begin).map_err(|error| match error {
         RebuildError::Unread(_) => Exit::Unreadable.because(error.to_string()),
         _ => bad_input(format!("{error}. Nothing was written")),
     })?;
-    one_log(&built)?;
+    one_log(&rebuilt)?;
     if !args.new_log.dry_run {
-        make(&planned, &built.files, &|written| {
-            written.mesos_view == found.mesos_view && written.content == found.content
+        make(&planned, &rebuilt.files, &|written| {
+            written.mesos_view == summary.mesos_view && written.content == summary.content
         })?;
     }
-    report(&args.new_log, &planned, &built, &found)?;
+    report(&args.new_log, &planned, &rebuilt, &summary)?;
     Ok(Exit::Done)
 }
 
 /// Refuses replicas of different logs. The user has to choose one log.
-fn one_log(built: &Rebuilt) -> anyhow::Result<()> {
-    let replicas = &built.report.replicas;
-    let Some(other) = replicas.iter().find(|one| one.refused.is_some()) else {
+fn one_log(rebuilt: &Rebuilt) -> anyhow::Result<()> {
+    let replicas = &rebuilt.report.replicas;
+    let Some(other) = replicas.iter().find(|replica| replica.refused.is_some()) else {
         return Ok(());
     };
-    let first = replicas.first().map_or("", |one| one.name.as_str());
+    let first = replicas.first().map_or("", |replica| replica.name.as_str());
     let why = other.refused.as_deref().unwrap_or_default();
     Err(bad_input(format!(
         "{first} and {} have different logs: {why}. Name only replicas of the log that you want; `firstlight log dump` shows \
@@ -95,21 +95,21 @@ fn one_log(built: &Rebuilt) -> anyhow::Result<()> {
 fn report(
     args: &NewLogArgs,
     planned: &Planned,
-    built: &Rebuilt,
-    found: &Summary,
+    rebuilt: &Rebuilt,
+    summary: &Summary,
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
     if args.json {
         let value = json!({
-            "path": path, "written": !args.dry_run, "log": found, "rebuilt": built.report, "files": files_json(&built.files),
+            "path": path, "written": !args.dry_run, "log": summary, "rebuilt": rebuilt.report, "files": files_json(&rebuilt.files),
         });
         return print_json(&value);
     }
-    let report = &built.report;
+    let report = &rebuilt.report;
     let mut page = heading(&path, args.dry_run, "written and checked");
-    page.field("log", &one_line(found));
-    let whole = Span::new(report.begin, report.end);
-    page.field("built from", &format!("positions {whole} of the old log"));
+    page.field("log", &one_line(summary));
+    let range = Span::new(report.begin, report.end);
+    page.field("built from", &format!("positions {range} of the old log"));
     let missing = if report.missing_count == 0 {
         "nothing".to_owned()
     } else {
@@ -119,18 +119,18 @@ fn report(
         )
     };
     page.field("missing", &missing);
-    for one in &report.replicas {
-        let gives = if one.gives.is_empty() {
+    for replica in &report.replicas {
+        let gives = if replica.gives.is_empty() {
             "nothing more".to_owned()
         } else {
-            describe(&one.gives)
+            describe(&replica.gives)
         };
         page.words(
             "  ",
             &format!(
                 "{}: has {}, gave {gives}",
-                one.name,
-                words::count(one.count, "position")
+                replica.name,
+                words::count(replica.count, "position")
             ),
         );
     }

@@ -15,9 +15,9 @@ use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
 
 use super::{
+    inspect_text::wrapped,
+    log_files::{Hosts, Location, NotRead, follow, read, sources, written_ms},
     scan_text,
-    source::{Hosts, Location, NotRead, follow, read, sources, written_ms},
-    text::wrapped,
 };
 use crate::{
     cli::{
@@ -27,12 +27,12 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::units::{duration, zone};
-use ::text::{decode, words};
 use logs::logscan::{
     Clock, Diagnosis, Election, End, Health, HostLogSummary, KnownLine, NOT_TOLD, Scan, Scanner,
     Table, across, is_obstacle, on_one_clock,
 };
+use text::units::{duration, zone};
+use text::{decode, words};
 
 /// Largest file with patterns.
 const PATTERNS_BYTES_MAX: u64 = 4 << 20;
@@ -161,15 +161,15 @@ impl Report {
             .iter()
             .map(|(host, log)| (host.clone(), log.scan.clone()))
             .collect();
-        let mut found = on_one_clock(&mut scans);
+        let mut diagnoses = on_one_clock(&mut scans);
         for (log, scan) in hosts.values_mut().zip(scans.values()) {
             if scan.clock_ahead_ms.is_some() {
                 (log.diagnoses, log.scan) = (scan.diagnoses(), scan.clone());
             }
         }
-        found.extend(across(&scans));
+        diagnoses.extend(across(&scans));
         Self {
-            across: found,
+            across: diagnoses,
             leaderships: leaderships(&scans),
             hosts,
             not_read,
@@ -198,7 +198,7 @@ impl Report {
         let mut hosts = self.hosts.values().filter(|host| !host.scan.only_notes);
         let worst = self
             .diagnoses()
-            .map(|found| self.weigh(found))
+            .map(|diagnosis| self.weigh(diagnosis))
             .max_by_key(|exit| RANKS.iter().position(|rank| rank == exit));
         match worst.unwrap_or(Exit::Done) {
             Exit::Done if hosts.clone().any(|host| host.scan.matched == 0) => Exit::NotKnown,
@@ -217,34 +217,34 @@ impl Report {
 
     /// Returns whether the logs of all hosts together lead to this conclusion.
     fn is_across(&self, code: &str) -> bool {
-        self.across.iter().any(|found| found.code == code)
+        self.across.iter().any(|diagnosis| diagnosis.code == code)
     }
 
     /// Returns whether the only problem is that leaders do not register with Mesos.
     pub fn is_mesos_side(&self) -> bool {
         self.diagnoses()
-            .filter(|found| found.bad)
-            .all(|found| ["mesos-side", "not-registering"].contains(&found.code.as_str()))
+            .filter(|diagnosis| diagnosis.bad)
+            .all(|diagnosis| ["mesos-side", "not-registering"].contains(&diagnosis.code.as_str()))
     }
 
     /// Returns the exit code for one conclusion.
-    fn weigh(&self, found: &Diagnosis) -> Exit {
+    fn weigh(&self, diagnosis: &Diagnosis) -> Exit {
         // Messages of one replica about itself mean only that one, unless two have them.
-        let one = self.is_across("one-damaged") != self.is_across("one-behind");
-        match found.code.as_str() {
+        let is_one_replica = self.is_across("one-damaged") != self.is_across("one-behind");
+        match diagnosis.code.as_str() {
             "survivor" => Exit::Survivor,
             "all-uninitialized" => Exit::Reinitialize,
             "one-damaged" | "one-behind" => Exit::OneReplica,
             "replica-stuck" | "replica-not-voting" | "others-not-voting" | "directory-damaged"
-                if one =>
+                if is_one_replica =>
             {
                 Exit::OneReplica
             }
-            "mesos-side" | "not-registering" | "loopback" if found.bad => Exit::NotTheLog,
-            code if found.bad && is_obstacle(code) => Exit::NotTheLog,
+            "mesos-side" | "not-registering" | "loopback" if diagnosis.bad => Exit::NotTheLog,
+            code if diagnosis.bad && is_obstacle(code) => Exit::NotTheLog,
             // Unread lines have their own exit code.
             "extract" => Exit::Done,
-            _ if found.bad => Exit::NotSound,
+            _ if diagnosis.bad => Exit::NotSound,
             _ => Exit::Done,
         }
     }
@@ -260,23 +260,23 @@ fn leaderships(scans: &BTreeMap<String, Scan>) -> Vec<Led> {
             election: election.clone(),
         }));
     }
-    all.sort_by_key(|led| led.election.started_ms);
+    all.sort_by_key(|leader| leader.election.started_ms);
     let starts: Vec<(i64, String)> = all
         .iter()
-        .filter_map(|led| Some((led.election.started_ms?, led.host.clone())))
+        .filter_map(|leader| Some((leader.election.started_ms?, leader.host.clone())))
         .collect();
     // A crash leaves no time. It was before the scheduler's next start, and before the next leader.
-    for led in &mut all {
-        let Some(start) = led.election.started_ms else {
+    for leader in &mut all {
+        let Some(start) = leader.election.started_ms else {
             continue;
         };
-        if led.election.end == Some(End::Died)
+        if leader.election.end == Some(End::Died)
             && let Some((next, _)) = starts
                 .iter()
-                .find(|(at, host)| *at > start && *host != led.host)
+                .find(|(at, host)| *at > start && *host != leader.host)
         {
             let lasted = next - start;
-            led.lasted_ms = Some(led.lasted_ms.map_or(lasted, |ms| ms.min(lasted)));
+            leader.lasted_ms = Some(leader.lasted_ms.map_or(lasted, |ms| ms.min(lasted)));
         }
     }
     all
@@ -334,14 +334,14 @@ pub(super) fn scan(args: &ScanArgs) -> anyhow::Result<Exit> {
             .values()
             .flat_map(|host| host.scan.counts.keys())
             .collect();
-        let mut unmet: Vec<&str> = table
+        let mut unmatched: Vec<&str> = table
             .own()
             .iter()
             .filter(|own| !found.contains(&own.kind))
             .map(|own| own.kind.as_str())
             .collect();
-        unmet.dedup();
-        print(&scan_text::page(&report, &unmet, args.all))?;
+        unmatched.dedup();
+        print(&scan_text::page(&report, &unmatched, args.all))?;
     }
     Ok(report.exit())
 }
@@ -372,13 +372,13 @@ fn unreadable(why: String) -> anyhow::Error {
 
 /// Reads the logs of all hosts. `guesses_zone` is true if the user named no time zone.
 fn all_hosts(
-    found: &Hosts,
+    by_host: &Hosts,
     scanner: &ScannerOptions<'_>,
     guesses_zone: bool,
     not_read: &mut Vec<NotRead>,
 ) -> anyhow::Result<BTreeMap<String, HostLog>> {
     let mut hosts = BTreeMap::new();
-    for (name, places) in found {
+    for (name, places) in by_host {
         for (host, mut log) in whole(places, scanner.start(), not_read).map_err(unreadable)? {
             if let Some(zone) = &log.scan.zone_word
                 && zone.settled
@@ -411,9 +411,9 @@ pub(super) fn summaries(
         zone: zone(named_zone)?,
         now_ms: Timestamp::now().as_millisecond(),
     };
-    let (found, mut not_read) = sources(logs, None, &[]).map_err(unreadable)?;
+    let (by_host, mut not_read) = sources(logs, None, &[]).map_err(unreadable)?;
     let mut scans = BTreeMap::new();
-    for (name, places) in found {
+    for (name, places) in by_host {
         let logs =
             whole(&places, Scanner::new(clock.clone()), &mut not_read).map_err(unreadable)?;
         scans.extend(
@@ -421,8 +421,12 @@ pub(super) fn summaries(
                 .map(|(host, log)| (format!("{name} {}", host.unwrap_or_default()), log.scan)),
         );
     }
-    for left in not_read {
-        tell!("firstlight: could not read {}: {}", left.place, left.why);
+    for failure in not_read {
+        tell!(
+            "firstlight: could not read {}: {}",
+            failure.place,
+            failure.why
+        );
     }
     on_one_clock(&mut scans);
     Ok(scans.values().map(HostLogSummary::of).collect())
@@ -478,10 +482,10 @@ fn followed(
     scanner.file(&name, None);
     let mut known = 0;
     let mut failed = None;
-    let lasts = words::span(args.lasts);
+    let duration_text = words::span(args.lasts);
     if !args.json {
         let text = format!(
-            "Following {name} for {lasts}, or until {} known lines.",
+            "Following {name} for {duration_text}, or until {} known lines.",
             args.lines
         );
         print(&wrapped("", &text))?;
@@ -502,7 +506,7 @@ fn followed(
         return Err(error);
     }
     notes.push(if known < args.lines {
-        format!("followed for {lasts} (--for)")
+        format!("followed for {duration_text} (--for)")
     } else {
         format!("followed until {known} known lines (--lines)")
     });
@@ -514,8 +518,8 @@ fn table(args: &ScanArgs) -> anyhow::Result<Arc<Table>> {
         return Ok(Table::embedded());
     };
     let name = path.display();
-    let found = fs::metadata(path).with_context(|| format!("reading {name}"))?;
-    if !found.is_file() || found.len() > PATTERNS_BYTES_MAX {
+    let metadata = fs::metadata(path).with_context(|| format!("reading {name}"))?;
+    if !metadata.is_file() || metadata.len() > PATTERNS_BYTES_MAX {
         return Err(bad_input(format!(
             "{name} is not a file, or has more than {PATTERNS_BYTES_MAX} bytes"
         )));

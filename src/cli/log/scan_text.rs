@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 
 use super::{
+    inspect_text::wrapped,
     scan::{HostLog, Led, Report},
-    text::wrapped,
 };
 use crate::{
     cli::page::{Page, Side},
     exit::Exit,
 };
-use ::text::{clean, cut, words};
 use logs::logscan::{CURRENT, Clock, Diagnosis, End, Health, KnownLine, Sample, parse, timed};
+use text::{clean, cut, words};
 
 /// Log lines to show for each conclusion.
 const EVIDENCE_SHOWN: usize = 3;
@@ -20,24 +20,24 @@ const EVIDENCE_COLUMNS: usize = 200;
 /// Newest leaderships to show without `--all`.
 const LEADERSHIPS_SHOWN: usize = 12;
 
-/// Returns the whole text. `unmet` are kinds in the user's own patterns that match no line.
-pub(super) fn page(report: &Report, unmet: &[&str], all: bool) -> String {
+/// Returns the whole text. `unmatched` are kinds in the user's own patterns that match no line.
+pub(super) fn page(report: &Report, unmatched: &[&str], all: bool) -> String {
     let mut page = Page::default();
     page.words("", &headline(report));
-    for left in &report.not_read {
-        page.words("not read  ", &format!("{}: {}", left.place, left.why));
+    for failure in &report.not_read {
+        page.words("not read  ", &format!("{}: {}", failure.place, failure.why));
     }
-    if !unmet.is_empty() {
+    if !unmatched.is_empty() {
         page.words(
             "",
-            &format!("No line matches your own kinds {}.", unmet.join(", ")),
+            &format!("No line matches your own kinds {}.", unmatched.join(", ")),
         );
     }
     if !report.across.is_empty() {
         page.blank();
     }
-    for found in &report.across {
-        diagnosis(&mut page, found, true);
+    for conclusion in &report.across {
+        diagnosis(&mut page, conclusion, true);
     }
     leaderships(
         &mut page,
@@ -71,7 +71,7 @@ fn headline(report: &Report) -> String {
             words::moment(last)
         );
     }
-    let words = match exit {
+    let text = match exit {
         Exit::Done => "These logs show no problem.",
         Exit::NotTheLog if !report.is_mesos_side() => {
             "The replicated log is healthy in these logs, but something else is wrong: see BAD."
@@ -91,17 +91,17 @@ fn headline(report: &Report) -> String {
         Exit::Unreadable => "The readable lines show no problem, but not everything could be read.",
         _ => "Something is wrong: see BAD.",
     };
-    words.to_owned()
+    text.to_owned()
 }
 
-/// Adds a conclusion with its lines. With `named`, each line has its file.
-fn diagnosis(page: &mut Page, found: &Diagnosis, named: bool) {
+/// Adds a conclusion with its lines. With `with_file`, each line has its file.
+fn diagnosis(page: &mut Page, conclusion: &Diagnosis, with_file: bool) {
     page.words(
-        if found.bad { "BAD   " } else { "note  " },
-        &format!("{}: {}", found.code, found.message),
+        if conclusion.bad { "BAD   " } else { "note  " },
+        &format!("{}: {}", conclusion.code, conclusion.message),
     );
-    for sample in found.evidence.iter().take(EVIDENCE_SHOWN) {
-        let file = if named {
+    for sample in conclusion.evidence.iter().take(EVIDENCE_SHOWN) {
+        let file = if with_file {
             format!("{}:", short(&sample.file))
         } else {
             "line ".to_owned()
@@ -183,17 +183,20 @@ fn leaderships(page: &mut Page, all: &[Led], shown: usize) {
             words::count(all.len() as u64, "leadership")
         ),
     );
-    let newest = all.iter().filter_map(|led| led.election.started_ms).max();
+    let newest = all
+        .iter()
+        .filter_map(|leader| leader.election.started_ms)
+        .max();
     let mut rows = Vec::new();
-    for led in all.iter().skip(hidden) {
-        let election = &led.election;
+    for leader in all.iter().skip(hidden) {
+        let election = &leader.election;
         // Only the newest one may still be leading.
-        let lasts = if election.started_ms < newest {
+        let no_end = if election.started_ms < newest {
             "end unknown"
         } else {
             "not ended"
         };
-        let lasted = led.lasted_ms.and_then(|ms| u64::try_from(ms).ok());
+        let lasted = leader.lasted_ms.and_then(|ms| u64::try_from(ms).ok());
         let registered = if election.registered {
             "registered"
         } else {
@@ -202,8 +205,8 @@ fn leaderships(page: &mut Page, all: &[Led], shown: usize) {
         rows.push(vec![
             election.started_ms.map_or_else(|| "?".to_owned(), brief),
             lasted.map_or_else(|| "-".to_owned(), words::duration),
-            format!("{}, {registered}", election.end.map_or(lasts, reason)),
-            led.host.clone(),
+            format!("{}, {registered}", election.end.map_or(no_end, reason)),
+            leader.host.clone(),
         ]);
     }
     page.whole_table(&[Side::Left, Side::Right, Side::Left, Side::Left], &rows);
@@ -286,8 +289,8 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
         page.field("positions", &text.replace(" 1 holes", " 1 hole"));
     }
     if let Some(most) = &scan.zeros_most {
-        let whole = most.bytes == scan.zeros;
-        let most_of = if whole {
+        let is_only_run = most.bytes == scan.zeros;
+        let most_of = if is_only_run {
             String::new()
         } else {
             format!(", {} of them", words::bytes(most.bytes))
@@ -305,8 +308,8 @@ fn host(page: &mut Page, name: &str, log: &HostLog, all: bool) {
     for note in &log.notes {
         page.field("note", note);
     }
-    for found in &log.diagnoses {
-        diagnosis(page, found, log.sources.len() > 1);
+    for conclusion in &log.diagnoses {
+        diagnosis(page, conclusion, log.sources.len() > 1);
     }
     // The user's own kinds are always shown.
     let mut kinds: Vec<_> = scan

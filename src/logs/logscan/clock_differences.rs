@@ -21,7 +21,7 @@ const SHARED: [&str; 4] = [
     "write-request",
     "learned-notice",
 ];
-/// Messages kept of a host: those with the smallest digests, so that all hosts keep the same ones.
+/// The number of messages to keep per host: those with the smallest digests, so that all hosts keep the same ones.
 const KEPT: usize = 1024;
 /// This many messages must be in both logs, with the same difference.
 const SHARED_MIN: usize = 3;
@@ -63,7 +63,7 @@ impl SharedMessages {
         }
         self.0
             .entry(digest)
-            .and_modify(|at| *at = at.filter(|at| Some(*at) == at_ms))
+            .and_modify(|time| *time = time.filter(|time| Some(*time) == at_ms))
             .or_insert(at_ms);
         if self.0.len() > KEPT {
             self.0.pop_last();
@@ -72,13 +72,13 @@ impl SharedMessages {
 
     /// Returns by how much this clock is ahead of another, for each message in both logs, in ascending order.
     fn differences(&self, other: &Self) -> Vec<i64> {
-        let both = self
+        let shared = self
             .0
             .iter()
-            .filter_map(|(digest, at)| Some((*at)? - (*other.0.get(digest)?)?));
-        let mut apart: Vec<i64> = both.filter(|apart| apart.abs() <= APART_MAX_MS).collect();
-        apart.sort_unstable();
-        apart
+            .filter_map(|(digest, time)| Some((*time)? - (*other.0.get(digest)?)?));
+        let mut differences: Vec<i64> = shared.filter(|ms| ms.abs() <= APART_MAX_MS).collect();
+        differences.sort_unstable();
+        differences
     }
 
     /// Returns whether both hosts logged the same messages while both ran, if this clock is ahead by this much. A new
@@ -91,16 +91,16 @@ impl SharedMessages {
         let (Some((own_from, own_to)), Some((from, to))) = (period(&own), period(&theirs)) else {
             return false;
         };
-        let both = own_from.max(from) - WAY_MS..=own_to.min(to) + WAY_MS;
-        let most = count_within(&own, &both).max(count_within(&theirs, &both));
+        let overlap = own_from.max(from) - WAY_MS..=own_to.min(to) + WAY_MS;
+        let most = count_within(&own, &overlap).max(count_within(&theirs, &overlap));
         // The time of each message in both logs, and by how much it differs.
         let shared: Vec<(i64, i64)> = own
             .iter()
-            .filter_map(|(digest, at)| Some((*at, ((*other.0.get(digest)?)? - at).abs())))
+            .filter_map(|(digest, time)| Some((*time, ((*other.0.get(digest)?)? - time).abs())))
             .collect();
-        let at_once = shared.iter().filter(|(_, apart)| *apart <= AT_ONCE_MS);
-        let minutes: BTreeSet<i64> = at_once.map(|(at, _)| at / 60_000).collect();
-        let same = shared.iter().filter(|(_, apart)| *apart <= 2 * WAY_MS);
+        let simultaneous = shared.iter().filter(|(_, delay)| *delay <= AT_ONCE_MS);
+        let minutes: BTreeSet<i64> = simultaneous.map(|(time, _)| time / 60_000).collect();
+        let same = shared.iter().filter(|(_, delay)| *delay <= 2 * WAY_MS);
         minutes.len() >= MINUTES_MIN || same.count() * TOGETHER_SHARE >= most
     }
 
@@ -123,14 +123,14 @@ impl SharedMessages {
 
 /// Returns the first and the last time of these messages.
 fn period(messages: &[(u64, i64)]) -> Option<(i64, i64)> {
-    let times = messages.iter().map(|(_, at)| *at);
+    let times = messages.iter().map(|(_, time)| *time);
     times.clone().min().zip(times.max())
 }
 
 fn count_within(messages: &[(u64, i64)], period: &RangeInclusive<i64>) -> usize {
     messages
         .iter()
-        .filter(|(_, at)| period.contains(at))
+        .filter(|(_, time)| period.contains(time))
         .count()
 }
 
@@ -148,43 +148,46 @@ enum Clocks {
     Unknown,
 }
 
-fn compare_clocks(one: &Scan, other: &Scan) -> Clocks {
-    let (one, other) = (&one.shared_messages, &other.shared_messages);
-    match judge_differences(&one.differences(other)) {
-        Clocks::Ahead(ms) if ms != 0 && !one.matches_over_time(other, ms) => Clocks::Unknown,
-        found => found,
+fn compare_clocks(own: &Scan, other: &Scan) -> Clocks {
+    let (own, other) = (&own.shared_messages, &other.shared_messages);
+    match judge_differences(&own.differences(other)) {
+        Clocks::Ahead(ms) if ms != 0 && !own.matches_over_time(other, ms) => Clocks::Unknown,
+        clocks => clocks,
     }
 }
 
 /// Draws a conclusion from the time differences of equal messages, which must be sorted. Repeated messages, after a new
 /// log or a restart, have scattered differences. The differences of one message are close together.
-fn judge_differences(apart: &[i64]) -> Clocks {
-    let (middle, most) = densest(apart);
-    if most < SHARED_MIN || most * 4 < apart.len() {
+fn judge_differences(differences: &[i64]) -> Clocks {
+    let (middle, most) = densest(differences);
+    if most < SHARED_MIN || most * 4 < differences.len() {
         return Clocks::Unknown;
     }
 
-    let others = apart
+    let others = differences
         .iter()
         .copied()
         .filter(|ms| (ms - middle).abs() > 2 * WAY_MS)
         .collect::<Vec<i64>>();
     let (second, count) = densest(&others);
-    if count >= CHANGING_MIN && count * 4 >= apart.len() {
+    if count >= CHANGING_MIN && count * 4 >= differences.len() {
         return Clocks::Changing(middle.min(second), middle.max(second));
     }
     Clocks::Ahead(if middle.abs() < WAY_MS { 0 } else { middle })
 }
 
 /// Finds the largest group of differences that are close together. Returns its median and its size.
-fn densest(apart: &[i64]) -> (i64, usize) {
-    let counts = apart.iter().enumerate().map(|(from, first)| {
-        let later = apart.get(from..).unwrap_or_default();
+fn densest(differences: &[i64]) -> (i64, usize) {
+    let counts = differences.iter().enumerate().map(|(from, first)| {
+        let later = differences.get(from..).unwrap_or_default();
         (from, later.partition_point(|ms| *ms <= first + WAY_MS))
     });
     let (from, count) = counts.max_by_key(|(_, count)| *count).unwrap_or_default();
     (
-        apart.get(from + count / 2).copied().unwrap_or_default(),
+        differences
+            .get(from + count / 2)
+            .copied()
+            .unwrap_or_default(),
         count,
     )
 }
@@ -208,26 +211,26 @@ pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
     let known = hosts
         .iter()
         .filter(|(_, scan)| !scan.shared_messages.0.is_empty());
-    let Some((right, scan)) = known
+    let Some((reference, scan)) = known
         .rev()
         .max_by_key(|(name, scan)| agreement(hosts, name, scan))
     else {
         return Vec::from_iter(simultaneous_leaders(hosts, &BTreeMap::new()));
     };
-    // Start with the clock that counts, and go over any host in between.
-    let mut next = vec![(right, scan, 0)];
-    let right = right.clone();
-    let mut by = BTreeMap::from([(right.clone(), 0)]);
+    // Start with the clock that counts, and compare the other hosts with it, directly or through another host.
+    let mut pending = vec![(reference, scan, 0)];
+    let reference = reference.clone();
+    let mut offsets = BTreeMap::from([(reference.clone(), 0)]);
     let mut changing = Vec::new();
-    while let Some((from, other, ahead)) = next.pop() {
-        for (name, one) in &*hosts {
-            if by.contains_key(name) {
+    while let Some((from, other, ahead)) = pending.pop() {
+        for (name, own) in &*hosts {
+            if offsets.contains_key(name) {
                 continue;
             }
-            match compare_clocks(one, other) {
+            match compare_clocks(own, other) {
                 Clocks::Ahead(ms) => {
-                    by.insert(name.clone(), ahead + ms);
-                    next.push((name, one, ahead + ms));
+                    offsets.insert(name.clone(), ahead + ms);
+                    pending.push((name, own, ahead + ms));
                 }
                 Clocks::Changing(low, high) => {
                     changing.push((name.clone(), from.clone(), low, high));
@@ -236,14 +239,14 @@ pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
             }
         }
     }
-    changing.retain(|(name, ..)| !by.contains_key(name));
+    changing.retain(|(name, ..)| !offsets.contains_key(name));
     changing.dedup_by(|a, b| a.0 == b.0);
-    let mut found = Vec::new();
-    for (name, ms) in by.iter().filter(|(_, ms)| **ms != 0) {
+    let mut diagnoses = Vec::new();
+    for (name, ms) in offsets.iter().filter(|(_, ms)| **ms != 0) {
         let Some(scan) = hosts.get_mut(name) else {
             continue;
         };
-        found.push(diagnosis(scan, &describe_difference(name, *ms, &right)));
+        diagnoses.push(diagnosis(scan, &describe_difference(name, *ms, &reference)));
         scan.clock_ahead_ms = Some(*ms);
         scan.move_back(*ms);
     }
@@ -253,21 +256,21 @@ pub fn on_one_clock(hosts: &mut Scans) -> Vec<Diagnosis> {
             signed_duration(low),
             signed_duration(high)
         );
-        found.extend(hosts.get(&name).map(|scan| diagnosis(scan, &message)));
+        diagnoses.extend(hosts.get(&name).map(|scan| diagnosis(scan, &message)));
     }
-    found.extend(simultaneous_leaders(hosts, &by));
-    found
+    diagnoses.extend(simultaneous_leaders(hosts, &offsets));
+    diagnoses
 }
 
-fn describe_difference(name: &str, ms: i64, right: &str) -> String {
-    let (way, back) = if ms > 0 {
+fn describe_difference(name: &str, ms: i64, reference: &str) -> String {
+    let (direction, shift) = if ms > 0 {
         ("ahead of", "earlier")
     } else {
         ("behind", "later")
     };
-    let by = duration(ms.unsigned_abs());
+    let amount = duration(ms.unsigned_abs());
     format!(
-        "the clock of {name} is {by} {way} that of {right}, or its time zone is wrong: both logged the same messages. Here, all times of {name} are {by} {back} than in its log"
+        "the clock of {name} is {amount} {direction} that of {reference}, or its time zone is wrong: both logged the same messages. Here, all times of {name} are {amount} {shift} than in its log"
     )
 }
 
@@ -277,9 +280,9 @@ fn signed_duration(ms: i64) -> String {
 }
 
 fn diagnosis(scan: &Scan, message: &str) -> Diagnosis {
-    let mut one = scan.diagnosis("clocks-apart", false, &SHARED, message);
-    one.evidence.truncate(2);
-    one
+    let mut diagnosis = scan.diagnosis("clocks-apart", false, &SHARED, message);
+    diagnosis.evidence.truncate(2);
+    diagnosis
 }
 
 /// Reports two leaders at the same time, if no message shows whose clock is wrong. `compared` has the hosts whose
@@ -288,10 +291,10 @@ fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Opti
     let unknown = hosts
         .iter()
         .filter(|(host, _)| compared.len() == 1 || !compared.contains_key(*host));
-    for (host, one) in unknown {
-        for (other, next) in hosts.iter().filter(|(other, _)| *other != host) {
-            let overlaps = one.elections.iter().flat_map(|own| {
-                next.elections.iter().filter_map(|theirs| {
+    for (host, own_scan) in unknown {
+        for (other, other_scan) in hosts.iter().filter(|(other, _)| *other != host) {
+            let overlaps = own_scan.elections.iter().flat_map(|own| {
+                other_scan.elections.iter().filter_map(|theirs| {
                     both_led_ms(own, theirs).or_else(|| both_led_ms(theirs, own))
                 })
             });
@@ -300,7 +303,7 @@ fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Opti
                 "{host} and {other} led at the same time for {}, by their logs: a clock or time zone is wrong, or one leader was cut off from ZooKeeper. Compare `date -u` on both. Until then, the order of events is uncertain",
                 duration(ms.unsigned_abs())
             );
-            let elected = [one, next]
+            let elected = [own_scan, other_scan]
                 .into_iter()
                 .filter_map(|scan| scan.last_of("elected"));
             return Some(
@@ -311,13 +314,14 @@ fn simultaneous_leaders(hosts: &Scans, compared: &BTreeMap<String, i64>) -> Opti
     None
 }
 
-/// Returns how long both led at the same time, if `one` was elected first and both registered.
-fn both_led_ms(one: &Election, other: &Election) -> Option<i64> {
+/// Returns how long both led at the same time, if `first` was elected first and both registered.
+fn both_led_ms(first: &Election, other: &Election) -> Option<i64> {
     // If one crashed, its end is known only from its next start.
-    let ended = one.ended_ms.filter(|_| one.end != Some(End::Died));
-    let (from, to, next) = (one.started_ms?, ended?, other.started_ms?);
-    let both = to.min(other.ended_ms.unwrap_or(to)) - next;
-    (one.registered && other.registered && from <= next && both > BOTH_LEAD_MS).then_some(both)
+    let ended = first.ended_ms.filter(|_| first.end != Some(End::Died));
+    let (from, to, next) = (first.started_ms?, ended?, other.started_ms?);
+    let overlap = to.min(other.ended_ms.unwrap_or(to)) - next;
+    (first.registered && other.registered && from <= next && overlap > BOTH_LEAD_MS)
+        .then_some(overlap)
 }
 
 impl Scan {
@@ -359,7 +363,7 @@ mod tests {
     #[test]
     fn a_log_that_was_begun_anew_repeats_its_first_words_alone() {
         const LATER: i64 = 35 * 60_000;
-        let said = |from_ms: i64, first: usize, own: &str| {
+        let scan_of = |from_ms: i64, first: usize, own: &str| {
             let mut scan = Scan::default();
             for at in 0..60 {
                 let who = if at < first { "all" } else { own };
@@ -372,11 +376,11 @@ mod tests {
             scan
         };
         assert_eq!(
-            compare_clocks(&said(LATER, 10, "one"), &said(0, 10, "other")),
+            compare_clocks(&scan_of(LATER, 10, "one"), &scan_of(0, 10, "other")),
             Clocks::Unknown
         );
         assert_eq!(
-            compare_clocks(&said(LATER, 50, "one"), &said(0, 50, "other")),
+            compare_clocks(&scan_of(LATER, 50, "one"), &scan_of(0, 50, "other")),
             Clocks::Ahead(LATER)
         );
     }
@@ -384,7 +388,7 @@ mod tests {
     /// Most messages have a different number for each host, so equal ones are rare.
     #[test]
     fn few_messages_tell_where_they_come_again_and_again_at_once() {
-        let said = |from_ms: i64, own: &str, every: i64| {
+        let scan_of = |from_ms: i64, own: &str, every: i64| {
             let mut scan = Scan::default();
             for at in 0..240 {
                 let who = if at % 20 == 0 { "all" } else { own };
@@ -395,11 +399,14 @@ mod tests {
             scan
         };
         assert_eq!(
-            compare_clocks(&said(3_600_000, "one", 5_000), &said(0, "other", 5_000)),
+            compare_clocks(
+                &scan_of(3_600_000, "one", 5_000),
+                &scan_of(0, "other", 5_000)
+            ),
             Clocks::Ahead(3_600_000)
         );
         assert_eq!(
-            compare_clocks(&said(3_600_000, "one", 50), &said(0, "other", 50)),
+            compare_clocks(&scan_of(3_600_000, "one", 50), &scan_of(0, "other", 50)),
             Clocks::Unknown
         );
     }
@@ -413,9 +420,9 @@ mod tests {
             let same = same
                 .iter()
                 .flat_map(|(ms, count)| (0..*count).map(move |number| ms + number * 10));
-            let mut apart: Vec<i64> = chance.clone().chain(same).collect();
-            apart.sort_unstable();
-            judge_differences(&apart)
+            let mut differences: Vec<i64> = chance.clone().chain(same).collect();
+            differences.sort_unstable();
+            judge_differences(&differences)
         };
         assert_eq!(with(&[]), Clocks::Unknown);
         assert_eq!(with(&[(HOUR, 3)]), Clocks::Unknown);

@@ -69,7 +69,7 @@ pub fn across(hosts: &Scans) -> Vec<Diagnosis> {
     }
     let pieces = pieces_of_one_log(hosts);
     let positions = lost_positions(hosts).filter(|_| pieces.is_none());
-    let told = [
+    let independent = [
         loopback_diagnosis(hosts),
         recent_leaders(hosts),
         state_went_back(hosts),
@@ -77,15 +77,19 @@ pub fn across(hosts: &Scans) -> Vec<Diagnosis> {
         logs_that_end_early(hosts),
     ];
     // The last lines of each log show which replica votes, and which directory has opened since.
-    let last = match incomplete_logs(hosts).or(pieces) {
+    let by_last_lines = match incomplete_logs(hosts).or(pieces) {
         Some(unclear) => [Some(unclear), None],
         None => [voting_replicas(hosts), damaged_directories(hosts)],
     };
-    let mut all: Vec<Diagnosis> = last.into_iter().chain(told).flatten().collect();
-    if !all.iter().any(|found| found.bad) {
-        all.extend(explain_uncertainty(hosts));
+    let mut diagnoses: Vec<Diagnosis> = by_last_lines
+        .into_iter()
+        .chain(independent)
+        .flatten()
+        .collect();
+    if !diagnoses.iter().any(|diagnosis| diagnosis.bad) {
+        diagnoses.extend(explain_uncertainty(hosts));
     }
-    all
+    diagnoses
 }
 
 /// A leadership, with its host and the scan of that host.
@@ -189,7 +193,7 @@ fn pieces_of_one_log(hosts: &Scans) -> Option<Diagnosis> {
     let are_long = hosts.values().all(|scan| scan.lines >= PIECE_LINES);
     let follow_each_other = spans
         .array_windows()
-        .all(|[one, next]| (0..=PIECES_APART_MS).contains(&(next.0 - one.1)));
+        .all(|[previous, next]| (0..=PIECES_APART_MS).contains(&(next.0 - previous.1)));
     if spans.len() < 2 || spans.len() < hosts.len() || !are_long || !follow_each_other {
         return None;
     }
@@ -212,29 +216,29 @@ fn ended_early_by_ms(hosts: &Scans, scan: &Scan) -> i64 {
 
 /// Reports logs that end long before the others.
 fn logs_that_end_early(hosts: &Scans) -> Option<Diagnosis> {
-    let apart = hosts
+    let gap = hosts
         .iter()
         .map(|(host, scan)| (host, ended_early_by_ms(hosts, scan)));
-    let old = apart.filter(|(_, apart)| *apart > APART_MS);
-    let old: Vec<String> = old
-        .map(|(host, apart)| format!("{host} {}", duration(apart.unsigned_abs())))
+    let early = gap.filter(|(_, gap)| *gap > APART_MS);
+    let early: Vec<String> = early
+        .map(|(host, gap)| format!("{host} {}", duration(gap.unsigned_abs())))
         .collect();
     let message = format!(
         "these logs end long before the others: {}. The host may be dead since then, or the file is an old copy",
-        old.join(", ")
+        early.join(", ")
     );
-    (!old.is_empty()).then(|| Diagnosis::new("ends-apart", false, &message))
+    (!early.is_empty()).then(|| Diagnosis::new("ends-apart", false, &message))
 }
 
 /// Creates a bad diagnosis, with the lines of one kind in several logs as evidence.
 fn shown_by(code: &str, message: &str, scans: &[&Scan], kind: &str) -> Diagnosis {
-    let mut found = Diagnosis::new(code, true, message);
+    let mut diagnosis = Diagnosis::new(code, true, message);
     for scan in scans {
-        found = found.with_kinds_of(scan, &[kind]);
+        diagnosis = diagnosis.with_kinds_of(scan, &[kind]);
     }
-    found.kinds.dedup();
-    found.evidence.truncate(EVIDENCE);
-    found
+    diagnosis.kinds.dedup();
+    diagnosis.evidence.truncate(EVIDENCE);
+    diagnosis
 }
 
 /// Reports which replicas vote.
@@ -248,7 +252,7 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
     }
     let voting = hosts_where(hosts, |scan| votes(scan) == Some(true));
     let others = hosts_where(hosts, |scan| votes(scan) == Some(false));
-    let silent = hosts_where(hosts, |scan| votes(scan).is_none());
+    let unknown = hosts_where(hosts, |scan| votes(scan).is_none());
     let stuck = known.iter().any(|scan| scan.stuck());
     let (code, bad, message) = match (voting.as_slice(), others.as_slice()) {
         ([], _) if known.iter().any(|scan| scan.voter_answers()) => {
@@ -261,21 +265,21 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
             "no replica is initialized: initialize all of them (if there is data, it is elsewhere)"
                 .to_owned(),
         ),
-        ([], _) if !silent.is_empty() => (
+        ([], _) if !unknown.is_empty() => (
             "survivor",
             true,
             format!(
                 "{} do not vote, and the log of {} does not say whether it does. It may have the last copy of the data: back it up before you initialize any replica",
                 others.join(", "),
-                silent.join(", ")
+                unknown.join(", ")
             ),
         ),
         ([], _) => ("none-voting", true, "no replica votes".to_owned()),
-        ([one], [_, ..]) if stuck || known.len() > 2 => (
+        ([host], [_, ..]) if stuck || known.len() > 2 => (
             "survivor",
             true,
             format!(
-                "only {one} votes, and has the last copy of the data: back it up before you initialize any replica"
+                "only {host} votes, and has the last copy of the data: back it up before you initialize any replica"
             ),
         ),
         ([_, ..], []) if known.iter().any(|scan| scan.has("quorum-ignored")) => return None,
@@ -286,20 +290,20 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
                 .to_owned(),
         ),
         // It is reported as damaged.
-        (_, [one]) if hosts.get(*one).is_some_and(|scan| scan.unopened.is_some()) => return None,
-        (_, [one]) if !silent.is_empty() => (
+        (_, [host]) if hosts.get(*host).is_some_and(|scan| scan.unopened.is_some()) => return None,
+        (_, [host]) if !unknown.is_empty() => (
             NOT_TOLD,
             false,
             format!(
-                "{one} does not vote, and the log of {} does not say whether it does. Scan the complete logs",
-                silent.join(", ")
+                "{host} does not vote, and the log of {} does not say whether it does. Scan the complete logs",
+                unknown.join(", ")
             ),
         ),
-        (_, [one]) => (
+        (_, [host]) => (
             "one-behind",
             false,
             format!(
-                "{one} does not vote, but the others do. Leave it alone: it copies the log from them"
+                "{host} does not vote, but the others do. Leave it alone: it copies the log from them"
             ),
         ),
         _ => (
@@ -317,10 +321,10 @@ fn voting_replicas(hosts: &Scans) -> Option<Diagnosis> {
 }
 
 /// Returns the hosts whose scans fulfil a condition.
-fn hosts_where(hosts: &Scans, is: fn(&Scan) -> bool) -> Vec<&str> {
+fn hosts_where(hosts: &Scans, predicate: fn(&Scan) -> bool) -> Vec<&str> {
     hosts
         .iter()
-        .filter(|(_, scan)| is(scan))
+        .filter(|(_, scan)| predicate(scan))
         .map(|(host, _)| host.as_str())
         .collect()
 }
@@ -335,13 +339,13 @@ fn votes(scan: &Scan) -> Option<bool> {
 
 /// Reports the recent leaders of all hosts, and why they ended.
 fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
-    let says: Vec<HostLogSummary> = hosts.values().map(HostLogSummary::of).collect();
-    let recent = within(&says);
-    let (leadership, words) = leadership(&says);
+    let summaries: Vec<HostLogSummary> = hosts.values().map(HostLogSummary::of).collect();
+    let recent = within(&summaries);
+    let (leadership, message) = leadership(&summaries);
     let trouble = trouble(&recent);
-    if let Some(EndCause::Content(told)) = trouble {
+    if let Some(EndCause::Content(is_logged)) = trouble {
         // Without a line that says so, someone may have stopped them.
-        let (words, unless) = if told {
+        let (message, unless) = if is_logged {
             ("crashed on an entry of the log", "")
         } else {
             (
@@ -349,17 +353,23 @@ fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
                 "unless someone stopped them, ",
             )
         };
-        let words = format!(
-            "{} {words}: {unless}the log's content is corrupt, and its quorum is fine",
+        let message = format!(
+            "{} {message}: {unless}the log's content is corrupt, and its quorum is fine",
             count_leaders(&recent, &CONTENT)
         );
-        return Some(leaders_ended("dies-on-content", &words, &recent, &CONTENT));
+        return Some(leaders_ended(
+            "dies-on-content",
+            &message,
+            &recent,
+            &CONTENT,
+        ));
     }
     if leadership == Leadership::NotRegistering {
-        let words = "leaders end because they do not register with Mesos: check Mesos, not the log";
+        let message =
+            "leaders end because they do not register with Mesos: check Mesos, not the log";
         return Some(leaders_ended(
             "mesos-side",
-            words,
+            message,
             &recent,
             &[EndCause::Mesos],
         ));
@@ -371,14 +381,14 @@ fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
                 .any(|election| recent.contains(&election))
         });
         let causes = [EndCause::Quorum];
-        let words = format!(
+        let message = format!(
             "{} ended because they could not read or write the log: no quorum votes, or the leader's own replica does not ({} led)",
             count_leaders(&recent, &causes),
             plural(led.count() as u64, "host")
         );
         return Some(leaders_ended(
             "no-quorum-rotation",
-            &words,
+            &message,
             &recent,
             &causes,
         ));
@@ -389,7 +399,7 @@ fn recent_leaders(hosts: &Scans) -> Option<Diagnosis> {
             &[EndCause::Quorum, EndCause::Mesos, EndCause::Other],
         ]
         .concat();
-        return Some(leaders_ended("flapping", &words, &recent, &causes));
+        return Some(leaders_ended("flapping", &message, &recent, &causes));
     }
     stable_leader(hosts)
 }
@@ -420,7 +430,7 @@ fn count_leaders(recent: &[&Election], causes: &[EndCause]) -> String {
     let ended = recent.iter().filter(|election| {
         election
             .cause()
-            .is_some_and(|against| causes.contains(&against))
+            .is_some_and(|cause| causes.contains(&cause))
     });
     format!("{} of the last {} leaders", ended.count(), recent.len())
 }
@@ -441,10 +451,11 @@ fn stable_leader(hosts: &Scans) -> Option<Diagnosis> {
         "writer-started",
         "coordinator-write",
     ];
-    let mut one = scan.diagnosis("stable-leader", false, &kinds, &message);
-    one.evidence
+    let mut diagnosis = scan.diagnosis("stable-leader", false, &kinds, &message);
+    diagnosis
+        .evidence
         .retain(|line| line.time_ms >= newest.started_ms);
-    Some(one)
+    Some(diagnosis)
 }
 
 /// Reports a leader that read an older state than the leaders before it. Either an old replica replaced the newer
@@ -454,35 +465,37 @@ fn state_went_back(hosts: &Scans) -> Option<Diagnosis> {
         .filter(|(.., election)| election.started_ms.is_some())
         .collect();
     all.sort_by_key(|(.., election)| election.started_ms);
-    let (mut before, mut back) = (None, None);
+    let (mut before, mut regression) = (None, None);
     for (host, scan, election) in all {
         if let Some(text) = &election.snapshot
             && let Some(date) = JavaDate::parse(text)
         {
             let text = text.trim();
             let newer = before.filter(|(_, _, _, newer)| date.is_before(newer) == Some(true));
-            back = newer.map(|newer| (newer, (host, scan, text))).or(back);
+            regression = newer
+                .map(|newer| (newer, (host, scan, text)))
+                .or(regression);
             before = Some((host, scan, text, date));
         }
         // A committed backup is older, as expected.
         if election.end == Some(End::Commit) {
-            (before, back) = (None, None);
+            (before, regression) = (None, None);
         }
     }
-    let ((first, newer, of, _), (then, older, back_to)) = back?;
+    let ((newer_host, newer, newer_date, _), (older_host, older, older_date)) = regression?;
     let message = format!(
-        "the state went back: {then} read a snapshot of {back_to}, although {first} had read one of {of} before. Unless someone committed a backup in between, all changes since then are lost, and tasks that were started since then are killed"
+        "the state went back: {older_host} read a snapshot of {older_date}, although {newer_host} had read one of {newer_date} before. Unless someone committed a backup in between, all changes since then are lost, and tasks that were started since then are killed"
     );
-    let mut found = shown_by(
+    let mut diagnosis = shown_by(
         "state-went-back",
         &message,
         &[newer, older],
         "snapshot-applied",
     );
-    found
+    diagnosis
         .evidence
-        .retain(|line| line.text.contains(of) || line.text.contains(back_to));
-    Some(found)
+        .retain(|line| line.text.contains(newer_date) || line.text.contains(older_date));
+    Some(diagnosis)
 }
 
 /// The end of a replica's log at its last start.

@@ -94,10 +94,9 @@ impl CsvTable {
             separator,
             text,
             time,
-            host: cells
-                .iter()
-                .enumerate()
-                .position(|(at, cell)| Some(at) != time && at != text && is_host_name(cell)),
+            host: cells.iter().enumerate().position(|(index, cell)| {
+                Some(index) != time && index != text && is_host_name(cell)
+            }),
             is_last: cells.get(text).is_some_and(|cell| {
                 !is_quoted(cell, first) && (is_line_start(cell) || text + 1 == cells.len())
             }),
@@ -107,8 +106,8 @@ impl CsvTable {
 
     pub fn feed(&mut self, bytes: &[u8], out: &mut Output<'_>) {
         let mut rest = bytes;
-        while let Some(at) = memchr2(b'"', b'\n', rest) {
-            let (row, after) = rest.split_at(at + 1);
+        while let Some(index) = memchr2(b'"', b'\n', rest) {
+            let (row, after) = rest.split_at(index + 1);
             self.row.extend_from_slice(row);
             rest = after;
             if row.ends_with(b"\"") {
@@ -182,18 +181,22 @@ fn cell_text(cells: &ByteRecord, column: Option<usize>) -> Option<String> {
 }
 
 /// Returns the first column whose cell is such a text.
-fn column(cells: &ByteRecord, is: impl Fn(&str) -> bool) -> Option<usize> {
+fn column(cells: &ByteRecord, predicate: impl Fn(&str) -> bool) -> Option<usize> {
     cells
         .iter()
-        .position(|cell| std::str::from_utf8(cell).is_ok_and(&is))
+        .position(|cell| std::str::from_utf8(cell).is_ok_and(&predicate))
 }
 
 /// Returns the column with the longest cell of several words, which may be a line without a level.
 fn longest_words(cells: &ByteRecord, separator: u8, time: Option<usize>) -> Option<usize> {
-    let others = cells.iter().enumerate().filter(|(at, cell)| {
-        Some(*at) != time && cell.contains(&b' ') && !(separator == b',' && is_milliseconds(cell))
+    let others = cells.iter().enumerate().filter(|(index, cell)| {
+        Some(*index) != time
+            && cell.contains(&b' ')
+            && !(separator == b',' && is_milliseconds(cell))
     });
-    others.max_by_key(|(_, cell)| cell.len()).map(|(at, _)| at)
+    others
+        .max_by_key(|(_, cell)| cell.len())
+        .map(|(index, _)| index)
 }
 
 /// Returns whether a cell begins with milliseconds. After a comma, they belong to the time before them.
@@ -223,7 +226,7 @@ fn is_host_name(cell: &[u8]) -> bool {
 /// Returns whether a cell has quotes in its row.
 fn is_quoted(cell: &[u8], row: &[u8]) -> bool {
     row.windows(cell.len() + 1)
-        .any(|at| at.first() == Some(&b'"') && at.ends_with(cell))
+        .any(|window| window.first() == Some(&b'"') && window.ends_with(cell))
 }
 
 /// Returns whether a line with a level begins in a cell. The cell may end before the line.

@@ -44,21 +44,21 @@ pub enum Days {
 /// Returns a path without its dates: `logs/2026-03-01/aurora1`, `logs/2026/03/02/aurora1` and `logs/aurora1-20260303`
 /// all become `logs/aurora1`.
 pub fn without_days(path: &Path, days: Days) -> PathBuf {
-    let mut left = PathBuf::new();
+    let mut stripped = PathBuf::new();
     // The number of date parts in the directories right above: a year, a month, a day.
     let mut above = 0;
     for part in path.components() {
         let Component::Normal(name) = part else {
-            left.push(part);
+            stripped.push(part);
             continue;
         };
         let name = name.to_string_lossy();
-        let goes_on = name.len() <= 2
+        let continues_date = name.len() <= 2
             && matches!(
                 (above, number(&name)),
                 (1, Some(..=12)) | (2, Some(..=31)) | (3, Some(..=23))
             );
-        above = if goes_on {
+        above = if continues_date {
             above + 1
         } else if is_year(&name) {
             1
@@ -66,12 +66,12 @@ pub fn without_days(path: &Path, days: Days) -> PathBuf {
             let rest = without_date(&name, days);
             let is_month = rest.is_empty() && groups(&name).len() == 2 && name.starts_with("20");
             if !rest.is_empty() {
-                left.push(rest);
+                stripped.push(rest);
             }
             if is_month { 2 } else { 0 }
         };
     }
-    left
+    stripped
 }
 
 /// Removes the date from a name, with its separator. The result is empty if the name is a date.
@@ -105,17 +105,17 @@ fn without_date(name: &str, days: Days) -> String {
 
 /// Returns the groups of digits and letters in a name, each with its position.
 fn groups(name: &str) -> Vec<(usize, &str)> {
-    let mut found = Vec::new();
+    let mut parts = Vec::new();
     let mut rest = name;
     while let Some(kind) = rest.chars().next().map(char_kind) {
         let end = rest.find(|next| char_kind(next) != kind);
         let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
         if !part.starts_with(BETWEEN) {
-            found.push((name.len() - rest.len(), part));
+            parts.push((name.len() - rest.len(), part));
         }
         rest = after;
     }
-    found
+    parts
 }
 
 /// Returns whether this is a digit, and whether it is a separator.
@@ -127,13 +127,14 @@ fn char_kind(char: char) -> (bool, bool) {
 fn date_parts(parts: &[(usize, &str)]) -> Option<usize> {
     match parts {
         [(_, digits), ..] if is_date_of_digits(digits) => Some(1),
-        [(_, one), (_, two), (_, three), ..]
-            if is_year(one) && is_day(two, three) || is_year(three) && is_day(one, two) =>
+        [(_, first), (_, second), (_, third), ..]
+            if is_year(first) && is_day(second, third)
+                || is_year(third) && is_day(first, second) =>
         {
             Some(3)
         }
         // A whole month.
-        [(_, one), (_, two)] if is_year(one) && is_month(two) => Some(2),
+        [(_, first), (_, second)] if is_year(first) && is_month(second) => Some(2),
         _ => None,
     }
 }
@@ -153,7 +154,7 @@ fn begins_with_day(digits: &str) -> bool {
     digits
         .get(..2)
         .zip(digits.get(2..4))
-        .is_some_and(|(one, other)| is_day(one, other))
+        .is_some_and(|(first, second)| is_day(first, second))
 }
 
 /// Returns whether a name is a day without a year.
@@ -161,8 +162,8 @@ fn is_day_alone(parts: &[(usize, &str)], days: Days) -> bool {
     match (parts, days) {
         ([(_, day)], Days::Sure) => WEEKDAYS.contains(day) || ["today", "yesterday"].contains(day),
         ([(_, day)], Days::Perhaps) => is_day_alone(parts, Days::Sure) || is_named(&WEEKDAYS, day),
-        ([(_, one), (_, other)], Days::Perhaps) => {
-            is_day(one, other) || *one == "day" && number(other).is_some()
+        ([(_, first), (_, second)], Days::Perhaps) => {
+            is_day(first, second) || *first == "day" && number(second).is_some()
         }
         _ => false,
     }
@@ -174,8 +175,8 @@ fn is_named(names: &[&str], text: &str) -> bool {
 }
 
 /// Returns whether this is a month and a day, in either order.
-fn is_day(one: &str, other: &str) -> bool {
-    is_month(one) && is_day_of_month(other) || is_day_of_month(one) && is_month(other)
+fn is_day(first: &str, second: &str) -> bool {
+    is_month(first) && is_day_of_month(second) || is_day_of_month(first) && is_month(second)
 }
 
 fn is_day_of_month(text: &str) -> bool {
@@ -242,7 +243,7 @@ mod tests {
             );
             assert_eq!(without_days(&path, Days::Sure), path, "{day}");
         }
-        for (named, left) in [
+        for (named, stripped) in [
             ("logs-2026-03-01", "logs"),
             ("aurora1.20260301", "aurora1"),
             ("2026-03-01_aurora1", "aurora1"),
@@ -250,7 +251,7 @@ mod tests {
         ] {
             assert_eq!(
                 without_days(Path::new(named), Days::Sure),
-                Path::new(left),
+                Path::new(stripped),
                 "{named}"
             );
         }

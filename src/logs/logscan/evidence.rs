@@ -57,7 +57,7 @@ impl HostLogSummary {
         let mut counts: BTreeMap<String, u64> = scan
             .counts
             .iter()
-            .map(|(kind, found)| (kind.clone(), found.count))
+            .map(|(kind, lines)| (kind.clone(), lines.count))
             .collect();
         if scan.status_if_not_voting().is_some() {
             counts.insert(NOT_VOTING.to_owned(), scan.last_status_repeats);
@@ -117,17 +117,17 @@ pub fn leadership(hosts: &[HostLogSummary]) -> (Leadership, String) {
         .or_else(|| timed.max_by_key(|election| election.started_ms));
     let leading = newest.filter(|election| election.end.is_none());
     if not_registering(&within) {
-        let says = format!("leaders end because they do not register with Mesos ({window})");
-        (Leadership::NotRegistering, says)
+        let description = format!("leaders end because they do not register with Mesos ({window})");
+        (Leadership::NotRegistering, description)
     } else if recent >= FLAPPING {
-        let says = match trouble(&within) {
+        let description = match trouble(&within) {
             Some(EndCause::Quorum) => {
                 "leaders end because they cannot read or write the replicated log"
             }
             Some(EndCause::Content(_)) => "leaders end as soon as they read the replicated log",
             _ => "the leader keeps changing",
         };
-        (Leadership::Flapping, format!("{says} ({window})"))
+        (Leadership::Flapping, format!("{description} ({window})"))
     } else if leading.is_some_and(|election| !election.registered) {
         // A leader that has not registered yet may still end.
         (
@@ -181,28 +181,28 @@ pub(super) fn trouble(recent: &[&Election]) -> Option<EndCause> {
     let ended: Vec<EndCause> = recent
         .iter()
         .filter_map(|election| election.cause())
-        .filter(|against| *against != EndCause::Nothing)
+        .filter(|cause| *cause != EndCause::Nothing)
         .collect();
-    let often = ended.len() as u64 >= FLAPPING;
+    let is_frequent = ended.len() as u64 >= FLAPPING;
     let content = ended
         .iter()
-        .filter(|against| matches!(against, EndCause::Content(_)))
+        .filter(|cause| matches!(cause, EndCause::Content(_)))
         .count();
     let is_logged = ended.contains(&EndCause::Content(true));
-    if content > 0 && content * 2 >= ended.len() && (often || is_logged) {
+    if content > 0 && content * 2 >= ended.len() && (is_frequent || is_logged) {
         return Some(EndCause::Content(is_logged));
     }
     let quorum = ended
         .iter()
-        .filter(|against| **against == EndCause::Quorum)
+        .filter(|cause| **cause == EndCause::Quorum)
         .count();
-    (often && quorum * 2 > ended.len()).then_some(EndCause::Quorum)
+    (is_frequent && quorum * 2 > ended.len()).then_some(EndCause::Quorum)
 }
 
 /// Returns whether most of these leaders ended because Mesos refused them or did not answer, and none has registered
 /// since. Leaders that were stopped before, or still wait, do not count.
 fn not_registering(recent: &[&Election]) -> bool {
-    let telling = recent.iter().filter(|election| {
+    let conclusive = recent.iter().filter(|election| {
         election.registered || election.end.is_some() && !ended_normally(election)
     });
     let refused = recent
@@ -213,22 +213,22 @@ fn not_registering(recent: &[&Election]) -> bool {
         .rev()
         .take_while(|election| election.cause() != Some(EndCause::Mesos))
         .any(|election| election.registered);
-    refused.count() * 2 > telling.count() && !has_registered_since
+    refused.count() * 2 > conclusive.count() && !has_registered_since
 }
 
 /// Finds unusual messages of replicas in the logs of all hosts.
 pub fn messages(hosts: &[HostLogSummary]) -> Messages {
     let lines: u64 = hosts.iter().map(|host| host.lines).sum();
-    let mut words: Vec<String> = Vec::new();
+    let mut parts: Vec<String> = Vec::new();
     for kind in UNUSUAL {
         let count: u64 = hosts.iter().filter_map(|host| host.counts.get(kind)).sum();
         let unusual = if kind == "writer-retry" { REFUSED } else { 1 };
-        words.extend((count >= unusual).then(|| format!("{count} {kind}")));
+        parts.extend((count >= unusual).then(|| format!("{count} {kind}")));
     }
-    if !words.is_empty() {
+    if !parts.is_empty() {
         return Messages {
             unusual: Answer::Yes,
-            says: words.join(", "),
+            says: parts.join(", "),
         };
     }
     if lines == 0 {
@@ -242,7 +242,7 @@ pub fn messages(hosts: &[HostLogSummary]) -> Messages {
         .map(String::as_str)
         .filter(|kind| is_obstacle(kind))
         .collect();
-    let kept_out = if obstacles.is_empty() {
+    let open_errors = if obstacles.is_empty() {
         String::new()
     } else {
         let kinds = Vec::from_iter(obstacles).join(", ");
@@ -250,6 +250,6 @@ pub fn messages(hosts: &[HostLogSummary]) -> Messages {
     };
     Messages {
         unusual: Answer::No,
-        says: format!("none in {}{kept_out}", plural(lines, "line")),
+        says: format!("none in {}{open_errors}", plural(lines, "line")),
     }
 }

@@ -102,7 +102,7 @@ impl FileReader {
             FileFormat::Archive(_) => {}
             FileFormat::Document(document) => document.feed(text, out),
             FileFormat::Table(table) => table.feed(&normalize_line_ends(text), out),
-            FileFormat::Reformatted(rewritten) => rewritten.feed(text, out.lines),
+            FileFormat::Reformatted(reformatted) => reformatted.feed(text, out.lines),
             FileFormat::NewestFirst(waiting) => {
                 waiting.extend_from_slice(text);
                 if let Some(end) = memrchr(b'\n', waiting) {
@@ -112,8 +112,8 @@ impl FileReader {
             FileFormat::Unknown => {
                 self.begin.extend_from_slice(text);
                 // If the file is being followed, its first line must be enough.
-                let watched = self.as_it_comes && self.begin.contains(&b'\n');
-                if watched || self.begin.len() >= BEGIN_BYTES || self.begin.contains(&0) {
+                let is_followed = self.as_it_comes && self.begin.contains(&b'\n');
+                if is_followed || self.begin.len() >= BEGIN_BYTES || self.begin.contains(&0) {
                     self.detect_and_read(out);
                 }
             }
@@ -182,7 +182,7 @@ impl FileReader {
             }
             FileFormat::Document(document) => (out.lines)(document.buffer.trim_ascii()),
             FileFormat::Table(table) => table.end_row(&mut out),
-            FileFormat::Reformatted(rewritten) => rewritten.finish(out.lines),
+            FileFormat::Reformatted(reformatted) => reformatted.finish(out.lines),
         }
         self.add_entries(out);
         sort_by_time(std::mem::take(&mut self.entries))
@@ -205,7 +205,9 @@ fn normalize_line_ends(text: &[u8]) -> Cow<'_, [u8]> {
 /// Sorts entries, oldest first. An entry without a time stays after the one before it.
 fn sort_by_time(mut entries: Vec<Entry>) -> Vec<Entry> {
     let times = times_of(&entries);
-    if count_steps(&times, |one, next| next < one) > count_steps(&times, |one, next| next > one) {
+    if count_steps(&times, |previous, next| next < previous)
+        > count_steps(&times, |previous, next| next > previous)
+    {
         // This also sorts entries with the same time.
         entries.reverse();
     }
@@ -227,10 +229,10 @@ fn times_of(entries: &[Entry]) -> Vec<i64> {
 }
 
 /// Counts neighbours in a list of times that fulfil a condition.
-fn count_steps(times: &[i64], is: fn(i64, i64) -> bool) -> usize {
+fn count_steps(times: &[i64], predicate: fn(i64, i64) -> bool) -> usize {
     times
         .array_windows()
-        .filter(|[one, next]| is(*one, *next))
+        .filter(|[previous, next]| predicate(*previous, *next))
         .count()
 }
 
@@ -253,9 +255,9 @@ fn single_lines(text: &[u8], clock: &Clock) -> Vec<Entry> {
 /// time may change places.
 fn is_out_of_order(begin: &[u8], clock: &Clock) -> bool {
     let times = times_of(&single_lines(begin, clock));
-    let falls = count_steps(&times, |one, next| next < one);
-    let rises = count_steps(&times, |one, next| next > one);
-    let far_back = count_steps(&times, |one, next| next + APART_MS < one);
+    let falls = count_steps(&times, |previous, next| next < previous);
+    let rises = count_steps(&times, |previous, next| next > previous);
+    let far_back = count_steps(&times, |previous, next| next + APART_MS < previous);
     falls >= FALLS_MIN && falls / FALLS_MIN > rises
         || far_back >= FALLS_MIN && far_back * FALLS_SHARE > times.len()
 }
@@ -271,12 +273,12 @@ fn detect_format(begin: &[u8], clock: &Clock) -> FileFormat {
     }
     let text = begin.trim_ascii_start();
     let line_end = memchr2(b'\n', b'\r', text);
-    let whole = begin.len() < BEGIN_BYTES || line_end.is_some();
+    let has_first_line = begin.len() < BEGIN_BYTES || line_end.is_some();
     let first = text
         .split_at(line_end.unwrap_or(text.len()))
         .0
         .trim_ascii_end();
-    let opens = match text {
+    let is_json = match text {
         [b'{', rest @ ..] => matches!(rest.trim_ascii_start(), [b'"' | b'}', ..] | []),
         [b'[', rest @ ..] => matches!(
             rest.trim_ascii_start(),
@@ -284,15 +286,15 @@ fn detect_format(begin: &[u8], clock: &Clock) -> FileFormat {
         ),
         _ => false,
     };
-    if opens {
-        return if whole && is_log_object(first) {
+    if is_json {
+        return if has_first_line && is_log_object(first) {
             FileFormat::Lines
         } else {
             FileFormat::Document(JsonDocument::default())
         };
     }
-    if let Some(rewritten) = Reformatted::detect(&normalize_line_ends(begin)) {
-        return FileFormat::Reformatted(rewritten);
+    if let Some(reformatted) = Reformatted::detect(&normalize_line_ends(begin)) {
+        return FileFormat::Reformatted(reformatted);
     }
     // A table may have a title above its head, or instructions for a spreadsheet.
     let table = CsvTable::detect(first).or_else(|| {
@@ -301,7 +303,7 @@ fn detect_format(begin: &[u8], clock: &Clock) -> FileFormat {
             .skip(1)
             .find_map(CsvTable::detect_head)
     });
-    match table.filter(|_| whole) {
+    match table.filter(|_| has_first_line) {
         Some(table) => FileFormat::Table(table),
         None if is_out_of_order(begin, clock) => FileFormat::NewestFirst(Vec::new()),
         None => FileFormat::Lines,
@@ -368,7 +370,7 @@ mod tests {
     #[test]
     fn what_stores_give_out_comes_out_oldest_first() {
         let entry = |text: &str, ms: i64| (Some("s1".to_owned()), Some(ms), text.to_owned());
-        let wanted = vec![
+        let expected = vec![
             entry("a", 1_795_361_734_000),
             entry("b ]}\" b", 1_795_361_794_000),
         ];
@@ -376,7 +378,7 @@ mod tests {
             for portion in [1, 7, 100_000] {
                 assert_eq!(
                     taken(form, portion),
-                    (wanted.clone(), String::new()),
+                    (expected.clone(), String::new()),
                     "{form} in {portion}"
                 );
             }
@@ -402,12 +404,12 @@ mod tests {
         let table = "Logs of s1;;\r\rtime;host;message\r2026-11-22T15:35:34Z;s1;a\r2026-11-22T15:35:34Z;s1;b\r";
         assert_eq!(taken(table, 100).0.len(), 2, "{:?}", taken(table, 100));
         // There are no quotes, and no level in the first row.
-        for (separator, said) in [
+        for (separator, message) in [
             (",", "I1122 15:35:34.175 [main] a"),
             (";", "Elected as leader!"),
             ("\t", "Elected as leader!"),
         ] {
-            let row = ["2026-11-22T15:35:34Z", "s1.test", said].join(separator);
+            let row = ["2026-11-22T15:35:34Z", "s1.test", message].join(separator);
             let (entries, lines) = taken(&format!("{row}\n{row}\n"), 10);
             assert_eq!((entries.len(), lines.as_str()), (2, ""), "{row}");
             assert_eq!(
@@ -415,7 +417,7 @@ mod tests {
                 (
                     Some("s1.test".to_owned()),
                     Some(1_795_361_734_000),
-                    said.to_owned()
+                    message.to_owned()
                 )
             );
         }
@@ -438,17 +440,17 @@ mod tests {
         ] {
             for portion in [1, 100, 1 << 20] {
                 let (entries, lines) = taken(&text, portion);
-                let said: Vec<&str> = entries
+                let message: Vec<&str> = entries
                     .iter()
                     .filter_map(|(_, _, text)| text.rsplit_once("[main"))
                     .map(|(_, end)| end)
                     .collect();
-                let wanted: Vec<&str> = old
+                let expected: Vec<&str> = old
                     .iter()
                     .filter_map(|line| line.rsplit_once("[main"))
                     .map(|(_, end)| end)
                     .collect();
-                assert_eq!((said, lines.as_str()), (wanted, ""), "{text}");
+                assert_eq!((message, lines.as_str()), (expected, ""), "{text}");
             }
         }
         let once = [old.as_slice(), &old].concat().join("\n");
@@ -494,8 +496,8 @@ mod tests {
             "{entries:?} {lines}"
         );
         // One of them contains a comma that somebody added.
-        let odd = "{\"time\":\"2026-11-22T15:35:34Z\",\"log\":\"a\"}\n{\"log\":\"I1122 15:36:34.175 [main, L] b\",}\n";
-        let (entries, lines) = taken(odd, 100);
+        let invalid = "{\"time\":\"2026-11-22T15:35:34Z\",\"log\":\"a\"}\n{\"log\":\"I1122 15:36:34.175 [main, L] b\",}\n";
+        let (entries, lines) = taken(invalid, 100);
         assert!(
             entries.len() == 2 && entries[1].1 == Some(1_795_361_794_175) && lines.is_empty(),
             "{entries:?} {lines}"

@@ -98,10 +98,10 @@ mod tests {
             ("Sun Nov 22 18:03:40 GMT+03:00 2026", false),
             ("Thu Jan 01 00:00:00 UTC 1970", false),
         ];
-        for (text, wanted) in cases {
+        for (text, expected) in cases {
             assert_eq!(
                 JavaDate::parse(text).unwrap().may_be(at_ms),
-                wanted,
+                expected,
                 "{text}"
             );
         }

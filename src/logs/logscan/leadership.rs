@@ -66,7 +66,7 @@ enum Certainty {
     Reason,
 }
 
-/// State between lines. The results are in the [`Scan`].
+/// State between lines. The results are in the [`LogScan`].
 #[derive(Default)]
 pub(super) struct LeadershipTracker {
     /// The reason for the end of the current leader, as far as it is known, with its line.
@@ -195,18 +195,17 @@ impl LeadershipTracker {
             && self
                 .cause
                 .as_ref()
-                .is_none_or(|(_, known, _)| certainty > *known)
+                .is_none_or(|(_, earlier, _)| certainty > *earlier)
         {
             self.cause = Some((end, certainty, sample.clone()));
         }
     }
 
     fn begin_leadership(&mut self, scan: &mut Scan, sample: &Sample) {
-        let mut same_time = scan
-            .elections
-            .iter()
-            .rev()
-            .map(|known| known.started_ms.is_some() && known.started_ms == sample.time_ms);
+        let mut same_time =
+            scan.elections.iter().rev().map(|earlier| {
+                earlier.started_ms.is_some() && earlier.started_ms == sample.time_ms
+            });
         // The log has the same line twice.
         if same_time.next() == Some(true) && self.leading && self.elected == sample.text {
             return;
@@ -243,15 +242,15 @@ impl LeadershipTracker {
         }
     }
 
-    fn end_leadership(&mut self, scan: &mut Scan, otherwise: End, here: &Sample) {
-        let (end, at) = match self.cause.take() {
-            Some((end, _, at)) => (end, at),
-            None => (otherwise, here.clone()),
+    fn end_leadership(&mut self, scan: &mut Scan, default_end: End, sample: &Sample) {
+        let (end, reason_line) = match self.cause.take() {
+            Some((end, _, reason_line)) => (end, reason_line),
+            None => (default_end, sample.clone()),
         };
         self.change_leader(scan, |election| {
-            election.ended_ms = here.time_ms;
+            election.ended_ms = sample.time_ms;
             election.end = Some(end);
-            election.ended_at = Some(at);
+            election.ended_at = Some(reason_line);
         });
         self.leading = false;
     }
@@ -291,10 +290,10 @@ fn is_soon_after(time_ms: Option<i64>, line: &Sample, within_ms: i64) -> bool {
         .is_some_and(|(then, now)| now - then < within_ms)
 }
 
-/// Notes the replica's status. `again` means that the replica repeats it with each attempt to join.
-fn note_status(scan: &mut Scan, status: Option<&str>, again: bool) {
+/// Notes the replica's status. `is_repeated` means that the replica repeats it with each attempt to join.
+fn note_status(scan: &mut Scan, status: Option<&str>, is_repeated: bool) {
     if scan.last_status.as_deref() == status {
-        scan.last_status_repeats += u64::from(again);
+        scan.last_status_repeats += u64::from(is_repeated);
     } else {
         scan.last_status = status.map(str::to_owned);
         scan.last_status_repeats = 1;

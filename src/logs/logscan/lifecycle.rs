@@ -32,32 +32,33 @@ impl Lifecycle {
         else {
             return true;
         };
-        let now = (to.trim_end().to_owned(), time_ms);
+        let current = (to.trim_end().to_owned(), time_ms);
         if from == BEGIN {
             self.0.retain(|(state, _)| state != END);
             // The oldest are forgotten first.
             self.0.drain(..self.0.len().saturating_sub(PROCESSES_MAX));
-            self.0.push(now);
+            self.0.push(current);
             return !is_later(newest_ms, time_ms, BACK_MS);
         }
         let Some((newest, before)) = self.0.split_last() else {
-            self.0.push(now);
+            self.0.push(current);
             return true;
         };
         // If no process was in that state, lines are missing, which proves nothing.
-        let of_another = newest.0 != from
+        let is_other_process = newest.0 != from
             && is_later(time_ms, newest.1, CLOSE_MS)
             && before.iter().any(|(state, _)| state == from);
         self.0.pop();
-        self.0.push(now);
-        !of_another
+        self.0.push(current);
+        !is_other_process
     }
 }
 
 /// Returns whether a time is later than another by more than this, if both are known.
-fn is_later(one: Option<i64>, other: Option<i64>, by_ms: i64) -> bool {
-    one.zip(other)
-        .is_some_and(|(one, other)| one > other.saturating_add(by_ms))
+fn is_later(time_ms: Option<i64>, other_ms: Option<i64>, by_ms: i64) -> bool {
+    time_ms
+        .zip(other_ms)
+        .is_some_and(|(time_ms, other_ms)| time_ms > other_ms.saturating_add(by_ms))
 }
 
 #[cfg(test)]

@@ -85,8 +85,9 @@ pub(super) fn with_outer_time<'a>(line: Line<'a>, stamp: Option<ZonedTime<'a>>) 
 /// Parses a line without its level, which may be in a separate column, and removes the rest of its prefix.
 fn without_level(text: &str) -> Line<'_> {
     let (origin, message) = match origin(text.trim_start()) {
-        (None, _) => split_source_position(text)
-            .map_or((None, text), |(place, message)| (Some(place), message)),
+        (None, _) => split_source_position(text).map_or((None, text), |(position, message)| {
+            (Some(position), message)
+        }),
         split => split,
     };
     Line {
@@ -102,12 +103,12 @@ fn split_source_position(text: &str) -> Option<(&str, &str)> {
     let (before, message) = text
         .split_once("] ")
         .filter(|(before, _)| before.len() <= PREFIX_BYTES)?;
-    let place = before.rsplit(' ').next()?;
-    let (file, line) = place.split_once(':')?;
+    let position = before.rsplit(' ').next()?;
+    let (file, line) = position.split_once(':')?;
     let is_source = [".cpp", ".hpp", ".cc", ".h"]
         .iter()
         .any(|ending| file.ends_with(ending));
-    (is_source && is_number(line)).then_some((place, message))
+    (is_source && is_number(line)).then_some((position, message))
 }
 
 /// Returns the name in front of a line: the file from `grep`, the service from `docker compose`, or the pod.
@@ -152,10 +153,10 @@ fn without_line_number(text: &str, separator: char) -> &str {
 
 /// Returns the time of a line without a zone, with the help of the time at which a log store received it.
 fn corrected_zone(line: i64, entry: i64) -> i64 {
-    let apart = line - entry;
-    let zone = (apart + OFFSET_STEP_MS / 2).div_euclid(OFFSET_STEP_MS) * OFFSET_STEP_MS;
+    let difference = line - entry;
+    let zone = (difference + OFFSET_STEP_MS / 2).div_euclid(OFFSET_STEP_MS) * OFFSET_STEP_MS;
     let is_zone =
-        (HOUR_MS..=OFFSET_MS_MAX).contains(&zone.abs()) && (apart - zone).abs() <= LATE_MS;
+        (HOUR_MS..=OFFSET_MS_MAX).contains(&zone.abs()) && (difference - zone).abs() <= LATE_MS;
     if is_zone { line - zone } else { line }
 }
 
@@ -437,14 +438,14 @@ mod tests {
                 MinuteCache::default().time_ms(line.as_bytes(), &clock()),
             )
         };
-        let wanted = at("I1122 15:35:34.175 [main, X] a");
-        assert!(wanted.1.is_some());
+        let expected = at("I1122 15:35:34.175 [main, X] a");
+        assert!(expected.1.is_some());
         assert_eq!(
             [
                 at("I1122\t15:35:34.175\t[main, X]\ta"),
                 at("I1122;15:35:34.175;[main, X];a")
             ],
-            [wanted, wanted]
+            [expected, expected]
         );
     }
 
@@ -670,7 +671,7 @@ mod tests {
             Some("L"),
             "x",
         );
-        for odd in [
+        for invalid in [
             "",
             "I",
             "I1122",
@@ -680,9 +681,9 @@ mod tests {
             "Nov 22 15:35:34",
             "I1122 15:35:34.1 [",
         ] {
-            parse(odd, &clock());
-            head(odd.as_bytes());
-            line_starts(odd.as_bytes()).count();
+            parse(invalid, &clock());
+            head(invalid.as_bytes());
+            line_starts(invalid.as_bytes()).count();
         }
     }
 

@@ -106,9 +106,9 @@ pub(super) fn in_line(line: &str, clock: &Clock) -> Vec<Entry> {
 
 /// Returns the entries in a value.
 pub(super) fn in_value(value: &Value, clock: &Clock) -> Vec<Entry> {
-    let mut found = Vec::new();
-    collect_entries(value, &Entry::default(), clock, DEPTH_MAX, &mut found);
-    found
+    let mut entries = Vec::new();
+    collect_entries(value, &Entry::default(), clock, DEPTH_MAX, &mut entries);
+    entries
 }
 
 /// Returns whether a text is a host name, and not a file. It may include a group, as in `prod/s1`.
@@ -193,13 +193,13 @@ fn host(members: &Map<String, Value>) -> Option<String> {
     })
 }
 
-/// `around` has the values from the objects around this value.
+/// `outer` has the values from the objects around this value.
 fn collect_entries(
     value: &Value,
-    around: &Entry,
+    outer: &Entry,
     clock: &Clock,
     depth: usize,
-    found: &mut Vec<Entry>,
+    entries: &mut Vec<Entry>,
 ) {
     let Some(depth) = depth.checked_sub(1) else {
         return;
@@ -208,20 +208,20 @@ fn collect_entries(
         Value::Object(members) => {
             // Elasticsearch repeats the values outside of it.
             if let Some(source) = members.get("_source") {
-                return collect_entries(source, around, clock, depth, found);
+                return collect_entries(source, outer, clock, depth, entries);
             }
             if let Some(columns) = columns(members) {
                 return rows(&columns)
                     .iter()
-                    .for_each(|row| collect_entries(row, around, clock, depth, found));
+                    .for_each(|row| collect_entries(row, outer, clock, depth, entries));
             }
-            let time_ms = member(members, &TIMES, |value| time_ms(value, clock)).or(around.time_ms);
+            let time_ms = member(members, &TIMES, |value| time_ms(value, clock)).or(outer.time_ms);
             let host = host(members)
-                .or_else(|| around.host.clone())
+                .or_else(|| outer.host.clone())
                 .or_else(|| member(members, &[SOURCE], host_name).filter(|name| may_be_host(name)));
             let zone = member(members, &TIMES, |value| shared_zone(value.as_str()?, clock))
-                .or_else(|| around.zone.clone());
-            let here = Entry {
+                .or_else(|| outer.zone.clone());
+            let current = Entry {
                 time_ms,
                 host,
                 zone,
@@ -231,35 +231,35 @@ fn collect_entries(
                 // An object of one program can be inside that of another.
                 Some(text) => match serde_json::from_str::<Value>(&text) {
                     Ok(inner @ Value::Object(_)) => {
-                        collect_entries(&inner, &here, clock, depth, found);
+                        collect_entries(&inner, &current, clock, depth, entries);
                     }
-                    _ => found.push(Entry {
+                    _ => entries.push(Entry {
                         text: Some(text),
-                        ..here
+                        ..current
                     }),
                 },
-                None if members.get("MESSAGE") == Some(&Value::Null) => found.push(here),
+                None if members.get("MESSAGE") == Some(&Value::Null) => entries.push(current),
                 None => members
                     .values()
-                    .for_each(|value| collect_entries(value, &here, clock, depth, found)),
+                    .for_each(|value| collect_entries(value, &current, clock, depth, entries)),
             }
         }
         Value::Array(items) => match loki_line(items) {
             Some((time, text)) => {
-                found.push(Entry {
+                entries.push(Entry {
                     time_ms: time_ms(time, clock),
                     text: Some(text.to_owned()),
-                    ..around.clone()
+                    ..outer.clone()
                 });
             }
             None => items
                 .iter()
-                .for_each(|value| collect_entries(value, around, clock, depth, found)),
+                .for_each(|value| collect_entries(value, outer, clock, depth, entries)),
         },
         Value::String(text) if parse(text, clock).level.is_some() => {
-            found.push(Entry {
+            entries.push(Entry {
                 text: Some(text.clone()),
-                ..around.clone()
+                ..outer.clone()
             });
         }
         _ => {}
@@ -272,10 +272,10 @@ fn member<T>(
     names: &[&str],
     read: impl Fn(&Value) -> Option<T>,
 ) -> Option<T> {
-    names.iter().find_map(|wanted| {
+    names.iter().find_map(|candidate| {
         let mut named = members
             .iter()
-            .filter(|(name, _)| name.eq_ignore_ascii_case(wanted));
+            .filter(|(name, _)| name.eq_ignore_ascii_case(candidate));
         named.find_map(|(_, value)| read(value))
     })
 }
@@ -390,24 +390,24 @@ pub(super) fn parse_spreadsheet_time(text: &str, clock: &Clock) -> Option<DateTi
     let (date, time) = text.split_once(' ')?;
     let dotted = date.contains('.');
     let date = date.trim_end_matches('.').replace('.', "/");
-    let half = time.ends_with(['M', 'm']);
+    let has_am_pm = time.ends_with(['M', 'm']);
     let orders: &[&str] = match date.split('/').map(str::len).collect::<Vec<_>>().as_slice() {
         [4, _, _] => &["%Y/%m/%d"],
         [_, _, 4] if dotted => &["%d/%m/%Y"],
-        [_, _, 4] if half => &["%m/%d/%Y", "%d/%m/%Y"],
+        [_, _, 4] if has_am_pm => &["%m/%d/%Y", "%d/%m/%Y"],
         [_, _, 4] => &["%d/%m/%Y", "%m/%d/%Y"],
         [_, _, 2] if dotted => &["%d/%m/%y"],
-        [_, _, 2] if half => &["%m/%d/%y", "%d/%m/%y"],
+        [_, _, 2] if has_am_pm => &["%m/%d/%y", "%d/%m/%y"],
         [_, _, 2] => &["%d/%m/%y", "%m/%d/%y", "%y/%m/%d"],
         _ => return None,
     };
-    let times: &[&str] = if half {
+    let times: &[&str] = if has_am_pm {
         &["%I:%M:%S %p", "%I:%M %p"]
     } else {
         &["%H:%M:%S%.f", "%H:%M"]
     };
     let text = format!("{date} {time}");
-    let mut found: Vec<DateTime> = orders
+    let mut candidates: Vec<DateTime> = orders
         .iter()
         .filter_map(|order| {
             times
@@ -415,15 +415,15 @@ pub(super) fn parse_spreadsheet_time(text: &str, clock: &Clock) -> Option<DateTi
                 .find_map(|time| parse_as(&format!("{order} {time}"), &text))
         })
         .collect();
-    found.dedup();
-    if half || found.len() < 2 {
-        return found.first().copied();
+    candidates.dedup();
+    if has_am_pm || candidates.len() < 2 {
+        return candidates.first().copied();
     }
-    found.retain(|wall| {
+    candidates.retain(|wall| {
         let ms = clock.ms_of(*wall).unwrap_or(i64::MIN);
         (clock.now_ms - YEAR_MS..=clock.now_ms + DAY_MS).contains(&ms)
     });
-    found.pop().filter(|_| found.is_empty())
+    candidates.pop().filter(|_| candidates.is_empty())
 }
 
 #[cfg(test)]
@@ -444,7 +444,7 @@ mod tests {
             text: Some(text.to_owned()),
             ..Entry::default()
         };
-        for (line, wanted) in [
+        for (line, expected) in [
             // journald
             (
                 r#"{"__REALTIME_TIMESTAMP":"1795361734175000","_HOSTNAME":"h1","MESSAGE":"Said so"}"#,
@@ -525,7 +525,7 @@ mod tests {
                 of(None, "I1122 15:35:34.175 [main, L] Said so"),
             ),
         ] {
-            assert_eq!(in_line(line, &clock()), [wanted], "{line}");
+            assert_eq!(in_line(line, &clock()), [expected], "{line}");
         }
         let long = r#"{"__REALTIME_TIMESTAMP":"1795361734175000","MESSAGE":null}"#;
         assert_eq!(

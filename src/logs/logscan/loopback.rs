@@ -63,29 +63,35 @@ pub struct ReplicaRequests {
 impl ReplicaRequests {
     pub(super) fn add(&mut self, kind: &str, message: &[u8], at_ms: Option<i64>) {
         if kind == MEMBERS {
-            (self.members, self.members_ms) =
-                (addresses(message).map(|(_, at)| at).collect(), at_ms);
+            (self.members, self.members_ms) = (
+                addresses(message).map(|(_, address)| address).collect(),
+                at_ms,
+            );
             return;
         }
-        let caller = addresses(message).next();
+        let sender = addresses(message).next();
         if !ASKS.contains(&kind) {
-            match caller {
-                Some((_, at)) => self.unanswered.remove(&at),
+            match sender {
+                Some((_, address)) => self.unanswered.remove(&address),
                 // Old releases do not log whose write it is.
                 None => return self.unanswered.clear(),
             };
             return;
         }
-        let Some((name, at)) = caller else { return };
-        if is_local(&at) && (self.unanswered.len() < CALLERS || self.unanswered.contains_key(&at)) {
-            *self.unanswered.entry(at).or_default() += 1;
+        let Some((name, address)) = sender else {
+            return;
+        };
+        if is_local(&address)
+            && (self.unanswered.len() < CALLERS || self.unanswered.contains_key(&address))
+        {
+            *self.unanswered.entry(address).or_default() += 1;
         }
         if self.newest.len() == REQUESTS {
             self.newest.pop_front();
         }
         self.newest.push_back(Request {
             sender: FixedState::default().hash_one(name),
-            address: at,
+            address,
             time_ms: at_ms,
         });
     }
@@ -122,10 +128,10 @@ impl ReplicaRequests {
 fn addresses(message: &[u8]) -> impl Iterator<Item = (&[u8], SocketAddr)> {
     let words = message.split(|byte| b" ,{}'\"".contains(byte));
     words.filter_map(|word| {
-        let at = word.iter().position(|byte| *byte == b'@')?;
+        let at_sign = word.iter().position(|byte| *byte == b'@')?;
         Some((
             word,
-            std::str::from_utf8(word.get(at + 1..)?)
+            std::str::from_utf8(word.get(at_sign + 1..)?)
                 .ok()?
                 .parse()
                 .ok()?,
@@ -134,8 +140,8 @@ fn addresses(message: &[u8]) -> impl Iterator<Item = (&[u8], SocketAddr)> {
 }
 
 /// Returns whether only programs on the same machine can reach an address.
-fn is_local(at: &SocketAddr) -> bool {
-    at.ip().is_loopback() || at.ip().is_unspecified()
+fn is_local(address: &SocketAddr) -> bool {
+    address.ip().is_loopback() || address.ip().is_unspecified()
 }
 
 /// Reports replicas that announce a loopback address, so that no other replica can answer them.
@@ -145,34 +151,34 @@ pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
         .filter_map(|(host, scan)| Some((host, unheard_address(hosts, host, scan)?)))
         .collect();
 
-    let set = "Set LIBPROCESS_IP to an address that the other schedulers reach, and restart the scheduler";
-    let (who, message) = match alone.as_slice() {
-        [(host, at)] if hosts.len() == 1 => (
+    let advice = "Set LIBPROCESS_IP to an address that the other schedulers reach, and restart the scheduler";
+    let (affected, message) = match alone.as_slice() {
+        [(host, address)] if hosts.len() == 1 => (
             vec![*host],
             format!(
                 "{host} announces itself as {}, a loopback address, and only its own replica answers it. Schedulers on other \
-                 machines cannot reach that address. {set}",
-                at.ip()
+                 machines cannot reach that address. {advice}",
+                address.ip()
             ),
         ),
         [] => {
-            let at = hosts
+            let address = hosts
                 .values()
                 .find_map(|scan| shared_address(hosts, &scan.requests.members))?;
             let message = format!(
-                "a scheduler announces itself as {}, a loopback address: schedulers on other machines cannot reach it. {set}",
-                at.ip()
+                "a scheduler announces itself as {}, a loopback address: schedulers on other machines cannot reach it. {advice}",
+                address.ip()
             );
             (
                 hosts
                     .iter()
-                    .filter(|(_, scan)| scan.requests.members.contains(&at))
+                    .filter(|(_, scan)| scan.requests.members.contains(&address))
                     .map(|(host, _)| host)
                     .collect(),
                 message,
             )
         }
-        [(_, at), ..] => {
+        [(_, address), ..] => {
             let names: Vec<&str> = alone.iter().map(|(host, _)| host.as_str()).collect();
             let (announce, hears) = if names.len() == 1 {
                 ("announces itself", "it hears")
@@ -180,71 +186,71 @@ pub(super) fn loopback_diagnosis(hosts: &Scans) -> Option<Diagnosis> {
                 ("announce themselves", "each hears")
             };
             let message = format!(
-                "{} {announce} as {}, a loopback address: {hears} only itself, and wins no election. {set}",
+                "{} {announce} as {}, a loopback address: {hears} only itself, and wins no election. {advice}",
                 names.join(", "),
-                at.ip()
+                address.ip()
             );
             (alone.iter().map(|(host, _)| *host).collect(), message)
         }
     };
-    let mut found = Diagnosis::new("loopback", true, &message);
-    for scan in who.into_iter().filter_map(|host| hosts.get(host)) {
+    let mut diagnosis = Diagnosis::new("loopback", true, &message);
+    for scan in affected.into_iter().filter_map(|host| hosts.get(host)) {
         let mut own = scan
             .diagnosis("loopback", true, &ASKS, "")
             .with_kinds_of(scan, &[MEMBERS, "bound-to-loopback"]);
-        found.kinds.extend(own.kinds);
-        found.evidence.extend(own.evidence.pop());
+        diagnosis.kinds.extend(own.kinds);
+        diagnosis.evidence.extend(own.evidence.pop());
     }
-    found.kinds.sort();
-    found.kinds.dedup();
-    Some(found)
+    diagnosis.kinds.sort();
+    diagnosis.kinds.dedup();
+    Some(diagnosis)
 }
 
 /// Returns the loopback address from which a host sends requests, if no other log of that time has them.
 fn unheard_address(hosts: &Scans, host: &str, scan: &Scan) -> Option<SocketAddr> {
-    let at = scan.requests.unanswered_address()?;
+    let address = scan.requests.unanswered_address()?;
 
     let (mut heard, mut missed) = (0, 0);
     for request in scan
         .requests
         .newest
         .iter()
-        .filter(|request| request.address == at)
+        .filter(|request| request.address == address)
     {
         let others = hosts.iter().filter(|(other, _)| *other != host);
-        let had: Vec<bool> = others
+        let received: Vec<bool> = others
             .filter_map(|(_, other)| {
                 let until_ms = other.last_ms? + other.clock_ahead_ms.unwrap_or(0);
                 other.requests.has_request(request, until_ms)
             })
             .collect();
-        heard += u64::from(had.contains(&true));
-        missed += u64::from(!had.is_empty() && !had.contains(&true));
+        heard += u64::from(received.contains(&true));
+        missed += u64::from(!received.is_empty() && !received.contains(&true));
     }
-    (hosts.len() == 1 || missed >= UNANSWERED && missed > heard).then_some(at)
+    (hosts.len() == 1 || missed >= UNANSWERED && missed > heard).then_some(address)
 }
 
 /// Returns a loopback address in a group whose members are not all on one machine: other members have reachable
 /// addresses, or the group has more schedulers at one moment than addresses.
 fn shared_address(hosts: &Scans, members: &BTreeSet<SocketAddr>) -> Option<SocketAddr> {
-    let local = members.iter().find(|at| is_local(at))?;
-    let knowing = hosts
+    let local = members.iter().find(|address| is_local(address))?;
+    let same_group = hosts
         .values()
         .filter(|scan| scan.requests.members == *members);
-    let times: Vec<(i64, i64)> = knowing
+    let times: Vec<(i64, i64)> = same_group
         .filter_map(|scan| Some((scan.requests.members_ms?, scan.last_ms?)))
         .collect();
     let most = times
         .iter()
-        .map(|(at, _)| {
+        .map(|(time, _)| {
             times
                 .iter()
-                .filter(|(from, to)| (*from..=*to).contains(at))
+                .filter(|(from, to)| (*from..=*to).contains(time))
                 .count()
         })
         .max()
         .unwrap_or(0);
-    (members.iter().any(|at| !is_local(at)) || most > members.len()).then_some(*local)
+    (members.iter().any(|address| !is_local(address)) || most > members.len()).then_some(*local)
 }
 
 #[cfg(test)]
@@ -255,7 +261,7 @@ mod tests {
     fn names_are_read_with_their_addresses() {
         let read = |message: &str| {
             addresses(message.as_bytes())
-                .map(|(_, at)| at.to_string())
+                .map(|(_, address)| address.to_string())
                 .collect::<Vec<_>>()
         };
         let members =

@@ -67,22 +67,28 @@ pub fn is_obstacle(kind: &str) -> bool {
 pub(super) fn obstacles(scan: &Scan) -> Vec<Diagnosis> {
     OBSTACLES
         .iter()
-        .filter_map(|Obstacle { kind, says, todo }| {
-            let last = scan.last_of(kind)?;
-            let opened = scan.blocked.is_none() && !scan.warnings_only;
-            let message = if opened {
-                format!("{says}; it opened since")
-            } else {
-                let todo = todo.replace("{}", directory(last).unwrap_or("DIR"));
-                let log = if *kind == MISSING {
-                    "That does not mean that it is lost"
+        .filter_map(
+            |Obstacle {
+                 kind,
+                 says: problem,
+                 todo: advice,
+             }| {
+                let last = scan.last_of(kind)?;
+                let opened = scan.blocked.is_none() && !scan.warnings_only;
+                let message = if opened {
+                    format!("{problem}; it opened since")
                 } else {
-                    "The log itself looks healthy"
+                    let advice = advice.replace("{}", directory(last).unwrap_or("DIR"));
+                    let log = if *kind == MISSING {
+                        "That does not mean that it is lost"
+                    } else {
+                        "The log itself looks healthy"
+                    };
+                    format!("{problem}. {log}: do not restore a backup. {advice}")
                 };
-                format!("{says}. {log}: do not restore a backup. {todo}")
-            };
-            Some(scan.diagnosis(kind, !opened, &[kind], &message))
-        })
+                Some(scan.diagnosis(kind, !opened, &[kind], &message))
+            },
+        )
         .collect()
 }
 

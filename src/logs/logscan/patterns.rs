@@ -152,8 +152,8 @@ impl Pattern {
         let mut status = None;
         for (gap, literal) in &self.parts {
             if *gap == Gap::Status {
-                let found = status_at(rest)?;
-                (status, rest) = (Some(found), rest.get(found.len()..)?);
+                let word = status_at(rest)?;
+                (status, rest) = (Some(word), rest.get(word.len()..)?);
             }
             rest = match gap {
                 Gap::Nothing | Gap::Status => rest.strip_prefix(literal.needle())?,
@@ -285,7 +285,7 @@ fn next(text: &[u8]) -> u64 {
     let rest = text.get(KEY..).unwrap_or_default();
     let mut bytes = [0; KEY];
     match rest.first_chunk() {
-        Some(whole) => bytes = *whole,
+        Some(chunk) => bytes = *chunk,
         None => bytes
             .iter_mut()
             .zip(rest)
@@ -372,7 +372,7 @@ impl Table {
         block: &'b [u8],
     ) -> Option<impl Iterator<Item = usize> + 'b> {
         let search = self.known.anywhere.as_ref()?;
-        Some(search.find_iter(block).map(|found| found.start()))
+        Some(search.find_iter(block).map(|hit| hit.start()))
     }
 
     /// Returns the first pattern that matches a message, with the status in it. With `floating`, patterns that match
@@ -429,24 +429,24 @@ impl Index {
         let bucket = message
             .first_chunk::<KEY>()
             .and_then(|key| self.starts.get(key));
-        let mut found = bucket.and_then(|list| {
+        let mut best = bucket.and_then(|list| {
             let next = next(message);
             list.iter()
                 .filter(|(_, own)| own.fits(next))
-                .find_map(|(at, _)| patterns.get(*at)?.matches(*at, message))
+                .find_map(|(index, _)| patterns.get(*index)?.matches(*index, message))
         });
         let short = self
             .short
             .iter()
             .filter(|(byte, _)| message.first() == Some(byte))
-            .map(|(_, at)| at);
+            .map(|(_, index)| index);
         let floating: &[usize] = if floating { &self.floating } else { &[] };
-        for at in short.chain(floating) {
-            if found.is_none_or(|(known, _)| *at < known) {
-                found = patterns.get(*at)?.matches(*at, message).or(found);
+        for index in short.chain(floating) {
+            if best.is_none_or(|(best_index, _)| *index < best_index) {
+                best = patterns.get(*index)?.matches(*index, message).or(best);
             }
         }
-        found
+        best
     }
 }
 
@@ -471,23 +471,23 @@ impl Table {
         let Some(search) = &self.known.within else {
             return EmbeddedMessage::Nothing;
         };
-        let (mut found, mut floating) = (EmbeddedMessage::Nothing, None);
-        for place in search
+        let (mut result, mut floating) = (EmbeddedMessage::Nothing, None);
+        for start in search
             .find_iter(line)
-            .map(|place| place.start())
+            .map(|hit| hit.start())
             .filter(|at| *at > 0)
             .take(PLACES)
         {
-            found = EmbeddedMessage::Perhaps;
+            result = EmbeddedMessage::Perhaps;
             let floating = *floating.get_or_insert_with(|| self.may_match_anywhere(line));
             if line
-                .get(place..)
+                .get(start..)
                 .is_some_and(|message| self.find(message, floating).is_some())
             {
-                return EmbeddedMessage::At(place);
+                return EmbeddedMessage::At(start);
             }
         }
-        found
+        result
     }
 }
 
@@ -573,8 +573,8 @@ mod tests {
     #[test]
     fn a_message_is_found_behind_what_nobody_knows() {
         let table = Table::embedded();
-        let check = |line: &str, wanted: EmbeddedMessage| {
-            assert_eq!(table.within(line.as_bytes()), wanted, "{line}");
+        let check = |line: &str, expected: EmbeddedMessage| {
+            assert_eq!(table.within(line.as_bytes()), expected, "{line}");
         };
         check(
             "2026-11-22 15:35:34,175 ERROR [main] L - Lost leadership, committing suicide.",
@@ -598,11 +598,11 @@ mod tests {
     #[test]
     fn first_match_and_status() {
         let table = Table::embedded();
-        let check = |message: &str, want: Option<(&str, Option<&str>)>| {
+        let check = |message: &str, expected: Option<(&str, Option<&str>)>| {
             let found = table.find(message.as_bytes(), true);
             assert_eq!(
                 found.map(|(at, status)| (table.patterns()[at].kind.as_str(), status)),
-                want,
+                expected,
                 "{message}"
             );
         };

@@ -42,7 +42,7 @@ impl Reformatted {
             .collect();
         let [mail_ends, shown_ends] =
             [b'=', b'$'].map(|sign| lines.iter().filter(|line| line.ends_with(&[sign])).count());
-        let by = if heads >= HEADS_MIN && heads > 2 * lines.len() {
+        let reformatting = if heads >= HEADS_MIN && heads > 2 * lines.len() {
             Reformatting::OneLine
         } else if mail_ends >= ALIKE_MIN && lines.iter().all(|line| line.len() <= MAIL_WIDTH) {
             Reformatting::Mail
@@ -52,7 +52,7 @@ impl Reformatted {
             return None;
         };
         Some(Self {
-            by,
+            by: reformatting,
             is_text: memmem::find(begin, b"\\n").is_some(),
             waiting: Vec::new(),
         })
@@ -72,8 +72,8 @@ impl Reformatted {
             end.or_else(|| (self.waiting.len() > WAITING_BYTES).then_some(self.waiting.len()));
         if let Some(end) = end {
             let rest = self.waiting.split_off(end);
-            let whole = std::mem::replace(&mut self.waiting, rest);
-            self.restore_lines(&whole, lines);
+            let complete = std::mem::replace(&mut self.waiting, rest);
+            self.restore_lines(&complete, lines);
         }
     }
 
@@ -92,14 +92,14 @@ impl Reformatted {
                     .collect::<Vec<_>>();
                 for &[from, to] in starts.array_windows() {
                     let part = text.get(from..to).unwrap_or_default().trim_ascii();
-                    let made = self.is_text.then(|| {
+                    let result = self.is_text.then(|| {
                         let part = part
                             .strip_suffix(b"\"")
                             .filter(|part| !part.ends_with(b"\\"))
                             .unwrap_or(part);
                         replaced(&replaced(part, b"\\n", b"\n"), b"\\\"", b"\"")
                     });
-                    let part = made.as_deref().unwrap_or(part).trim_ascii();
+                    let part = result.as_deref().unwrap_or(part).trim_ascii();
                     if !part.is_empty() {
                         lines(part);
                         lines(b"\n");
@@ -107,8 +107,8 @@ impl Reformatted {
                 }
             }
             Reformatting::Mail => {
-                let whole = replaced(&replaced(text, b"=\r\n", b""), b"=\n", b"");
-                lines(&decoded(&whole));
+                let complete = replaced(&replaced(text, b"=\r\n", b""), b"=\n", b"");
+                lines(&decoded(&complete));
             }
             Reformatting::ShownEnds => {
                 lines(&replaced(&replaced(text, b"$\n", b"\n"), b"^I", b"\t"));
@@ -123,35 +123,35 @@ fn without_end(line: &[u8]) -> &[u8] {
 }
 
 fn replaced(text: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
-    let mut made = Vec::with_capacity(text.len());
+    let mut result = Vec::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = memmem::find(rest, from) {
         let (before, after) = rest.split_at(at);
-        made.extend_from_slice(before);
-        made.extend_from_slice(to);
+        result.extend_from_slice(before);
+        result.extend_from_slice(to);
         rest = after.get(from.len()..).unwrap_or_default();
     }
-    made.extend_from_slice(rest);
-    made
+    result.extend_from_slice(rest);
+    result
 }
 
 /// Decodes `=3D` and similar codes to one byte each.
 fn decoded(text: &[u8]) -> Vec<u8> {
-    let mut made = Vec::with_capacity(text.len());
+    let mut result = Vec::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = memchr(b'=', rest) {
         let (before, after) = rest.split_at(at);
-        made.extend_from_slice(before);
+        result.extend_from_slice(before);
         let byte = after
             .get(1..3)
             .and_then(|hex| u8::from_str_radix(std::str::from_utf8(hex).ok()?, 16).ok());
-        made.push(byte.unwrap_or(b'='));
+        result.push(byte.unwrap_or(b'='));
         rest = after
             .get(if byte.is_some() { 3 } else { 1 }..)
             .unwrap_or_default();
     }
-    made.extend_from_slice(rest);
-    made
+    result.extend_from_slice(rest);
+    result
 }
 
 #[cfg(test)]

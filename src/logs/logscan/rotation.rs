@@ -92,8 +92,8 @@ pub fn rotated(name: &str) -> (String, Age) {
 
 /// Returns the age at the end of a name without `.log`, and the text before it.
 fn age_before_ending(stem: &str) -> Option<(&str, Age)> {
-    if let Some(found) = dated_or_kept(stem) {
-        return Some(found);
+    if let Some(split) = dated_or_kept(stem) {
+        return Some(split);
     }
     let (base, number) = stem.rsplit_once('.')?;
     // After a digit, it is a part of an address.
@@ -190,7 +190,7 @@ mod tests {
             "a.log.2026-11-22",
         ];
         names.sort_by_key(|name| rotated(name));
-        let want = [
+        let expected = [
             "a.log-20261121.bz2",
             "a.log.2026-11-22",
             "a.log.10.xz",
@@ -198,7 +198,7 @@ mod tests {
             "a.log.1",
             "a.log",
         ];
-        assert_eq!(names, want);
+        assert_eq!(names, expected);
         let mut names = [
             "current",
             "@400000006b27e65133f00f04.u",
@@ -277,8 +277,8 @@ mod tests {
         ] {
             assert_eq!(rotated(name), (name.to_owned(), Age::Live));
         }
-        for odd in ["", ".gz", ".1", "1", "-", "node3.b.log", "ü.1"] {
-            rotated(odd);
+        for unusual in ["", ".gz", ".1", "1", "-", "node3.b.log", "ü.1"] {
+            rotated(unusual);
         }
     }
 }

@@ -397,13 +397,13 @@ impl Scan {
     /// Ignores the lines of a Mesos master or agent, which are not about Aurora's log. If a scheduler's lines are among
     /// them, it is unknown whose replica they are about.
     pub(super) fn ignore_other_program(&mut self) {
-        let Some((kind, found)) = OTHERS
+        let Some((kind, lines)) = OTHERS
             .iter()
             .find_map(|kind| self.counts.get_key_value(*kind))
         else {
             return;
         };
-        let sample = found.samples.first().cloned();
+        let sample = lines.samples.first().cloned();
         if ["process-start", "elected", "storage-prepared"]
             .iter()
             .any(|kind| self.has(kind))
@@ -445,12 +445,12 @@ impl Scan {
             || self.unread >= EXTRACT_MIN && self.unread * EXTRACT_SHARE > self.lines
     }
 
-    /// How many lines of a kind there are.
+    /// Counts the lines of a kind.
     pub fn count(&self, kind: &str) -> u64 {
         self.counts.get(kind).map_or(0, |kind| kind.count)
     }
 
-    /// Lines of a kind with a status.
+    /// Counts the lines of a kind with this status.
     pub fn count_status(&self, kind: &str, status: &str) -> u64 {
         self.counts
             .get(kind)
@@ -546,43 +546,43 @@ impl Scan {
 
     /// Returns whether a replica that does not vote keeps asking this one until the log ends.
     fn others_ask_to_the_end(&self) -> bool {
-        let asked = self
+        let last_request = self
             .last_of("recover-request")
             .and_then(|sample| sample.time_ms)
             .zip(self.last_ms);
         // A crash or a lost quorum is the better message.
-        let said_better = self.died.is_some() || self.has("quorum-ignored");
-        !said_better
+        let has_better_diagnosis = self.died.is_some() || self.has("quorum-ignored");
+        !has_better_diagnosis
             && self.status_if_not_voting().is_none()
             && self.count("recover-request") >= STUCK_REPEATS
-            && asked.is_some_and(|(asked, end)| end - asked <= TO_THE_END_MS)
+            && last_request.is_some_and(|(last_request, end)| end - last_request <= TO_THE_END_MS)
     }
 
     /// Reports that it is unknown whose lines these are, or that they are not a scheduler's.
     fn unclear_owner(&self) -> Option<Diagnosis> {
-        if let Some(at) = &self.mixed {
+        if let Some(line) = &self.mixed {
             let message = "this file contains the logs of several hosts, and does not say which line is whose. It is therefore unknown who led, why it ended, and which replica votes. Scan the log of each host separately";
-            return Some(Diagnosis::new("mixed", true, message).with(&[], [at]));
+            return Some(Diagnosis::new("mixed", true, message).with(&[], [line]));
         }
-        let (kind, who) = OTHERS
+        let (kind, program) = OTHERS
             .into_iter()
             .zip(["master", "agent"])
             .find(|(kind, _)| self.matched == 0 && self.has(kind))?;
         let message = format!(
-            "this is the log of a Mesos {who}: it does not mention Aurora's replicated log"
+            "this is the log of a Mesos {program}: it does not mention Aurora's replicated log"
         );
         Some(self.diagnosis("not-a-scheduler", false, &[kind], &message))
     }
 
     /// Reports missing lines or times, and what is therefore unknown.
-    fn report_missing_parts(&self, found: &mut Vec<Diagnosis>) {
+    fn report_missing_parts(&self, diagnoses: &mut Vec<Diagnosis>) {
         if self.warnings_only && self.matched > 0 {
             let message = "this log has only warnings and errors. The other lines show who leads, which replica votes, and what has been fixed since: scan the complete log";
-            found.push(Diagnosis::new("warnings-only", true, message));
+            diagnoses.push(Diagnosis::new("warnings-only", true, message));
         }
         if self.matched > 0 && self.first_ms.is_none() {
             let message = "the times of these lines cannot be read, so the order of events on several hosts is unknown";
-            found.push(Diagnosis::new("no-times", false, message));
+            diagnoses.push(Diagnosis::new("no-times", false, message));
         }
         if let Some(zone) = self.zone_word.as_ref().filter(|zone| !zone.settled) {
             let word = &zone.word;
@@ -591,7 +591,7 @@ impl Scan {
                 zone_word::several(word).unwrap_or_default(),
                 zone_word::places(word).next().unwrap_or_default()
             );
-            found.push(Diagnosis::new("zone-unclear", false, &message));
+            diagnoses.push(Diagnosis::new("zone-unclear", false, &message));
         }
     }
 
@@ -604,7 +604,7 @@ impl Scan {
         } else {
             ""
         };
-        let (code, says) = if self.stuck() {
+        let (code, message) = if self.stuck() {
             (
                 "replica-stuck",
                 format!(
@@ -618,38 +618,44 @@ impl Scan {
                 format!("this replica does not vote: its last status is {status}"),
             )
         };
-        let mut one = self
-            .diagnosis(code, true, &OWN_STATUS, &(says + also))
+        let mut diagnosis = self
+            .diagnosis(code, true, &OWN_STATUS, &(message + also))
             .with_kinds_of(self, &["recover-response", "recover-unfinished"]);
         let own = self.last_status_at().cloned();
-        one.evidence.retain(|line| Some(line) != own.as_ref());
-        one.evidence.splice(0..0, own);
-        Some(one)
+        diagnosis.evidence.retain(|line| Some(line) != own.as_ref());
+        diagnosis.evidence.splice(0..0, own);
+        Some(diagnosis)
     }
 
     /// Returns the diagnoses of this host. Every kind of bad line is in one of them.
     pub fn diagnoses(&self) -> Vec<Diagnosis> {
-        let mut found = Vec::new();
-        found.extend(self.unclear_owner());
-        self.report_missing_parts(&mut found);
+        let mut diagnoses = Vec::new();
+        diagnoses.extend(self.unclear_owner());
+        self.report_missing_parts(&mut diagnoses);
         if let Some(died) = &self.died {
             let message = "the process crashed or was killed, and this log does not show that it started again";
-            let mut one = self.diagnosis(
+            let mut diagnosis = self.diagnosis(
                 "process-died",
                 true,
                 &["crashed", "aborted", "process-exited"],
                 message,
             );
-            one.evidence
+            diagnosis
+                .evidence
                 .retain(|sample| (&sample.file, sample.line) > (&died.file, died.line));
-            one.evidence.insert(0, died.clone());
-            found.push(one);
+            diagnosis.evidence.insert(0, died.clone());
+            diagnoses.push(diagnosis);
         }
-        found.extend(self.not_voting());
+        diagnoses.extend(self.not_voting());
         if self.others_ask_to_the_end() {
             let message =
                 "another replica does not vote: it still sends requests when this log ends";
-            found.push(self.diagnosis("others-not-voting", true, &["recover-request"], message));
+            diagnoses.push(self.diagnosis(
+                "others-not-voting",
+                true,
+                &["recover-request"],
+                message,
+            ));
         }
         let committed = self
             .elections
@@ -659,16 +665,16 @@ impl Scan {
         if committed.is_some_and(|election| election.committed_nothing) {
             let message = "a backup without any task was committed: all tasks that ran before are killed, or keep running without a scheduler";
             let kinds = ["recovery-commit", "snapshot-empty"];
-            found.push(self.diagnosis("nothing-committed", true, &kinds, message));
+            diagnoses.push(self.diagnosis("nothing-committed", true, &kinds, message));
         }
-        found.extend(
+        diagnoses.extend(
             RULES
                 .iter()
                 .filter_map(|(code, kinds, message)| self.by_rule(code, kinds, message)),
         );
-        found.extend(obstacles(self));
-        found.extend(self.other_bad_lines(&found));
-        found
+        diagnoses.extend(obstacles(self));
+        diagnoses.extend(self.other_bad_lines(&diagnoses));
+        diagnoses
     }
 
     /// Returns the diagnosis of a rule if there are lines of its kinds.
@@ -733,11 +739,14 @@ impl Scan {
     }
 
     /// Reports bad lines that no other diagnosis has.
-    fn other_bad_lines(&self, found: &[Diagnosis]) -> Option<Diagnosis> {
-        let left = self.counts.iter().filter(|(kind, count)| {
-            count.health == Health::Bad && !found.iter().any(|one| one.kinds.contains(kind))
+    fn other_bad_lines(&self, diagnoses: &[Diagnosis]) -> Option<Diagnosis> {
+        let remaining = self.counts.iter().filter(|(kind, count)| {
+            count.health == Health::Bad
+                && !diagnoses
+                    .iter()
+                    .any(|diagnosis| diagnosis.kinds.contains(kind))
         });
-        let (kinds, words): (Vec<&str>, Vec<String>) = left
+        let (kinds, descriptions): (Vec<&str>, Vec<String>) = remaining
             .map(|(kind, count)| {
                 (
                     kind.as_str(),
@@ -745,6 +754,7 @@ impl Scan {
                 )
             })
             .unzip();
-        (!kinds.is_empty()).then(|| self.diagnosis("bad-lines", true, &kinds, &words.join("; ")))
+        (!kinds.is_empty())
+            .then(|| self.diagnosis("bad-lines", true, &kinds, &descriptions.join("; ")))
     }
 }

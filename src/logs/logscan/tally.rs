@@ -49,8 +49,8 @@ pub(super) struct RawSample {
 }
 
 impl RawSample {
-    pub fn set(&mut self, at: (usize, u64), time_ms: Option<i64>, bytes: &[u8]) {
-        (self.file, self.line) = at;
+    pub fn set(&mut self, place: (usize, u64), time_ms: Option<i64>, bytes: &[u8]) {
+        (self.file, self.line) = place;
         self.time_ms = time_ms;
         self.bytes.clear();
         self.bytes
@@ -115,7 +115,7 @@ impl Tally {
         &mut self,
         time_ms: Option<i64>,
         status: Option<&'static str>,
-        at: (usize, u64),
+        place: (usize, u64),
         line: &[u8],
     ) {
         self.count += 1;
@@ -136,16 +136,16 @@ impl Tally {
                 }
             }
         }
-        let mut kept = if self.last.len() < SAMPLES_LAST {
+        let mut sample = if self.last.len() < SAMPLES_LAST {
             RawSample::default()
         } else {
             self.last.pop_front().unwrap_or_default()
         };
-        kept.set(at, time_ms, line);
+        sample.set(place, time_ms, line);
         if self.first.len() < SAMPLES_FIRST {
-            self.first.push(kept);
+            self.first.push(sample);
         } else {
-            self.last.push_back(kept);
+            self.last.push_back(sample);
         }
     }
 

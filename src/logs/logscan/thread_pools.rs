@@ -46,11 +46,11 @@ impl ThreadPools {
     fn note_pool(&mut self, thread: u32, now: i64) {
         self.wrote
             .retain(|(_, last)| (now - last).abs() <= SILENT_MS);
-        let known = self
+        let same_pool = self
             .wrote
             .iter()
-            .position(|(known, _)| known.abs_diff(thread) < APART);
-        if let Some(at) = known {
+            .position(|(first, _)| first.abs_diff(thread) < APART);
+        if let Some(at) = same_pool {
             self.turns += u32::from(at + 1 < self.wrote.len());
             self.wrote.remove(at);
         }

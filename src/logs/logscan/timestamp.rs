@@ -94,9 +94,14 @@ fn parse_numbers<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     if date.split(['.', '/']).count() != 3 || !time.contains(':') {
         return None;
     }
-    let (half, rest) = am_or_pm(rest);
-    let half = half.map(|half| format!(" {half}")).unwrap_or_default();
-    let wall = parse_spreadsheet_time(&format!("{date} {}{half}", time.replace(',', ".")), clock)?;
+    let (meridiem, rest) = am_or_pm(rest);
+    let meridiem = meridiem
+        .map(|meridiem| format!(" {meridiem}"))
+        .unwrap_or_default();
+    let wall = parse_spreadsheet_time(
+        &format!("{date} {}{meridiem}", time.replace(',', ".")),
+        clock,
+    )?;
     zoned(wall, first_word(rest).0, clock)
 }
 
@@ -117,12 +122,12 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         rest.find(' ').filter(|_| is_offset).unwrap_or(0)
     };
     let (offset, rest) = rest.split_at_checked(offset)?;
-    let (half, rest) = am_or_pm(rest);
-    let late = half_day_ms(half, time.get(..2))?;
+    let (meridiem, rest) = am_or_pm(rest);
+    let shift_ms = half_day_ms(meridiem, time.get(..2))?;
     if !offset.is_empty() {
         let (ms, _) = iso_time(&format!("{date}T{time}{fraction}{offset} "), clock)?;
         return Some(ZonedTime {
-            ms: ms + late,
+            ms: ms + shift_ms,
             zone: None,
         });
     }
@@ -131,7 +136,7 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         time_of_day(&format!("{time}{fraction}"))?,
     )?;
     let mut stamp = zoned(wall, first_word(rest).0, clock)?;
-    stamp.ms += late;
+    stamp.ms += shift_ms;
     Some(stamp)
 }
 
@@ -159,7 +164,7 @@ fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
         (Some(year(before).or_else(|| short_year(before))?), after)
     };
     let (time, rest) = first_word(rest);
-    let (half, rest) = am_or_pm(rest);
+    let (meridiem, rest) = am_or_pm(rest);
     let (zone, after) = first_word(rest);
     // Without a zone, the year is at this place.
     let is_zone = zone.contains('/') || !zone.contains(char::is_lowercase);
@@ -172,8 +177,8 @@ fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
     } else {
         time.to_owned()
     };
-    let late = half_day_ms(half, time.split(':').next())?;
-    Some((on_day(date, time_of_day(&time)? + late)?, zone))
+    let shift_ms = half_day_ms(meridiem, time.split(':').next())?;
+    Some((on_day(date, time_of_day(&time)? + shift_ms)?, zone))
 }
 
 /// Parses a year at the beginning of a text.
@@ -204,24 +209,26 @@ fn am_or_pm(text: &str) -> (Option<&str>, &str) {
     }
     match text.trim_start().split_at_checked(2) {
         // A line may begin immediately after it.
-        Some((half, after))
-            if ["AM", "PM", "am", "pm"].contains(&half)
+        Some((meridiem, after))
+            if ["AM", "PM", "am", "pm"].contains(&meridiem)
                 && (!after.starts_with(char::is_alphabetic)
                     || after
                         .get(1..2)
                         .is_some_and(|next| next.parse::<u8>().is_ok())) =>
         {
-            (Some(half), after)
+            (Some(meridiem), after)
         }
         _ => (None, text),
     }
 }
 
 /// Returns the milliseconds that AM or PM adds to an hour; `None` if they follow an invalid hour.
-fn half_day_ms(half: Option<&str>, hour: Option<&str>) -> Option<i64> {
-    let Some(half) = half else { return Some(0) };
+fn half_day_ms(meridiem: Option<&str>, hour: Option<&str>) -> Option<i64> {
+    let Some(meridiem) = meridiem else {
+        return Some(0);
+    };
     Some(
-        match (half.starts_with(['p', 'P']), hour?.parse::<i64>().ok()?) {
+        match (meridiem.starts_with(['p', 'P']), hour?.parse::<i64>().ok()?) {
             (true, ..12) => HALF_DAY_MS,
             (false, 12) => -HALF_DAY_MS,
             _ => 0,
@@ -266,10 +273,10 @@ mod tests {
                 now_ms: 1_795_374_000_000,
                 zone: TimeZone::get(zone).unwrap(),
             };
-            let found = stamp(text, &clock).unwrap_or_else(|| panic!("{text}"));
-            let zone = found.zone.map(|zone| (zone.word, zone.settled));
+            let parsed = stamp(text, &clock).unwrap_or_else(|| panic!("{text}"));
+            let zone = parsed.zone.map(|zone| (zone.word, zone.settled));
             assert_eq!(
-                (told(found.ms).as_str(), zone),
+                (told(parsed.ms).as_str(), zone),
                 (at, shared),
                 "{text} in {zone:?}"
             );

@@ -1,6 +1,6 @@
 //! Finds lines that were cut off at the width of a terminal or a column.
 
-use super::scan::Scanner;
+use super::scanner::Scanner;
 
 /// The number of different letters at the ends of cut lines. Complete words end with fewer letters.
 const CUT_ENDS: u32 = 10;
@@ -28,35 +28,35 @@ pub(super) struct WidestLines {
 }
 
 impl WidestLines {
-    /// Checks a complete line that no pattern matches. `at` is its number, or `None` outside the period.
-    pub fn add(&mut self, line: &[u8], at: Option<u64>) {
-        self.add_with_signs(line, at, &CUT_SIGNS);
+    /// Checks a complete line that no pattern matches. `number` is its line number, or `None` outside the period.
+    pub fn add(&mut self, line: &[u8], number: Option<u64>) {
+        self.add_with_signs(line, number, &CUT_SIGNS);
     }
 
     /// Checks a line from a table that no pattern matches. The same text may be in many rows.
-    pub fn add_cell(&mut self, line: &[u8], at: Option<u64>) {
+    pub fn add_cell(&mut self, line: &[u8], number: Option<u64>) {
         if self.text.as_deref() != Some(line) {
-            self.add_with_signs(line, at, &CELL_SIGNS);
+            self.add_with_signs(line, number, &CELL_SIGNS);
         }
     }
 
-    fn add_with_signs(&mut self, line: &[u8], at: Option<u64>, signs: &[&[u8]]) {
+    fn add_with_signs(&mut self, line: &[u8], number: Option<u64>, marks: &[&[u8]]) {
         self.note_width(line.len());
         if line.len() == self.width {
             self.count += 1;
             if let Some(end @ b'a'..=b'z') = line.last().map(u8::to_ascii_lowercase) {
                 self.ends |= 1 << (end - b'a');
             }
-            self.marked += u64::from(signs.iter().any(|sign| line.ends_with(sign)));
+            self.marked += u64::from(marks.iter().any(|mark| line.ends_with(mark)));
             self.text.get_or_insert_with(|| line.to_vec());
-            if let Some(at) = at {
+            if let Some(number) = number {
                 self.in_period += 1;
-                self.first.get_or_insert_with(|| (at, line.to_vec()));
+                self.first.get_or_insert_with(|| (number, line.to_vec()));
             }
         }
     }
 
-    /// Notes that a line of this width is not the widest.
+    /// Notes the width of a line. A wider line than all before resets the counts.
     pub fn note_width(&mut self, width: usize) {
         if width > self.width {
             *self = Self {
@@ -71,15 +71,15 @@ impl Scanner {
     /// Ends a file, and counts lines that were cut off as unread.
     pub(super) fn count_truncated(&mut self) {
         let widest_lines = std::mem::take(&mut self.widest_lines);
-        let Some((at, line)) = widest_lines.first else {
+        let Some((number, line)) = widest_lines.first else {
             return;
         };
         let by_ends = widest_lines.ends.count_ones() >= CUT_ENDS
             && widest_lines.count * CUT_SHARE >= self.at_line;
         if by_ends || widest_lines.marked >= MARKED_MIN {
-            let now = std::mem::replace(&mut self.at_line, at);
+            let current = std::mem::replace(&mut self.at_line, number);
             self.add_unread(&line, widest_lines.in_period);
-            self.at_line = now;
+            self.at_line = current;
         }
     }
 }

@@ -43,7 +43,7 @@ impl Default for FileFormat {
 
 impl Unpack {
     /// Reads the next bytes of the file. Returns false if it needs no more.
-    pub fn feed(&mut self, bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> bool {
+    pub fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&[u8])) -> bool {
         if let FileFormat::Beginning(begin) = &mut self.form {
             begin.extend_from_slice(bytes);
             if begin.len() < MAGIC_BYTES {
@@ -53,47 +53,47 @@ impl Unpack {
             self.form = match Packed::told(&begin) {
                 Some(Packed::By(program)) => FileFormat::Other(program),
                 Some(Packed::Gzip) => FileFormat::Gzip(Box::new(MultiGzDecoder::new(Vec::new()))),
-                // Other code asks for the hosts in an archive.
+                // The scanner reports archives, because their files may belong to several hosts.
                 Some(Packed::Tar | Packed::Zip) | None => FileFormat::Plain,
             };
-            return self.feed(&begin, take);
+            return self.feed(&begin, sink);
         }
         let decoder = match &mut self.form {
             FileFormat::Gzip(decoder) => decoder,
             FileFormat::Over(_) | FileFormat::Other(_) => return false,
             FileFormat::Plain | FileFormat::Beginning(_) => {
-                take(bytes);
+                sink(bytes);
                 return true;
             }
         };
         for piece in bytes.chunks(PIECE) {
-            let done = decoder.write_all(piece);
+            let result = decoder.write_all(piece);
             self.read = self.read.saturating_add(piece.len() as u64);
             // Pass on the text before the damage.
-            self.given = self.given.saturating_add(drain(decoder.get_mut(), take));
-            let over = match done {
+            self.given = self.given.saturating_add(drain(decoder.get_mut(), sink));
+            let why = match result {
                 Err(error) => damaged(&error),
                 Ok(()) if self.given > size_limit(self.read) => too_large(self.given),
                 Ok(()) => continue,
             };
-            self.form = FileFormat::Over(over);
+            self.form = FileFormat::Over(why);
             return false;
         }
         true
     }
 
     /// Ends the file. Returns a description of the part that was not read.
-    pub fn finish(self, take: &mut dyn FnMut(&[u8])) -> Option<String> {
+    pub fn finish(self, sink: &mut dyn FnMut(&[u8])) -> Option<String> {
         match self.form {
             FileFormat::Beginning(begin) => {
-                take(&begin);
+                sink(&begin);
                 None
             }
             FileFormat::Plain => None,
             FileFormat::Gzip(mut decoder) => {
-                let done = decoder.try_finish();
-                drain(decoder.get_mut(), take);
-                done.err().map(|error| damaged(&error))
+                let result = decoder.try_finish();
+                drain(decoder.get_mut(), sink);
+                result.err().map(|error| damaged(&error))
             }
             FileFormat::Over(why) => Some(why),
             FileFormat::Other(program) => Some(format!(
@@ -131,11 +131,11 @@ impl Program {
     }
 
     /// Describes a part that was not read, by the number of bytes and the program's error output.
-    pub fn finish(&self, given: u64, said: &[u8]) -> Option<String> {
-        let said = String::from_utf8_lossy(said);
-        let said = said.lines().find(|line| !line.trim().is_empty());
-        let why = said.map(|line| format!("not read to its end; {} says: {line}", self.name));
-        why.or_else(|| (given >= self.most).then(|| too_large(given)))
+    pub fn finish(&self, unpacked_bytes: u64, stderr: &[u8]) -> Option<String> {
+        let stderr = String::from_utf8_lossy(stderr);
+        let stderr = stderr.lines().find(|line| !line.trim().is_empty());
+        let why = stderr.map(|line| format!("not read to its end; {} says: {line}", self.name));
+        why.or_else(|| (unpacked_bytes >= self.most).then(|| too_large(unpacked_bytes)))
     }
 }
 
@@ -144,17 +144,17 @@ fn size_limit(read: u64) -> u64 {
     read.saturating_mul(RATIO_MAX).max(RATIO_FLOOR)
 }
 
-fn too_large(given: u64) -> String {
-    format!("only the first {given} bytes were read: no log is compressed so well")
+fn too_large(unpacked_bytes: u64) -> String {
+    format!("only the first {unpacked_bytes} bytes were read: no log is compressed so well")
 }
 
-fn drain(bytes: &mut Vec<u8>, take: &mut dyn FnMut(&[u8])) -> u64 {
-    let given = bytes.len() as u64;
-    if given > 0 {
-        take(bytes);
+fn drain(bytes: &mut Vec<u8>, sink: &mut dyn FnMut(&[u8])) -> u64 {
+    let unpacked_bytes = bytes.len() as u64;
+    if unpacked_bytes > 0 {
+        sink(bytes);
         bytes.clear();
     }
-    given
+    unpacked_bytes
 }
 
 fn damaged(error: &std::io::Error) -> String {
@@ -197,10 +197,10 @@ mod tests {
             (b"x", b"x"),
             (b"\x1f", b"\x1f"),
         ];
-        for (bytes, wanted) in cases {
+        for (bytes, expected) in cases {
             for portion in [1, 7, 4096, 1 << 20] {
                 assert!(
-                    unpacked(bytes, portion) == (wanted.to_vec(), None),
+                    unpacked(bytes, portion) == (expected.to_vec(), None),
                     "{} in {portion}",
                     bytes.len()
                 );
@@ -211,21 +211,24 @@ mod tests {
     #[test]
     fn damage_and_bombs_end_where_they_are() {
         let text = "the same line\n".repeat(100_000);
-        let whole = gzip(text.as_bytes());
-        let (half, why) = unpacked(&whole[..whole.len() / 2], 100);
+        let complete = gzip(text.as_bytes());
+        let (half, why) = unpacked(&complete[..complete.len() / 2], 100);
         assert!(
             half.len() > 100_000 && text.as_bytes().starts_with(&half),
             "{}",
             half.len()
         );
         assert!(why.unwrap().contains("damaged"));
-        let (_, why) = unpacked(&[whole.as_slice(), b"rest"].concat(), 100);
+        let (_, why) = unpacked(&[complete.as_slice(), b"rest"].concat(), 100);
         assert!(why.unwrap().contains("damaged"));
         let bomb = gzip(&vec![0; 100 << 20]);
-        let mut given = 0;
+        let mut unpacked_bytes = 0;
         let mut unpack = Unpack::default();
-        assert!(!unpack.feed(&bomb, &mut |bytes| given += bytes.len() as u64));
-        assert!((RATIO_FLOOR..RATIO_FLOOR * 2).contains(&given), "{given}");
+        assert!(!unpack.feed(&bomb, &mut |bytes| unpacked_bytes += bytes.len() as u64));
+        assert!(
+            (RATIO_FLOOR..RATIO_FLOOR * 2).contains(&unpacked_bytes),
+            "{unpacked_bytes}"
+        );
         assert!(
             unpack
                 .finish(&mut |_| ())

@@ -12,12 +12,12 @@ use serde::{Deserialize, Serialize};
 use super::finding::{Finding, Severity, listed};
 use super::group_size;
 use super::inspect::{Inspection, MesosView};
-use super::older::{Older, older};
+use super::loader::{ActionAt, spans_of_actions};
 use super::positions::{Span, count, positions, spans_of, subtract_from_all, union};
 use super::record::{Action, ActionKind, Status};
-use super::restore::{ActionAt, spans_of_actions};
+use super::stale::{Older, older};
 
-/// Differences that are listed one by one.
+/// Maximum number of differences that are listed one by one.
 const DIFFERENCES_MAX: usize = 64;
 
 /// One replica that takes part in a comparison.
@@ -136,28 +136,28 @@ struct ReplicaContent<'a> {
 /// Compares replicas of one log.
 pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Comparison {
     let majority = number(replicas.len() / 2 + 1);
-    let mut all = Comparison {
+    let mut comparison = Comparison {
         quorum: group.quorum.unwrap_or(majority).max(1),
         ..Comparison::default()
     };
-    let ages = ages(replicas, all.quorum);
-    all.members = replicas.iter().map(member).collect();
-    let (mut held, mut current) = (Vec::new(), Vec::new());
-    for ((replica, member), age) in replicas.iter().zip(&all.members).zip(&ages) {
+    let ages = ages(replicas, comparison.quorum);
+    comparison.members = replicas.iter().map(member).collect();
+    let (mut contents, mut current) = (Vec::new(), Vec::new());
+    for ((replica, member), age) in replicas.iter().zip(&comparison.members).zip(&ages) {
         // An old replica has another log, so its values are not compared.
         let inspection = replica
             .inspection
             .filter(|_| matches!(age, None | Some(Older::Unclear)));
         current.extend(inspection.map(|_| member));
         let actions = inspection.map(Inspection::actions).unwrap_or_default();
-        held.push(ReplicaContent {
+        contents.push(ReplicaContent {
             actions,
             spans: spans_of_actions(actions, |_| true),
             learned: spans_of_actions(actions, Action::is_learned),
         });
     }
-    all.voting = count_members(&all, votes);
-    all.unknown = count_members(&all, |member| !member.known);
+    comparison.voting = count_members(&comparison, votes);
+    comparison.unknown = count_members(&comparison, |member| !member.known);
 
     // A replica with a new log has not truncated anything.
     let begin = current
@@ -171,14 +171,14 @@ pub fn compare(replicas: &[ComparedReplica<'_>], group: ReplicaGroup) -> Compari
         .filter(|member| member.opens)
         .filter_map(|member| member.end)
         .collect();
-    all.ends_apart = ends.iter().max().unwrap_or(&0) - ends.iter().min().unwrap_or(&0);
-    only_here(&mut all, &held, begin);
-    below_quorum(&mut all, &held, begin);
-    differences(&mut all, &held, begin);
-    restarts(&mut all, group.auto_initialize);
-    survivors(&mut all);
-    add_findings(&mut all, &ages);
-    all
+    comparison.ends_apart = ends.iter().max().unwrap_or(&0) - ends.iter().min().unwrap_or(&0);
+    only_here(&mut comparison, &contents, begin);
+    below_quorum(&mut comparison, &contents, begin);
+    differences(&mut comparison, &contents, begin);
+    restarts(&mut comparison, group.auto_initialize);
+    survivors(&mut comparison);
+    add_findings(&mut comparison, &ages);
+    comparison
 }
 
 fn number(count: usize) -> u32 {
@@ -193,11 +193,17 @@ fn votes(member: &Member) -> bool {
     starts_as(member, Status::Voting)
 }
 
-fn count_members(all: &Comparison, is: impl Fn(&Member) -> bool) -> u32 {
-    number(all.members.iter().filter(|member| is(member)).count())
+fn count_members(comparison: &Comparison, predicate: impl Fn(&Member) -> bool) -> u32 {
+    number(
+        comparison
+            .members
+            .iter()
+            .filter(|member| predicate(member))
+            .count(),
+    )
 }
 
-/// Whether anybody ever wrote to it.
+/// Returns whether a leader ever wrote to this replica.
 fn filled(member: &Member) -> bool {
     member.actions > u64::from(member.begun_at.is_some())
 }
@@ -207,11 +213,14 @@ fn ages(replicas: &[ComparedReplica<'_>], quorum: u32) -> Vec<Option<Older>> {
     replicas
         .iter()
         .enumerate()
-        .map(|(own, replica)| {
-            let others = replicas.iter().enumerate().filter(|(at, _)| *at != own);
+        .map(|(index, replica)| {
+            let others = replicas
+                .iter()
+                .enumerate()
+                .filter(|(other_index, _)| *other_index != index);
             let others: Vec<_> = others
                 .filter_map(|(_, other)| other.inspection)
-                .map(|found| &found.summary)
+                .map(|inspection| &inspection.summary)
                 .collect();
             older(&replica.inspection?.summary, &others, quorum as usize)
         })
@@ -222,7 +231,7 @@ fn member(replica: &ComparedReplica<'_>) -> Member {
     let unread = MesosView::default();
     let view = replica
         .inspection
-        .map_or(&unread, |found| &found.mesos_view);
+        .map_or(&unread, |inspection| &inspection.mesos_view);
     Member {
         name: replica.name.to_owned(),
         known: view.certain,
@@ -245,86 +254,107 @@ fn since(spans: &[Span], begin: u64) -> Vec<Span> {
         .collect()
 }
 
-fn only_here(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
-    for (n, (member, own)) in all.members.iter_mut().zip(held).enumerate() {
-        let others = held
+fn only_here(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin: u64) {
+    for (index, (member, own)) in comparison.members.iter_mut().zip(contents).enumerate() {
+        let others = contents
             .iter()
             .enumerate()
-            .filter(|(other, _)| *other != n)
+            .filter(|(other, _)| *other != index)
             .flat_map(|(_, other)| &other.spans);
         let others = union(others.copied().collect());
-        let only = subtract_from_all(&since(&own.learned, begin), &others);
-        member.only_here_count = count(&only);
-        member.only_here = listed(only);
+        let unique = subtract_from_all(&since(&own.learned, begin), &others);
+        member.only_here_count = count(&unique);
+        member.only_here = listed(unique);
     }
 }
 
-fn below_quorum(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
-    let learned = union(held.iter().flat_map(|one| &one.learned).copied().collect());
+fn below_quorum(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin: u64) {
+    let learned = union(
+        contents
+            .iter()
+            .flat_map(|content| &content.learned)
+            .copied()
+            .collect(),
+    );
     // The positions at which the number of replicas changes, in order.
     let mut edges: Vec<(u64, i64)> = Vec::new();
-    for span in held.iter().flat_map(|one| since(&one.spans, begin)) {
+    for span in contents
+        .iter()
+        .flat_map(|content| since(&content.spans, begin))
+    {
         edges.push((span.first, 1));
         if let Some(after) = span.last.checked_add(1) {
             edges.push((after, -1));
         }
     }
     edges.sort_unstable();
-    let (mut covered, mut enough) = (i64::from(all.unknown), Vec::new());
-    for &[(at, change), (next, _)] in edges.array_windows() {
-        covered += change;
-        if next > at && covered >= i64::from(all.quorum) {
-            enough.push(Span::new(at, next - 1));
+    let (mut replicas, mut enough) = (i64::from(comparison.unknown), Vec::new());
+    for &[(position, change), (next, _)] in edges.array_windows() {
+        replicas += change;
+        if next > position && replicas >= i64::from(comparison.quorum) {
+            enough.push(Span::new(position, next - 1));
         }
     }
     let enough = union(enough);
-    let thin = subtract_from_all(&since(&learned, begin), &enough);
-    all.below_quorum_count = count(&thin);
-    all.below_quorum = listed(thin);
+    let lacking = subtract_from_all(&since(&learned, begin), &enough);
+    comparison.below_quorum_count = count(&lacking);
+    comparison.below_quorum = listed(lacking);
 }
 
 /// Finds positions with different values. Truncated positions may differ, because a replica returns a blank for them.
-fn differences(all: &mut Comparison, held: &[ReplicaContent<'_>], begin: u64) {
-    let mut rest: Vec<&[ActionAt]> = held
+fn differences(comparison: &mut Comparison, contents: &[ReplicaContent<'_>], begin: u64) {
+    let mut rest: Vec<&[ActionAt]> = contents
         .iter()
-        .map(|one| {
-            let truncated = one.actions.partition_point(|at| at.position() < begin);
-            one.actions.split_at(truncated).1
+        .map(|replica| {
+            let truncated = replica
+                .actions
+                .partition_point(|stored| stored.position() < begin);
+            replica.actions.split_at(truncated).1
         })
         .collect();
     let mut different: Vec<u64> = Vec::new();
     while let Some(position) = rest
         .iter()
-        .filter_map(|one| one.first())
+        .filter_map(|replica| replica.first())
         .map(ActionAt::position)
         .min()
     {
         let values: Vec<Option<&ActionAt>> = rest
             .iter_mut()
-            .map(|one| {
-                one.first().filter(|at| at.position() == position)?;
-                one.split_off_first().filter(|at| at.action.is_learned())
+            .map(|replica| {
+                replica
+                    .first()
+                    .filter(|stored| stored.position() == position)?;
+                replica
+                    .split_off_first()
+                    .filter(|stored| stored.action.is_learned())
             })
             .collect();
-        let mut known = values.iter().flatten();
-        let Some(first) = known.next() else { continue };
-        if known.all(|at| at.action.kind == first.action.kind && at.digest == first.digest) {
+        let mut learned = values.iter().flatten();
+        let Some(first) = learned.next() else {
+            continue;
+        };
+        if learned
+            .all(|stored| stored.action.kind == first.action.kind && stored.digest == first.digest)
+        {
             continue;
         }
-        if all.differences.len() < DIFFERENCES_MAX {
-            let values = values.iter().map(|at| at.map(value_word)).collect();
-            all.differences.push(Difference { position, values });
+        if comparison.differences.len() < DIFFERENCES_MAX {
+            let values = values.iter().map(|stored| stored.map(value_word)).collect();
+            comparison.differences.push(Difference { position, values });
         }
         different.push(position);
     }
     let spans = spans_of(different);
-    all.different_count = count(&spans);
-    all.different = listed(spans);
+    comparison.different_count = count(&spans);
+    comparison.different = listed(spans);
 }
 
-fn value_word(at: &ActionAt) -> String {
-    match at.action.kind {
-        Some(ActionKind::Append { len }) => format!("append of {len} bytes, {:016x}", at.digest),
+fn value_word(stored: &ActionAt) -> String {
+    match stored.action.kind {
+        Some(ActionKind::Append { len }) => {
+            format!("append of {len} bytes, {:016x}", stored.digest)
+        }
         Some(ActionKind::Nop { tombstone: true }) => "nop with tombstone".to_owned(),
         Some(ActionKind::Nop { tombstone: false }) => "nop".to_owned(),
         Some(ActionKind::Truncate { to }) => format!("truncate to {to}"),
@@ -332,14 +362,14 @@ fn value_word(at: &ActionAt) -> String {
     }
 }
 
-/// The rules of the recovery protocol, asked for each replica.
-fn restarts(all: &mut Comparison, auto: bool) {
-    let quorum = all.quorum;
+/// Predicts each replica's restart by the rules of the recovery protocol.
+fn restarts(comparison: &mut Comparison, auto_initialize: bool) {
+    let quorum = comparison.quorum;
     let group = number(group_size(quorum as usize));
     let [empty, starting] = [Status::Empty, Status::Starting]
-        .map(|status| count_members(all, |member| starts_as(member, status)));
-    let (voting, unknown) = (all.voting, all.unknown);
-    for member in &mut all.members {
+        .map(|status| count_members(comparison, |member| starts_as(member, status)));
+    let (voting, unknown) = (comparison.voting, comparison.unknown);
+    for member in &mut comparison.members {
         member.restart = match member.status {
             _ if !member.known => Restart::Unknown,
             _ if !member.opens => Restart::DoesNotStart,
@@ -347,99 +377,104 @@ fn restarts(all: &mut Comparison, auto: bool) {
             _ if voting >= quorum => Restart::CatchesUp,
             // An unknown replica may vote, or may be as empty as the others.
             _ if voting + unknown >= quorum && unknown > 0 => Restart::Unknown,
-            Some(Status::Empty) if auto && empty + starting >= group => Restart::InitializesItself,
-            Some(Status::Starting) if auto && starting + voting >= group => Restart::Votes,
-            Some(Status::Empty) if !auto && empty >= group => Restart::WaitsForInitialize,
+            Some(Status::Empty) if auto_initialize && empty + starting >= group => {
+                Restart::InitializesItself
+            }
+            Some(Status::Starting) if auto_initialize && starting + voting >= group => {
+                Restart::Votes
+            }
+            Some(Status::Empty) if !auto_initialize && empty >= group => {
+                Restart::WaitsForInitialize
+            }
             _ => Restart::StuckForEver,
         };
     }
 }
 
 /// Finds replicas with entries that no other replica can restore.
-fn survivors(all: &mut Comparison) {
-    let short = all.voting < all.quorum;
-    let survivors = all
-        .members
-        .iter()
-        .filter(|member| short && votes(member) && filled(member) || member.only_here_count > 0);
-    all.do_not_touch = survivors.map(|member| member.name.clone()).collect();
+fn survivors(comparison: &mut Comparison) {
+    let lacks_quorum = comparison.voting < comparison.quorum;
+    let survivors = comparison.members.iter().filter(|member| {
+        lacks_quorum && votes(member) && filled(member) || member.only_here_count > 0
+    });
+    comparison.do_not_touch = survivors.map(|member| member.name.clone()).collect();
 }
 
-fn add_findings(all: &mut Comparison, ages: &[Option<Older>]) {
-    let mut findings: Vec<Finding> = all
+fn add_findings(comparison: &mut Comparison, ages: &[Option<Older>]) {
+    let mut findings: Vec<Finding> = comparison
         .members
         .iter()
         .zip(ages)
         .filter_map(|(member, age)| older_finding(member, *age))
         .collect();
-    if all.different_count > 0 {
+    if comparison.different_count > 0 {
         let text = format!(
             "{} with different learned values on different replicas: the log has split, or a value was damaged and given a new checksum",
-            positions(all.different_count, &all.different)
+            positions(comparison.different_count, &comparison.different)
         );
-        findings.push(Finding::damage("values-differ", text).over(&all.different));
+        findings.push(Finding::damage("values-differ", text).over(&comparison.different));
     }
-    if all.below_quorum_count > 0 && all.members.len() > 1 {
+    if comparison.below_quorum_count > 0 && comparison.members.len() > 1 {
         let text = format!(
             "{} learned and held by fewer than {} replicas, although a quorum accepted each: disks were lost, replaced or initialized",
-            positions(all.below_quorum_count, &all.below_quorum),
-            all.quorum
+            positions(comparison.below_quorum_count, &comparison.below_quorum),
+            comparison.quorum
         );
-        findings.push(Finding::damage("below-quorum", text).over(&all.below_quorum));
+        findings.push(Finding::damage("below-quorum", text).over(&comparison.below_quorum));
     }
-    findings.extend(blank_quorum(all));
-    if all
+    findings.extend(blank_quorum(comparison));
+    if comparison
         .members
         .iter()
         .any(|member| member.restart == Restart::StuckForEver)
     {
         let text = format!(
             "{} of {} replicas vote, but {} are needed: if you start the group now, it never elects a leader",
-            all.voting,
-            all.members.len(),
-            all.quorum
+            comparison.voting,
+            comparison.members.len(),
+            comparison.quorum
         );
         findings.push(Finding::damage("restart-stuck", text));
     }
-    if all.ends_apart > 0 {
+    if comparison.ends_apart > 0 {
         let text = format!(
             "the ends are {} positions apart: normal if a replica was down for a while, otherwise entries are lost",
-            all.ends_apart
+            comparison.ends_apart
         );
         findings.push(Finding::info("ends-apart", text));
     }
-    let group = group_size(all.quorum as usize);
-    if all.members.len() != group {
+    let group = group_size(comparison.quorum as usize);
+    if comparison.members.len() != group {
         let text = format!(
             "{} replicas with a quorum of {}: the recovery protocol assumes {group}",
-            all.members.len(),
-            all.quorum,
+            comparison.members.len(),
+            comparison.quorum,
         );
         findings.push(Finding::warning("group-size", text));
     }
     Finding::sort(&mut findings);
-    all.findings = findings;
+    comparison.findings = findings;
 }
 
 /// Reports a quorum of replicas without entries, if others have some.
-fn blank_quorum(all: &Comparison) -> Option<Finding> {
+fn blank_quorum(comparison: &Comparison) -> Option<Finding> {
     let (filled, others): (Vec<&Member>, Vec<&Member>) =
-        all.members.iter().partition(|member| filled(member));
+        comparison.members.iter().partition(|member| filled(member));
     let blank: Vec<&Member> = others.into_iter().filter(|member| votes(member)).collect();
-    if number(blank.len()) < all.quorum || filled.is_empty() {
+    if number(blank.len()) < comparison.quorum || filled.is_empty() {
         return None;
     }
     let names: Vec<&str> = filled.iter().map(|member| member.name.as_str()).collect();
     let (names, count) = (names.join(", "), blank.len());
     let begun = blank.iter().map(|member| member.begun_at);
     // `None` if one of them does not begin after an older log.
-    if let Some(at) = begun.clone().min().flatten()
+    if let Some(first_position) = begun.clone().min().flatten()
         && filled
             .iter()
-            .all(|member| member.end.is_some_and(|end| end < at))
+            .all(|member| member.end.is_some_and(|end| end < first_position))
     {
         let text = format!(
-            "{count} replicas begin at position {at}, beyond the end of {names}: a restore has begun, but no backup is committed yet. The old entries cannot return through an election. Do not copy them to the others"
+            "{count} replicas begin at position {first_position}, beyond the end of {names}: a restore has begun, but no backup is committed yet. The old entries cannot return through an election. Do not copy them to the others"
         );
         return Some(Finding::warning("begun-anew", text));
     }
@@ -452,7 +487,7 @@ fn blank_quorum(all: &Comparison) -> Option<Finding> {
 
 /// Reports a replica that is older than the restore.
 fn older_finding(member: &Member, age: Option<Older>) -> Option<Finding> {
-    let (severity, what) = match age? {
+    let (severity, danger) = match age? {
         Older::Dangerous => (
             Severity::Damage,
             "at the next election, its old state can replace the restored one",
@@ -469,7 +504,7 @@ fn older_finding(member: &Member, age: Option<Older>) -> Option<Finding> {
         Older::Unclear => return None,
     };
     let text = format!(
-        "{} is older than the restore: {what}. Rename its log directory, and start it without a log: it copies the log from the others",
+        "{} is older than the restore: {danger}. Rename its log directory, and start it without a log: it copies the log from the others",
         member.name
     );
     Some(Finding::new("older-than-restore", severity, text))

@@ -14,17 +14,17 @@ use serde::{Deserialize, Serialize};
 
 use super::entry::{Chunks, Decoded, ReadEntry, Refusal, Snapshot, decode};
 use super::finding::{Finding, Findings, MAX_SPANS, Severity};
-use super::held_tasks::HeldTasks;
 use super::leveldb::Recall;
+use super::loader::ActionAt;
 use super::positions::Span;
 use super::record::ActionKind;
-use super::restore::ActionAt;
 use super::scheduler_state::{BadOp, Held, State};
+use super::task_index::HeldTasks;
 use aurora::log_entry::{EntryClass, Frame, LogEntry, LogEntryError, Op, Transaction, classify};
 use aurora::snapshot::brief_operations;
 use text::directory::Source;
 
-/// Snapshots listed; the log normally holds one.
+/// Maximum number of listed snapshots. A log normally has one.
 const SNAPSHOTS_MAX: usize = 64;
 
 /// A complete snapshot in the log.
@@ -114,7 +114,7 @@ impl Content {
     }
 }
 
-/// One position of the log, described.
+/// The description of one position, for `log dump`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     /// The position.
@@ -158,7 +158,7 @@ pub(crate) struct Reader<'s> {
     unknown: Vec<Span>,
 
     findings: Findings,
-    /// Description of the current payload, if `noting`.
+    /// Description of the current payload, if `is_describing`.
     class: Option<&'static str>,
     timestamp_ms: Option<i64>,
     note: String,
@@ -173,10 +173,10 @@ pub(crate) fn read<'a>(
 ) -> (Content, HeldTasks, Findings) {
     let mut reader = Reader::new(source);
     reader.noting = each.is_some();
-    for at in actions {
-        reader.take(at, None);
+    for stored in actions {
+        reader.take(stored, None);
         if let Some(each) = &mut each {
-            each(reader.line(at));
+            each(reader.line(stored));
         }
     }
     reader.finish()
@@ -202,8 +202,8 @@ impl<'s> Reader<'s> {
     }
 
     /// Describes the action that was read last.
-    fn line(&mut self, at: &ActionAt) -> Line {
-        let action = &at.action;
+    fn line(&mut self, stored: &ActionAt) -> Line {
+        let action = &stored.action;
         let (kind, bytes) = match action.kind {
             Some(ActionKind::Nop { .. }) => (Some("NOP"), None),
             Some(ActionKind::Append { len }) => (Some("APPEND"), Some(len)),
@@ -224,13 +224,14 @@ impl<'s> Reader<'s> {
     }
 
     /// Reads the next action. `value` is its value, if the caller has it.
-    pub fn take(&mut self, at: &ActionAt, value: Option<&[u8]>) {
+    pub fn take(&mut self, stored: &ActionAt, value: Option<&[u8]>) {
         (self.class, self.timestamp_ms, self.note) = (None, None, String::new());
-        match at.action.kind {
-            Some(ActionKind::Append { .. }) => match value.and_then(|value| at.bytes_in(value)) {
-                Some(bytes) => self.append(at, bytes),
-                None => match at.payload(&mut self.payloads) {
-                    Some(bytes) => self.append(at, &bytes),
+        match stored.action.kind {
+            Some(ActionKind::Append { .. }) => match value.and_then(|value| stored.bytes_in(value))
+            {
+                Some(bytes) => self.append(stored, bytes),
+                None => match stored.payload(&mut self.payloads) {
+                    Some(bytes) => self.append(stored, &bytes),
                     None => self.unread(),
                 },
             },
@@ -248,13 +249,13 @@ impl<'s> Reader<'s> {
         }
     }
 
-    fn note(&mut self, words: impl FnOnce() -> String) {
+    fn note(&mut self, describe: impl FnOnce() -> String) {
         if self.noting {
-            let words = words();
-            if !self.note.is_empty() && !words.is_empty() {
+            let text = describe();
+            if !self.note.is_empty() && !text.is_empty() {
                 self.note.push_str("; ");
             }
-            self.note.push_str(&words);
+            self.note.push_str(&text);
         }
     }
 
@@ -264,8 +265,8 @@ impl<'s> Reader<'s> {
         self.note(|| "could not be read again".to_owned());
     }
 
-    fn append(&mut self, at: &ActionAt, bytes: &[u8]) {
-        let here = Span::at(at.position());
+    fn append(&mut self, stored: &ActionAt, bytes: &[u8]) {
+        let positions = Span::at(stored.position());
         self.content.entries += 1;
         self.content.bytes += bytes.len() as u64;
         match classify(bytes) {
@@ -275,33 +276,33 @@ impl<'s> Reader<'s> {
                         chunk_count,
                         checksum,
                     })) => {
-                        self.header(here, chunk_count, checksum);
+                        self.header(positions, chunk_count, checksum);
                     }
-                    Ok(LogEntry::Frame(Frame::Chunk(data))) => self.chunk(at, &data),
-                    Ok(_) => self.refused(here, &LogEntryError::WrongType("frame").into()),
-                    Err(error) => self.refused(here, &error.into()),
+                    Ok(LogEntry::Frame(Frame::Chunk(data))) => self.chunk(stored, &data),
+                    Ok(_) => self.refused(positions, &LogEntryError::WrongType("frame").into()),
+                    Err(error) => self.refused(positions, &error.into()),
                 }
             }
-            EntryClass::Transaction { .. } if self.transaction_in_brief(here, bytes) => {}
+            EntryClass::Transaction { .. } if self.transaction_in_brief(positions, bytes) => {}
             class => {
                 self.abort();
-                let whole = decode(&mut &*bytes);
-                if class == EntryClass::Unknown && whole.entry.is_err() {
-                    self.foreign(here);
+                let decoded = decode(&mut &*bytes);
+                if class == EntryClass::Unknown && decoded.entry.is_err() {
+                    self.foreign(positions);
                 } else {
-                    self.whole(here, whole);
+                    self.whole(positions, decoded);
                 }
             }
         }
     }
 
-    fn header(&mut self, here: Span, required: i32, checksum: Vec<u8>) {
+    fn header(&mut self, positions: Span, required: i32, checksum: Vec<u8>) {
         self.abort();
         self.class = Some("frame header");
         self.note(|| format!("{required} chunks, md5 {}", text::digest::hex(&checksum)));
         if required <= 0 {
             // A scheduler would join no chunks, and crash.
-            self.refused(here, &LogEntryError::WrongType("chunk count").into());
+            self.refused(positions, &LogEntryError::WrongType("chunk count").into());
             return;
         }
         self.open = Some(OpenFrame {
@@ -309,14 +310,14 @@ impl<'s> Reader<'s> {
             checksum,
             digest: Md5::new(),
             chunks: Vec::new(),
-            positions: here,
+            positions,
         });
     }
 
-    fn chunk(&mut self, at: &ActionAt, data: &[u8]) {
+    fn chunk(&mut self, stored: &ActionAt, data: &[u8]) {
         self.class = Some("frame chunk");
         self.note(|| format!("{} bytes", data.len()));
-        let position = at.position();
+        let position = stored.position();
         let Some(mut open) = self.open.take() else {
             self.content.chunks_orphaned += 1;
             self.lost = true;
@@ -326,7 +327,7 @@ impl<'s> Reader<'s> {
             return;
         };
         open.digest.update(data);
-        open.chunks.push(at.clone());
+        open.chunks.push(stored.clone());
         open.positions.last = position;
         if open.chunks.len() < open.required {
             self.open = Some(open);
@@ -339,12 +340,12 @@ impl<'s> Reader<'s> {
         }
         self.note(|| "frame complete, MD5 correct".to_owned());
         let mut joined = Chunks::new(&mut self.payloads, &open.chunks);
-        let whole = decode(&mut joined);
+        let decoded = decode(&mut joined);
         if joined.unread {
             self.content.unread += 1;
             return;
         }
-        self.whole(open.positions, whole);
+        self.whole(open.positions, decoded);
     }
 
     /// Drops a frame that is still incomplete.
@@ -352,10 +353,10 @@ impl<'s> Reader<'s> {
         let Some(open) = self.open.take() else { return };
         self.content.frames_aborted += 1;
         self.lost = true;
-        let (found, required) = (open.chunks.len(), open.required);
-        self.note(|| format!("the previous frame is incomplete: {found} of {required} chunks"));
+        let (count, required) = (open.chunks.len(), open.required);
+        self.note(|| format!("the previous frame is incomplete: {count} of {required} chunks"));
         let text = format!(
-            "a frame has only {found} of {required} chunks; a scheduler ignores it and continues"
+            "a frame has only {count} of {required} chunks; a scheduler ignores it and continues"
         );
         self.findings
             .push(Finding::warning("frame-aborted", text).over(&[open.positions]));
@@ -386,7 +387,7 @@ impl<'s> Reader<'s> {
 
     /// Reads an entry that contains only a transaction, if no description is needed. Returns false for all
     /// other entries.
-    fn transaction_in_brief(&mut self, here: Span, bytes: &[u8]) -> bool {
+    fn transaction_in_brief(&mut self, positions: Span, bytes: &[u8]) -> bool {
         if self.noting {
             return false;
         }
@@ -395,7 +396,7 @@ impl<'s> Reader<'s> {
         };
         self.abort();
         let applied = self.state.apply_briefs(operations);
-        self.transaction(here, applied);
+        self.transaction(positions, applied);
         self.content.whole_entries += 1;
         true
     }
@@ -431,21 +432,21 @@ impl<'s> Reader<'s> {
         };
         self.class.get_or_insert(form);
         let metadata = walked.metadata.as_ref();
-        let found = SnapshotAt {
+        let info = SnapshotAt {
             positions,
             timestamp_ms: walked.timestamp_ms,
             tasks: snapshot.state.tasks_read,
             bytes: walked.size,
             restored: metadata.is_some_and(aurora::types::SchedulerMetadata::is_restored),
         };
-        self.timestamp_ms = found.timestamp_ms;
-        self.note(|| format!("{form} of {} bytes, {} tasks", found.bytes, found.tasks));
+        self.timestamp_ms = info.timestamp_ms;
+        self.note(|| format!("{form} of {} bytes, {} tasks", info.bytes, info.tasks));
         self.state = snapshot.state;
         self.content.transactions_since_snapshot = 0;
         if self.content.snapshots.len() >= SNAPSHOTS_MAX {
             self.content.snapshots.remove(0);
         }
-        self.content.snapshots.push(found);
+        self.content.snapshots.push(info);
     }
 
     /// Records an entry that a scheduler cannot read, or that exceeds our limits.
@@ -484,16 +485,16 @@ impl<'s> Reader<'s> {
     }
 
     /// Records bytes that are not an Aurora entry.
-    fn foreign(&mut self, here: Span) {
+    fn foreign(&mut self, positions: Span) {
         self.class = Some("unknown");
         self.content.undecodable += 1;
 
         if let Some(span) = self.unknown.last_mut()
-            && span.last.checked_add(1) == Some(here.first)
+            && span.last.checked_add(1) == Some(positions.first)
         {
-            span.last = here.last;
+            span.last = positions.last;
         } else if self.unknown.len() < MAX_SPANS {
-            self.unknown.push(here);
+            self.unknown.push(positions);
         }
     }
 
@@ -505,10 +506,10 @@ impl<'s> Reader<'s> {
         if let Some(&Span { first, .. }) = self.unknown.first() {
             // Between Aurora's entries, foreign bytes are damage. If there is nothing else, the log belongs to
             // another program.
-            let aurora =
+            let is_aurora_log =
                 content.whole_entries + content.frames_aborted + content.md5_mismatches > 0;
             let text = format!("{} entries are not from Aurora", content.undecodable);
-            let (severity, text) = if aurora {
+            let (severity, text) = if is_aurora_log {
                 content.fatal_at = Some(content.fatal_at.unwrap_or(first).min(first));
                 (
                     Severity::Damage,
@@ -542,7 +543,7 @@ impl<'s> Reader<'s> {
     }
 }
 
-/// Operations by name and number.
+/// Lists the names of a transaction's operations, with their counts.
 fn operations(transaction: &Transaction) -> String {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for op in transaction.operations() {

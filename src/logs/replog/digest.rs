@@ -12,7 +12,7 @@ const KEYS: [u64; 4] = [
     0xe703_7ed1_a0b4_28db,
 ];
 
-/// Both halves of a product of two words.
+/// Multiplies two words, and combines both halves of the product.
 fn mix(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
     product as u64 ^ (product >> 64) as u64
@@ -26,7 +26,7 @@ fn word(bytes: &[u8]) -> u64 {
     u64::from_le_bytes(word)
 }
 
-/// The digest of bytes. Their length is part of it.
+/// Returns the digest of bytes. Their length is part of it.
 pub(crate) fn digest(bytes: &[u8]) -> u64 {
     let [_, _, c, d] = KEYS;
     // Four independent products at a time, so that the processor can calculate them in parallel.

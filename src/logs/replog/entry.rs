@@ -8,7 +8,7 @@ use std::io::{self, BufRead as _, Read};
 use flate2::read::ZlibDecoder;
 
 use super::leveldb::Recall;
-use super::restore::ActionAt;
+use super::loader::ActionAt;
 use super::scheduler_state::State;
 use aurora::log_entry::{Frame, INFLATED_BYTES_MAX, LogEntry, LogEntryError, Transaction};
 use aurora::snapshot::{WalkError, WalkedEntry, walk_entry_from};
@@ -24,7 +24,7 @@ pub(super) enum Decoded {
     Snapshot(Box<Snapshot>),
 }
 
-/// A state in the log.
+/// A snapshot entry, and the scheduler state that it contains.
 pub(super) struct Snapshot {
     pub entry: WalkedEntry,
 
@@ -51,31 +51,31 @@ pub(super) struct ReadEntry {
     pub deflated: bool,
 }
 
-/// Head of a deflated entry, before its length.
+/// The first bytes of a deflated entry, before its length.
 const DEFLATED: [u8; 3] = [0x0b, 0, 5];
-/// Heads of the entries that hold a state.
+/// The first bytes of a snapshot and of a deduplicated snapshot.
 const STATES: [[u8; 3]; 2] = [[0x0c, 0, 1], [0x0c, 0, 6]];
 
-/// Decodes the entry that a stream holds.
-pub(super) fn decode(read: &mut dyn Read) -> ReadEntry {
+/// Decodes one entry from a stream.
+pub(super) fn decode(reader: &mut dyn Read) -> ReadEntry {
     let mut head = [0; 3];
-    let head = fill(read, &mut head);
+    let head = fill(reader, &mut head);
     let is_deflated = head == DEFLATED;
     ReadEntry {
         entry: if is_deflated {
-            deflated(read)
+            deflated(reader)
         } else {
-            plain(head, read, false)
+            plain(head, reader, false)
         },
         deflated: is_deflated,
     }
 }
 
 /// Fills the buffer as far as possible, and returns the filled part.
-fn fill<'b>(read: &mut dyn Read, buffer: &'b mut [u8]) -> &'b [u8] {
+fn fill<'b>(reader: &mut dyn Read, buffer: &'b mut [u8]) -> &'b [u8] {
     let mut filled = 0;
     while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
-        match read.read(rest) {
+        match reader.read(rest) {
             Ok(0) | Err(_) => break,
             Ok(count) => filled += count,
         }
@@ -83,44 +83,44 @@ fn fill<'b>(read: &mut dyn Read, buffer: &'b mut [u8]) -> &'b [u8] {
     buffer.split_at(filled).0
 }
 
-fn deflated(read: &mut dyn Read) -> Result<Decoded, Refusal> {
+fn deflated(reader: &mut dyn Read) -> Result<Decoded, Refusal> {
     let mut len = [0; 4];
-    if fill(read, &mut len).len() < 4 {
+    if fill(reader, &mut len).len() < 4 {
         return Err(incomplete());
     }
     let len = u64::try_from(i32::from_be_bytes(len))
         .map_err(|_| LogEntryError::WrongType("compressed data"))?;
-    let mut data = (&mut *read).take(len);
+    let mut data = (&mut *reader).take(len);
     let mut inflating = Limited {
         read: ZlibDecoder::new(&mut data),
         left: INFLATED_BYTES_MAX,
         over: false,
     };
-    let found = plain(fill(&mut inflating, &mut [0; 3]), &mut inflating, true);
+    let decoded = plain(fill(&mut inflating, &mut [0; 3]), &mut inflating, true);
     if inflating.over {
         return Err(Refusal::Limit(LogEntryError::InflatedTooLarge.to_string()));
     }
-    let found = found?;
+    let decoded = decoded?;
     // All of the data and the closing byte must be there, because a scheduler decodes the outer entry first.
     io::copy(&mut data, &mut io::sink()).map_err(|_| incomplete())?;
-    if data.limit() > 0 || fill(read, &mut [0xff]) != [0] {
+    if data.limit() > 0 || fill(reader, &mut [0xff]) != [0] {
         return Err(incomplete());
     }
-    Ok(found)
+    Ok(decoded)
 }
 
 fn incomplete() -> Refusal {
     LogEntryError::Inflate("the entry is incomplete".to_owned()).into()
 }
 
-fn plain(head: &[u8], read: &mut dyn Read, inflated: bool) -> Result<Decoded, Refusal> {
-    let mut whole = head.chain(read);
+fn plain(head: &[u8], reader: &mut dyn Read, inflated: bool) -> Result<Decoded, Refusal> {
+    let mut stream = head.chain(reader);
     if STATES.iter().any(|state| state == head) {
-        return state(&mut whole);
+        return state(&mut stream);
     }
     let mut bytes = Vec::new();
 
-    whole
+    stream
         .take(WHOLE_BYTES_MAX + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| LogEntryError::Inflate(error.to_string()))?;
@@ -139,9 +139,9 @@ fn plain(head: &[u8], read: &mut dyn Read, inflated: bool) -> Result<Decoded, Re
     }
 }
 
-fn state(read: &mut dyn Read) -> Result<Decoded, Refusal> {
+fn state(reader: &mut dyn Read) -> Result<Decoded, Refusal> {
     let mut state = State::default();
-    let entry = walk_entry_from(read, &mut state);
+    let entry = walk_entry_from(reader, &mut state);
     match &entry.walked.error {
         None => {}
         Some(WalkError::Bytes(error)) => return Err(LogEntryError::Encoding(error.clone()).into()),
@@ -172,14 +172,16 @@ struct Limited<R> {
 
 impl<R: Read> Read for Limited<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let room = usize::try_from(self.left)
+        let space = usize::try_from(self.left)
             .unwrap_or(usize::MAX)
             .min(buffer.len());
-        if room == 0 && !buffer.is_empty() {
+        if space == 0 && !buffer.is_empty() {
             self.over = self.over || self.read.read(&mut [0])? > 0;
             return Ok(0);
         }
-        let count = self.read.read(buffer.get_mut(..room).unwrap_or_default())?;
+        let count = self
+            .read
+            .read(buffer.get_mut(..space).unwrap_or_default())?;
         self.left -= count as u64;
         Ok(count)
     }
@@ -208,11 +210,13 @@ impl<'a, 's> Chunks<'a, 's> {
 impl Read for Chunks<'_, '_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.data.fill_buf()?.is_empty() {
-            let Some(at) = self.rest.next() else {
+            let Some(stored) = self.rest.next() else {
                 return Ok(0);
             };
-            let Some(Ok(LogEntry::Frame(Frame::Chunk(data)))) =
-                at.payload(self.payloads).as_deref().map(LogEntry::decode)
+            let Some(Ok(LogEntry::Frame(Frame::Chunk(data)))) = stored
+                .payload(self.payloads)
+                .as_deref()
+                .map(LogEntry::decode)
             else {
                 self.unread = true;
                 return Ok(0);

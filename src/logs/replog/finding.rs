@@ -39,7 +39,7 @@ pub struct Finding {
 /// Maximum number of spans per finding, so that a report stays readable.
 pub const MAX_SPANS: usize = 64;
 
-/// Returns as many spans as a report lists.
+/// Keeps the first [`MAX_SPANS`] spans.
 pub(crate) fn listed(mut spans: Vec<Span>) -> Vec<Span> {
     spans.truncate(MAX_SPANS);
     spans
@@ -114,9 +114,9 @@ impl Finding {
 
     /// Returns whether the sentence contains these spans as separate words.
     fn names(&self, spans: &str) -> bool {
-        self.message.match_indices(spans).any(|(at, found)| {
-            let (before, _) = self.message.split_at(at);
-            let (_, after) = self.message.split_at(at + found.len());
+        self.message.match_indices(spans).any(|(start, matched)| {
+            let (before, _) = self.message.split_at(start);
+            let (_, after) = self.message.split_at(start + matched.len());
             // A full stop ends the sentence, unless another one follows: then it is part of a span.
             !before.ends_with(|char: char| char.is_ascii_alphanumeric() || char == '.')
                 && !after.starts_with("..")
@@ -132,7 +132,7 @@ impl Finding {
     }
 }
 
-/// A list of at most [`MAX_FINDINGS`] findings.
+/// A list of at most [`FINDINGS_MAX`] findings.
 #[derive(Default)]
 pub(crate) struct Findings {
     list: Vec<Finding>,
@@ -144,11 +144,11 @@ impl Findings {
         if self.list.len() >= MAX_FINDINGS {
             self.dropped += 1;
             // Damage replaces a less serious finding if the list is full.
-            let lesser = self.list.iter().rposition(|known| !known.is_damage());
-            let Some(at) = lesser.filter(|_| finding.is_damage()) else {
+            let less_serious = self.list.iter().rposition(|other| !other.is_damage());
+            let Some(index) = less_serious.filter(|_| finding.is_damage()) else {
                 return;
             };
-            self.list.remove(at);
+            self.list.remove(index);
         }
         self.list.push(finding);
     }
@@ -201,7 +201,7 @@ mod tests {
                 .in_words()
         };
         let span = |first, last| Span { first, last };
-        for (message, spans, wanted) in [
+        for (message, spans, expected) in [
             ("is bad", vec![], "c in f at 7: is bad"),
             (
                 "is bad",
@@ -235,7 +235,7 @@ mod tests {
                 "c in f at 7: is bad (positions 3..4, 9)",
             ),
         ] {
-            assert_eq!(found(message, &spans), wanted);
+            assert_eq!(found(message, &spans), expected);
         }
     }
 }

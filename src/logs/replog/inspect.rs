@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use super::content::{self, Content, Replay, SnapshotAt};
 use super::finding::{Finding, Findings, Severity};
-use super::held_tasks::HeldTasks;
 use super::leveldb::{self, Db, FileKind, Profile, Recall, is_kind, open};
+use super::loader::{ActionAt, ReplicaRestore};
 use super::positions::{Span, positions};
 use super::rebuild;
 use super::record::Status;
-use super::restore::{ActionAt, ReplicaRestore};
+use super::task_index::HeldTasks;
 use text::directory::{FileEntry, Source, SourceError};
 
 /// The view of a real replica after it opened the directory.
@@ -156,7 +156,7 @@ impl Summary {
 /// The result for one directory.
 #[derive(Debug, Default)]
 pub struct Inspection {
-    /// The serialisable part.
+    /// The serializable part.
     pub summary: Summary,
     tasks: HeldTasks,
     actions: Vec<ActionAt>,
@@ -188,37 +188,37 @@ impl Inspection {
         &self.hidden
     }
 
-    /// Passes a description of every position in `whole` to `each`, ascending, and returns the totals. Reads
-    /// the source again.
+    /// Passes a description of every position in `range` to `each`, ascending, and returns the totals. Reads the source
+    /// again.
     pub fn lines(
         &self,
         source: &dyn Source,
-        whole: Span,
+        range: Span,
         each: &mut dyn FnMut(content::Line),
     ) -> Content {
-        content::read(inside(&self.actions, whole), source, Some(each)).0
+        content::read(inside(&self.actions, range), source, Some(each)).0
     }
 
     /// Does the same for positions that the replica ignores.
     pub fn hidden_lines(
         &self,
         source: &dyn Source,
-        whole: Span,
+        range: Span,
         each: &mut dyn FnMut(content::Line),
     ) {
-        content::read(inside(&self.hidden, whole), source, Some(each));
+        content::read(inside(&self.hidden, range), source, Some(each));
     }
 
     /// Reads the bytes of an APPEND again; `None` for other actions, or if the file has changed.
-    pub fn payload(&self, source: &dyn Source, at: &ActionAt) -> Option<Vec<u8>> {
-        at.payload(&mut Recall::new(source))
+    pub fn payload(&self, source: &dyn Source, stored: &ActionAt) -> Option<Vec<u8>> {
+        stored.payload(&mut Recall::new(source))
     }
 }
 
-fn inside(actions: &[ActionAt], whole: Span) -> impl Iterator<Item = &ActionAt> {
+fn inside(actions: &[ActionAt], range: Span) -> impl Iterator<Item = &ActionAt> {
     actions
         .iter()
-        .filter(move |at| whole.contains(at.position()))
+        .filter(move |stored| range.contains(stored.position()))
 }
 
 /// Inspects a directory as the LevelDB of Mesos 1.3 and later would open it.
@@ -233,48 +233,48 @@ const READINGS_MAX: u32 = 6;
 /// Inspects a directory as a given library would open it. If files appear or disappear meanwhile, it reads
 /// everything again.
 pub fn inspect_as(source: &dyn Source, profile: Profile) -> Inspection {
-    let mut changed: Vec<String> = Vec::new();
-    let mut readings = 0;
+    let mut changed_earlier: Vec<String> = Vec::new();
+    let mut attempts = 0;
     loop {
-        readings += 1;
-        let (mut inspection, names) = read_once(source, profile);
+        attempts += 1;
+        let (mut inspection, listing) = read_once(source, profile);
         let summary = &mut inspection.summary;
-        let now = source.list().unwrap_or_default();
-        let moved = if summary.exists {
-            changed_files(&names, &now)
+        let new_listing = source.list().unwrap_or_default();
+        let changed = if summary.exists {
+            changed_files(&listing, &new_listing)
         } else {
             Vec::new()
         };
-        if !moved.is_empty() && readings < READINGS_MAX {
-            changed = moved;
+        if !changed.is_empty() && attempts < READINGS_MAX {
+            changed_earlier = changed;
             continue;
         }
         let findings = &mut summary.findings;
-        if !moved.is_empty() {
+        if !changed.is_empty() {
             // Files from different moments do not match. Only findings about unchanged tables stay valid.
             findings.retain(|finding| {
-                names.iter().any(|file| {
+                listing.iter().any(|file| {
                     finding.file.as_deref() == Some(&file.name)
                         && is_kind(&file.name, FileKind::Table)
-                        && now.contains(file)
+                        && new_listing.contains(file)
                 })
             });
             let text = format!(
                 "files kept changing while they were read ({READINGS_MAX} attempts): {}",
-                moved.join(", ")
+                changed.join(", ")
             );
             findings.push(Finding::warning("directory-changing", text));
             summary.mesos_view.error = None;
             summary.mesos_view.opens = true;
             mark_uncertain(summary);
-        } else if !changed.is_empty() {
+        } else if !changed_earlier.is_empty() {
             let text = format!(
                 "files changed while they were read ({}), so everything was read again",
-                changed.join(", ")
+                changed_earlier.join(", ")
             );
             findings.push(Finding::info("read-again", text));
         }
-        if let Some(log) = growing_log(&names, &now).filter(|_| moved.is_empty()) {
+        if let Some(log) = growing_log(&listing, &new_listing).filter(|_| changed.is_empty()) {
             // The replica was writing at its end.
             summary.findings.retain(|finding| {
                 finding.code != "wal-torn" || finding.file.as_deref() != Some(&log)
@@ -373,20 +373,20 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
     summary.path = source.path().to_owned();
     summary.exists = true;
     summary.mesos_view.certain = true;
-    let names = match source.list() {
-        Ok(names) => names,
+    let listing = match source.list() {
+        Ok(listing) => listing,
         Err(error) => {
             read_unlisted(summary, &error, &mut findings);
             summary.findings = findings.finish();
             return (inspection, Vec::new());
         }
     };
-    summary.files = names.len() as u64;
-    summary.bytes = names
+    summary.files = listing.len() as u64;
+    summary.bytes = listing
         .iter()
         .fold(0, |sum: u64, file| sum.saturating_add(file.len));
-    if !names.is_empty()
-        && names
+    if !listing.is_empty()
+        && listing
             .iter()
             .all(|file| leveldb::parse_name(&file.name).is_none() && file.name != LOST)
     {
@@ -395,45 +395,45 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
             "no log files here: is the path right? A replica that starts here creates an empty log",
         ));
     }
-    let mut restored = ReplicaRestore::default();
+    let mut loader = ReplicaRestore::default();
     // Aurora's entries are read in the same pass. If positions are unordered, they are read again.
-    let mut passing = content::Reader::new(source);
+    let mut reader = content::Reader::new(source);
     let db = open(
         source,
-        &names,
+        &listing,
         profile,
         &mut findings,
-        &mut |stored, is_visible, value| {
-            if let Some(at) = restored.visit(stored, is_visible) {
-                passing.take(at, value);
+        &mut |entry, is_visible, value| {
+            if let Some(stored) = loader.visit(entry, is_visible) {
+                reader.take(stored, value);
             }
         },
     );
-    let is_final = restored.is_final();
+    let is_final = loader.is_final();
     let (actions, hidden, salvage) =
-        restored.finish(db.error.as_deref(), &mut summary.mesos_view, &mut findings);
+        loader.finish(db.error.as_deref(), &mut summary.mesos_view, &mut findings);
     summary.salvage = salvage;
     findings.directory_costs(&summary.salvage.hidden_spans);
     add_findings(&db, summary, &mut findings);
     let begin = summary.mesos_view.begin.unwrap_or(0);
-    let (content, tasks, noticed) = if is_final {
-        passing.finish()
+    let (content, tasks, content_findings) = if is_final {
+        reader.finish()
     } else {
         content::read(
-            actions.iter().filter(|at| at.position() >= begin),
+            actions.iter().filter(|stored| stored.position() >= begin),
             source,
             None,
         )
     };
-    findings.append(noticed);
+    findings.append(content_findings);
     // Entries before the beginning are truncated only if a snapshot at the beginning replaces them, or if there
     // were none.
-    let is_cut = begin > 1 && summary.mesos_view.begun_at.is_none();
+    let is_truncated = begin > 1 && summary.mesos_view.begun_at.is_none();
     let has_snapshot = !matches!(
         content.replay,
         Replay::TransactionsOnly | Replay::NoopsOnly | Replay::Blank
     );
-    if is_cut && !has_snapshot && content.undecodable == 0 && content.unread == 0 {
+    if is_truncated && !has_snapshot && content.undecodable == 0 && content.unread == 0 {
         let text = "everything before this position was truncated, and the snapshot that belongs here is missing: a \
                     scheduler starts without that state, and reports no error";
         findings.push(Finding::damage("snapshot-missing", text).over(&[Span::at(begin)]));
@@ -444,7 +444,7 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
         let all = rebuild::written(actions.iter().chain(&hidden));
         let begin = rebuild::begin_of(all.values().copied());
         summary.salvage.begin = Some(begin);
-        let replay = content::read(all.range(begin..).map(|(_, at)| *at), source, None)
+        let replay = content::read(all.range(begin..).map(|(_, stored)| *stored), source, None)
             .0
             .replay;
         let has_beginning = all
@@ -452,8 +452,8 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
             .next()
             .is_some_and(|(first, _)| *first <= begin.max(1));
         // Transactions need the entries before them.
-        let is_headless = replay == Replay::TransactionsOnly && !has_beginning;
-        summary.salvage.replay = Some(if is_headless {
+        let lacks_beginning = replay == Replay::TransactionsOnly && !has_beginning;
+        summary.salvage.replay = Some(if lacks_beginning {
             Replay::EmptyByLoss
         } else {
             replay
@@ -464,7 +464,7 @@ fn read_once(source: &dyn Source, profile: Profile) -> (Inspection, Vec<FileEntr
         mark_uncertain(summary);
     }
     (inspection.tasks, inspection.actions, inspection.hidden) = (tasks, actions, hidden);
-    (inspection, names)
+    (inspection, listing)
 }
 
 /// Handles a directory that does not exist or cannot be read.
@@ -567,12 +567,12 @@ fn status_findings(view: &MesosView, salvage: &Salvage, findings: &mut Findings)
 }
 
 fn position_findings(view: &MesosView, findings: &mut Findings) {
-    if let Some(at) = view.begun_at {
+    if let Some(position) = view.begun_at {
         let text = format!(
-            "a new log was started at position {at}: an older replica that ends before it cannot bring its old state \
+            "a new log was started at position {position}: an older replica that ends before it cannot bring its old state \
              back"
         );
-        findings.push(Finding::info("begun-anew", text).over(&[Span::at(at)]));
+        findings.push(Finding::info("begun-anew", text).over(&[Span::at(position)]));
     }
     if let Some(count @ 1..) = view.unlearned {
         let unlearned = positions(count, &view.unlearned_spans);

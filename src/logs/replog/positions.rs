@@ -96,51 +96,51 @@ impl Positions {
     }
 }
 
-/// Returns the parts of `whole` that are not in `taken`, which must be sorted and without overlap.
-pub fn subtract(whole: Span, taken: &[Span]) -> Vec<Span> {
-    if whole.first > whole.last {
+/// Returns the parts of `range` that are not in `excluded`, which must be sorted and without overlap.
+pub fn subtract(range: Span, excluded: &[Span]) -> Vec<Span> {
+    if range.first > range.last {
         return Vec::new();
     }
-    let mut left = Vec::new();
-    let mut next = whole.first;
-    for span in taken
+    let mut remaining = Vec::new();
+    let mut next = range.first;
+    for span in excluded
         .iter()
-        .filter(|span| span.last >= whole.first && span.first <= whole.last)
+        .filter(|span| span.last >= range.first && span.first <= range.last)
     {
         if span.first > next {
-            left.push(Span::new(next, span.first - 1));
+            remaining.push(Span::new(next, span.first - 1));
         }
         match span.last.checked_add(1) {
             Some(after) => next = next.max(after),
-            None => return left,
+            None => return remaining,
         }
     }
-    if next <= whole.last {
-        left.push(Span::new(next, whole.last));
+    if next <= range.last {
+        remaining.push(Span::new(next, range.last));
     }
-    left
+    remaining
 }
 
-/// Returns the parts of all these ranges that are not in `taken`, which must be sorted and without overlap.
-pub(crate) fn subtract_from_all(spans: &[Span], taken: &[Span]) -> Vec<Span> {
+/// Returns the parts of all these ranges that are not in `excluded`, which must be sorted and without overlap.
+pub(crate) fn subtract_from_all(spans: &[Span], excluded: &[Span]) -> Vec<Span> {
     spans
         .iter()
-        .flat_map(|span| subtract(*span, taken))
+        .flat_map(|span| subtract(*span, excluded))
         .collect()
 }
 
 /// Sorts and joins ranges.
-pub(crate) fn union(mut sorted: Vec<Span>) -> Vec<Span> {
-    sorted.retain(|span| span.first <= span.last);
-    sorted.sort_unstable();
-    sorted.dedup_by(|next, before| {
+pub(crate) fn union(mut spans: Vec<Span>) -> Vec<Span> {
+    spans.retain(|span| span.first <= span.last);
+    spans.sort_unstable();
+    spans.dedup_by(|next, before| {
         let touches = next.first <= before.last.saturating_add(1);
         if touches {
             before.last = before.last.max(next.last);
         }
         touches
     });
-    sorted
+    spans
 }
 
 /// Returns the number of positions in all ranges.
@@ -178,11 +178,11 @@ mod tests {
 
     #[test]
     fn spans_subtract_and_count() {
-        let taken = spans_of([1, 2, 3, 7, 9]);
-        assert_eq!(taken.len(), 3);
-        let left = subtract(Span { first: 0, last: 10 }, &taken);
-        assert_eq!(describe(&left), "0, 4..6, 8, 10");
-        assert_eq!(count(&left), 6);
+        let excluded = spans_of([1, 2, 3, 7, 9]);
+        assert_eq!(excluded.len(), 3);
+        let remaining = subtract(Span { first: 0, last: 10 }, &excluded);
+        assert_eq!(describe(&remaining), "0, 4..6, 8, 10");
+        assert_eq!(count(&remaining), 6);
         assert_eq!(subtract(Span { first: 3, last: 2 }, &[]), []);
         let all = Span {
             first: 0,

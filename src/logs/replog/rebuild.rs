@@ -13,19 +13,19 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Files, Source,
-    begin::{Begin, OldEnds},
     content::Replay,
     finding::listed,
+    first_position::{Begin, OldEnds},
     inspect::{Inspection, inspect},
     leveldb::Recall,
+    loader::ActionAt,
     positions::{Span, count, describe, spans_of, subtract},
     record::{Action, ActionKind},
-    restore::ActionAt,
     verdict::one_line,
     writer::{LogFiles, NewFile},
 };
 
-/// A replica's directory, with its name for messages.
+/// One replica to rebuild from: its directory, and its name for messages.
 pub struct Part<'s> {
     /// Its host, or its path.
     pub name: String,
@@ -124,51 +124,52 @@ pub enum RebuildError {
 /// Builds one log from these replicas. Replicas with another log than `base` are not used. Without `base`, the
 /// replica with a state and the highest end decides.
 pub fn rebuild(
-    parts: &[Part<'_>],
+    inputs: &[Part<'_>],
     base: Option<&str>,
     begin: Option<Begin>,
 ) -> Result<Rebuilt, RebuildError> {
-    if let Some(base) = base.filter(|base| !parts.iter().any(|part| part.name == *base)) {
+    if let Some(base) = base.filter(|base| !inputs.iter().any(|input| input.name == *base)) {
         return Err(RebuildError::NoSuchReplica(base.to_owned()));
     }
-    let mut read = parts
+    let mut replicas = inputs
         .iter()
         .map(Readable::of)
         .collect::<Result<Vec<_>, _>>()?;
     if let Some(begin) = begin {
-        check_begin(begin, &read)?;
+        check_begin(begin, &replicas)?;
     }
-    read.sort_by_key(|readable| std::cmp::Reverse((base == Some(readable.name), readable.rank())));
+    replicas
+        .sort_by_key(|readable| std::cmp::Reverse((base == Some(readable.name), readable.rank())));
     let mut merged = Merged::default();
-    let refused: Vec<_> = read
+    let rejections: Vec<_> = replicas
         .iter()
         .enumerate()
-        .map(|(at, readable)| merged.take(at, readable))
+        .map(|(index, readable)| merged.take(index, readable))
         .collect();
     merged.cut_before_begin();
     let entries = merged.appends().count() as u64;
     let last = merged.held.keys().next_back().filter(|_| entries > 0);
-    let whole = Span::new(merged.begin, *last.ok_or(RebuildError::Nothing)?);
-    let missing = subtract(whole, &spans_of(merged.held.keys().copied()));
+    let range = Span::new(merged.begin, *last.ok_or(RebuildError::Nothing)?);
+    let missing = subtract(range, &spans_of(merged.held.keys().copied()));
     if count(&missing) > MISSING_MAX {
         return Err(RebuildError::TooMuchMissing(count(&missing)));
     }
-    let replicas = read.iter().zip(refused).enumerate();
-    let replicas =
-        replicas.map(|(at, (readable, refused))| merged.contribution(at, readable, refused));
+    let contributions = replicas.iter().zip(rejections).enumerate();
+    let contributions = contributions
+        .map(|(index, (readable, rejection))| merged.contribution(index, readable, rejection));
     let report = RebuildReport {
-        begin: whole.first,
-        end: whole.last,
+        begin: range.first,
+        end: range.last,
         begins_at: begin.map(Begin::position),
         entries,
         missing_count: count(&missing),
         missing: listed(missing),
-        replicas: replicas.collect(),
+        replicas: contributions.collect(),
     };
-    let promised = read.iter().map(|readable| readable.promised).max();
+    let promised = replicas.iter().map(|readable| readable.promised).max();
     let files = match begin {
-        Some(begin) => merged.written_beyond(begin, &mut read)?,
-        None => merged.written_in_place(promised.unwrap_or(0), &mut read)?,
+        Some(begin) => merged.written_beyond(begin, &mut replicas)?,
+        None => merged.written_in_place(promised.unwrap_or(0), &mut replicas)?,
     };
     Ok(Rebuilt { files, report })
 }
@@ -176,31 +177,34 @@ pub fn rebuild(
 /// Builds one log like [`rebuild`], and checks that a scheduler can start with it. The log is first built with
 /// its old positions, because only those show whether a snapshot replaces the truncated entries.
 pub fn recover(
-    parts: &[Part<'_>],
+    inputs: &[Part<'_>],
     base: Option<&str>,
     begin: Option<Begin>,
 ) -> Result<(Rebuilt, Inspection), RebuildError> {
-    let in_place = rebuild(parts, base, None)?;
-    let found = in_place.inspect();
+    let in_place = rebuild(inputs, base, None)?;
+    let inspection = in_place.inspect();
     let first_missing = in_place.report.missing.iter().find(|span| span.last > 0);
-    let is_headless = first_missing.is_some_and(|span| span.first <= in_place.report.begin.max(1));
-    if is_headless && found.content.replay == Replay::TransactionsOnly {
+    let lacks_beginning =
+        first_missing.is_some_and(|span| span.first <= in_place.report.begin.max(1));
+    if lacks_beginning && inspection.content.replay == Replay::TransactionsOnly {
         return Err(RebuildError::Unfit("the beginning is missing".to_owned()));
     }
-    if !found.is_fit() {
-        return Err(RebuildError::Unfit(one_line(&found)));
+    if !inspection.is_fit() {
+        return Err(RebuildError::Unfit(one_line(&inspection)));
     }
     let Some(begin) = begin else {
-        return Ok((in_place, found));
+        return Ok((in_place, inspection));
     };
-    let beyond = rebuild(parts, base, Some(begin))?;
-    let moved = beyond.inspect();
-    if moved.content.held != found.content.held || moved.tasks() != found.tasks() {
+    let moved_log = rebuild(inputs, base, Some(begin))?;
+    let moved_inspection = moved_log.inspect();
+    if moved_inspection.content.held != inspection.content.held
+        || moved_inspection.tasks() != inspection.tasks()
+    {
         return Err(RebuildError::Unfit(
             "after the move to new positions, the state is different".to_owned(),
         ));
     }
-    Ok((beyond, moved))
+    Ok((moved_log, moved_inspection))
 }
 
 impl Rebuilt {
@@ -216,8 +220,8 @@ impl Rebuilt {
 
 /// Returns the files of a log with everything that can be read from this replica, unchanged: with gaps and
 /// unlearned entries, to combine it with other replicas later. `None` if there is no entry.
-pub fn readable_files(part: &Part<'_>) -> Result<Option<Vec<NewFile>>, RebuildError> {
-    let readable = Readable::of(part)?;
+pub fn readable_files(input: &Part<'_>) -> Result<Option<Vec<NewFile>>, RebuildError> {
+    let readable = Readable::of(input)?;
     let mut merged = Merged::default();
     merged.take(0, &readable);
     merged.cut_before_begin();
@@ -226,15 +230,15 @@ pub fn readable_files(part: &Part<'_>) -> Result<Option<Vec<NewFile>>, RebuildEr
     }
     let mut files = LogFiles::voting(readable.promised);
     let mut sources = [readable];
-    for held in merged.held.values() {
-        files.add(&held.at.action, &held.payload(&mut sources)?);
+    for chosen in merged.held.values() {
+        files.add(&chosen.at.action, &chosen.payload(&mut sources)?);
     }
     Ok(Some(files.finish()))
 }
 
 /// Checks that the new log begins after every replica, including those that are not used.
-fn check_begin(begin: Begin, read: &[Readable<'_>]) -> Result<(), RebuildError> {
-    let ends = read.iter().map(|readable| {
+fn check_begin(begin: Begin, replicas: &[Readable<'_>]) -> Result<(), RebuildError> {
+    let ends = replicas.iter().map(|readable| {
         let old = OldEnds {
             highest: readable.end(),
             promised: readable.promised,
@@ -273,11 +277,11 @@ const CHANGED_BYTES: &str = "block-checksum";
 const STRAY: &str = "wal-stray";
 
 impl<'s> Readable<'s> {
-    fn of(part: &'s Part<'_>) -> Result<Self, RebuildError> {
-        let inspection = inspect(part.source);
+    fn of(input: &'s Part<'_>) -> Result<Self, RebuildError> {
+        let inspection = inspect(input.source);
         let view = &inspection.mesos_view;
         if !view.certain && inspection.exists {
-            return Err(RebuildError::Unread(part.name.clone()));
+            return Err(RebuildError::Unread(input.name.clone()));
         }
         let findings = &inspection.findings;
         let stray: Vec<&str> = findings
@@ -286,36 +290,41 @@ impl<'s> Readable<'s> {
             .filter_map(|finding| finding.file.as_deref())
             .collect();
         let all = inspection.actions().iter().chain(inspection.hidden());
-        let mut held: BTreeMap<u64, ActionAt> =
-            written(all.filter(|at| !stray.contains(&at.file())))
+        let mut actions: BTreeMap<u64, ActionAt> =
+            written(all.filter(|stored| !stray.contains(&stored.file())))
                 .into_iter()
-                .map(|(position, at)| (position, at.clone()))
+                .map(|(position, stored)| (position, stored.clone()))
                 .collect();
-        let doubtful = findings
+        let unreliable = findings
             .iter()
             .filter(|finding| finding.code == CHANGED_BYTES)
             .flat_map(|finding| &finding.positions);
-        for span in doubtful.filter(|span| span.first <= span.last) {
+        for span in unreliable.filter(|span| span.first <= span.last) {
             // The value of another replica is preferred, and does not contradict this one.
-            for (_, at) in held.range_mut(span.first..=span.last) {
-                at.action.learned = None;
+            for (_, stored) in actions.range_mut(span.first..=span.last) {
+                stored.action.learned = None;
             }
         }
-        let promised = held
+        let promised = actions
             .values()
-            .map(|at| at.action.promised.max(at.action.performed.unwrap_or(0)))
+            .map(|stored| {
+                stored
+                    .action
+                    .promised
+                    .max(stored.action.performed.unwrap_or(0))
+            })
             .max();
         let metadata = view.promised.max(inspection.salvage.promised);
         Ok(Self {
-            name: &part.name,
-            payloads: Recall::new(part.source),
-            begin: begin_of(held.values()),
+            name: &input.name,
+            payloads: Recall::new(input.source),
+            begin: begin_of(actions.values()),
             promised: promised.max(metadata).unwrap_or(0),
             replay: inspection
                 .salvage
                 .replay
                 .unwrap_or(inspection.content.replay),
-            actions: held,
+            actions,
         })
     }
 
@@ -338,22 +347,24 @@ impl<'s> Readable<'s> {
 pub(super) fn written<'a>(
     actions: impl Iterator<Item = &'a ActionAt>,
 ) -> BTreeMap<u64, &'a ActionAt> {
-    let mut held: BTreeMap<u64, &ActionAt> = BTreeMap::new();
-    for at in actions.filter(|at| at.action.performed.is_some() && at.action.kind.is_some()) {
-        let known = held.entry(at.position()).or_insert(at);
-        if is_preferred(&at.action, &known.action) {
-            *known = at;
+    let mut by_position: BTreeMap<u64, &ActionAt> = BTreeMap::new();
+    for stored in
+        actions.filter(|stored| stored.action.performed.is_some() && stored.action.kind.is_some())
+    {
+        let current = by_position.entry(stored.position()).or_insert(stored);
+        if is_preferred(&stored.action, &current.action) {
+            *current = stored;
         }
     }
-    held
+    by_position
 }
 
 /// Returns the position before which everything was truncated, according to the learned actions.
 pub(super) fn begin_of<'a>(actions: impl Iterator<Item = &'a ActionAt>) -> u64 {
-    let learned = actions.filter(|at| at.action.is_learned());
-    let begins = learned.map(|at| match at.action.kind {
+    let learned = actions.filter(|stored| stored.action.is_learned());
+    let begins = learned.map(|stored| match stored.action.kind {
         Some(ActionKind::Truncate { to }) => to,
-        Some(ActionKind::Nop { tombstone: true }) => at.position().saturating_add(1),
+        Some(ActionKind::Nop { tombstone: true }) => stored.position().saturating_add(1),
         _ => 0,
     });
     begins.max().unwrap_or(0)
@@ -361,12 +372,12 @@ pub(super) fn begin_of<'a>(actions: impl Iterator<Item = &'a ActionAt>) -> u64 {
 
 /// Compares two values of one position. A learned value wins, otherwise the one with the higher proposal, as a
 /// new leader would decide.
-fn is_preferred(one: &Action, other: &Action) -> bool {
-    match (one.learned, other.learned) {
+fn is_preferred(action: &Action, other: &Action) -> bool {
+    match (action.learned, other.learned) {
         // Learned values are always equal.
         (_, Some(true)) => false,
         (Some(true), _) => true,
-        _ => one.performed > other.performed,
+        _ => action.performed > other.performed,
     }
 }
 
@@ -400,20 +411,20 @@ type Refused = Option<(String, Vec<Span>)>;
 
 impl Merged {
     /// Adds the entries of a replica, unless it has another log.
-    fn take(&mut self, part: usize, readable: &Readable<'_>) -> Refused {
-        let refused = self.refusal(readable);
-        if refused.is_some() {
-            return refused;
+    fn take(&mut self, index: usize, readable: &Readable<'_>) -> Refused {
+        let rejection = self.refusal(readable);
+        if rejection.is_some() {
+            return rejection;
         }
         self.begin = self.begin.max(readable.begin);
-        for (position, at) in &readable.actions {
-            let known = self.held.get(position);
-            if known.is_none_or(|known| is_preferred(&at.action, &known.at.action)) {
+        for (position, stored) in &readable.actions {
+            let current = self.held.get(position);
+            if current.is_none_or(|current| is_preferred(&stored.action, &current.at.action)) {
                 self.held.insert(
                     *position,
                     Held {
-                        part,
-                        at: at.clone(),
+                        part: index,
+                        at: stored.clone(),
                     },
                 );
             }
@@ -422,19 +433,25 @@ impl Merged {
     }
 
     fn appends(&self) -> impl Iterator<Item = &Held> {
-        self.held.values().filter(|held| held.at.action.is_append())
+        self.held
+            .values()
+            .filter(|chosen| chosen.at.action.is_append())
     }
 
     fn refusal(&self, readable: &Readable<'_>) -> Refused {
         let begin = self.begin.max(readable.begin);
 
-        let differing = readable.actions.range(begin..).filter(|(position, at)| {
-            self.held.get(position).is_some_and(|held| {
-                held.at.action.is_learned()
-                    && at.action.is_learned()
-                    && (held.at.digest, held.at.action.kind) != (at.digest, at.action.kind)
-            })
-        });
+        let differing = readable
+            .actions
+            .range(begin..)
+            .filter(|(position, stored)| {
+                self.held.get(position).is_some_and(|chosen| {
+                    chosen.at.action.is_learned()
+                        && stored.action.is_learned()
+                        && (chosen.at.digest, chosen.at.action.kind)
+                            != (stored.digest, stored.action.kind)
+                })
+            });
         let differs = spans_of(differing.map(|(position, _)| *position));
         if !differs.is_empty() {
             let why = format!(
@@ -458,33 +475,38 @@ impl Merged {
     /// Removes truncated entries. A tombstone right before the beginning marks it, and is kept.
     fn cut_before_begin(&mut self) {
         let begin = self.begin;
-        self.held.retain(|position, held| {
+        self.held.retain(|position, chosen| {
             *position >= begin
                 || *position + 1 == begin
-                    && held.at.action.is_learned()
-                    && held.at.action.kind == Some(ActionKind::Nop { tombstone: true })
+                    && chosen.at.action.is_learned()
+                    && chosen.at.action.kind == Some(ActionKind::Nop { tombstone: true })
         });
     }
 
-    fn contribution(&self, at: usize, readable: &Readable<'_>, refused: Refused) -> Contribution {
+    fn contribution(
+        &self,
+        index: usize,
+        readable: &Readable<'_>,
+        rejection: Refused,
+    ) -> Contribution {
         let holds = spans_of(
             readable
                 .actions
                 .range(self.begin..)
                 .map(|(position, _)| *position),
         );
-        let given = self
+        let contributed = self
             .held
             .iter()
-            .filter(|(_, held)| held.part == at)
+            .filter(|(_, chosen)| chosen.part == index)
             .map(|(position, _)| *position);
-        let (refused, differs) = refused.unzip();
+        let (rejection, differs) = rejection.unzip();
         Contribution {
             name: readable.name.to_owned(),
             count: count(&holds),
             holds: listed(holds),
-            gives: listed(spans_of(given)),
-            refused,
+            gives: listed(spans_of(contributed)),
+            refused: rejection,
             differs: differs.unwrap_or_default(),
         }
     }
@@ -498,30 +520,30 @@ impl Merged {
     ) -> Result<Vec<NewFile>, RebuildError> {
         let mut files = LogFiles::voting(promised);
         let mut next = self.begin;
-        for (position, held) in &self.held {
+        for (position, chosen) in &self.held {
             for missing in next..*position {
                 files.add(&Action::learned(missing, promised, BLANK), &[]);
             }
             let action = Action {
                 learned: Some(true),
-                ..held.at.action
+                ..chosen.at.action
             };
-            files.add(&action, &held.payload(sources)?);
+            files.add(&action, &chosen.payload(sources)?);
             next = position.saturating_add(1).max(self.begin);
         }
         Ok(files.finish())
     }
 
-    /// Writes the entries one after another, after a truncation to the new beginning. Leaves out gaps and
-    /// Mesos's own entries, which a scheduler skips anyway.
+    /// Writes the entries one after another, after a truncation to the new beginning. Skips gaps and Mesos's own
+    /// entries, which a scheduler skips anyway.
     fn written_beyond(
         &self,
         begin: Begin,
         sources: &mut [Readable<'_>],
     ) -> Result<Vec<NewFile>, RebuildError> {
         let mut files = LogFiles::beginning_at(begin.position(), begin.promised());
-        for (position, held) in (begin.position() + 1..).zip(self.appends()) {
-            let bytes = held.payload(sources)?;
+        for (position, chosen) in (begin.position() + 1..).zip(self.appends()) {
+            let bytes = chosen.payload(sources)?;
             let append = ActionKind::Append {
                 len: bytes.len() as u64,
             };

@@ -171,11 +171,11 @@ fn message<'v>(bytes: &'v [u8], mut each: impl FnMut(u32, Field<'v>) -> Option<(
     Some(())
 }
 
-/// Reads a message whose only field is a number. `found` stays unchanged if the field is absent.
-fn only_number(bytes: &[u8], found: &mut Option<u64>) -> Option<()> {
+/// Reads a message whose only field is a number. `value` stays unchanged if the field is absent.
+fn only_number(bytes: &[u8], value: &mut Option<u64>) -> Option<()> {
     message(bytes, |number, field| {
         if let (1, Field::Varint(n)) = (number, field) {
-            *found = Some(n);
+            *value = Some(n);
         }
         Some(())
     })
@@ -246,12 +246,12 @@ impl<'v> RawAction<'v> {
             learned: self.learned,
             kind,
         };
-        let place = self.bytes.filter(|_| action.is_append()).map(|bytes| {
+        let range = self.bytes.filter(|_| action.is_append()).map(|bytes| {
             // The bytes are a part of the value.
             let start = bytes.as_ptr().addr() - value.as_ptr().addr();
             start..start + bytes.len()
         });
-        Some(Record::Action(action, place))
+        Some(Record::Action(action, range))
     }
 }
 

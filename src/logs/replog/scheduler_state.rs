@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{digest::digest, held_tasks::HeldTasks};
+use super::{digest::digest, task_index::HeldTasks};
 use aurora::brief::TaskBrief;
 use aurora::log_entry::{Op, Transaction};
 use aurora::schema::{SetOf, Thrift};
@@ -86,7 +86,7 @@ pub struct Held {
     pub complete: bool,
 }
 
-// `Held` contains floating-point numbers, which are only compared as they are.
+// `StateSummary` contains floating-point numbers, which are only compared as they are.
 impl Eq for Held {}
 
 /// The state while it is replayed.
@@ -103,7 +103,7 @@ pub(super) struct State {
     newest_event_ms: Option<i64>,
     /// How many tasks were read, including those with the same id.
     pub tasks_read: u64,
-    /// Bytes of names that came so far.
+    /// Total bytes of all names so far.
     bytes: usize,
     /// Something was not counted.
     pub partial: bool,
@@ -118,19 +118,19 @@ pub(super) enum BadOp {
 }
 
 impl State {
-    /// Returns whether there is room for one more entry with a name of this length.
-    fn room(&mut self, held: usize, max: usize, bytes: usize) -> bool {
+    /// Reserves space for one more entry with a name of `bytes` bytes. Returns false if a limit is reached.
+    fn room(&mut self, count: usize, max: usize, bytes: usize) -> bool {
         self.bytes = self.bytes.saturating_add(bytes);
-        let room = held < max && self.bytes <= NAMED_BYTES_MAX;
-        self.partial |= !room;
-        room
+        let has_space = count < max && self.bytes <= NAMED_BYTES_MAX;
+        self.partial |= !has_space;
+        has_space
     }
 
     fn set_task(&mut self, id: &str, status: ScheduleStatus, event_ms: Option<i64>) {
         self.newest_event_ms = self.newest_event_ms.max(event_ms);
         let id = digest(id.as_bytes());
-        if let Some(held) = self.tasks.get_mut(&id) {
-            *held = status;
+        if let Some(current) = self.tasks.get_mut(&id) {
+            *current = status;
         } else if self.room(self.tasks.len(), TASKS_MAX, 0) {
             self.tasks.insert(id, status);
         }
@@ -142,15 +142,15 @@ impl State {
             role: role.clone(),
             cpus: resources
                 .iter()
-                .find_map(|one| one.num_cpus)
+                .find_map(|resource| resource.num_cpus)
                 .or(amounts.num_cpus),
             ram_mb: resources
                 .iter()
-                .find_map(|one| one.ram_mb)
+                .find_map(|resource| resource.ram_mb)
                 .or(amounts.ram_mb),
             disk_mb: resources
                 .iter()
-                .find_map(|one| one.disk_mb)
+                .find_map(|resource| resource.disk_mb)
                 .or(amounts.disk_mb),
         };
         if self.quotas.contains_key(&role) || self.room(self.quotas.len(), NAMED_MAX, role.len()) {

@@ -4,8 +4,8 @@
 //! merged into one table and a new write-ahead log, as Mesos does. If a table is damaged, the listed tables
 //! stay unchanged, as after a failed compaction. This code does not write files itself.
 
-use super::begin::Begin;
 use super::finding::Findings;
+use super::first_position::Begin;
 use super::leveldb::{self, Entries, Profile, Recall, TableMeta};
 use super::record::{
     Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of,
@@ -162,9 +162,9 @@ pub struct Changes {
 /// The values of an open directory by key.
 pub type Values = std::collections::BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// A table stops growing at about this size, as the library's default.
+/// The target size of a table: LevelDB's default.
 const TABLE_BYTES: usize = 2 << 20;
-/// A write-ahead log is turned into a table at this size, as the library's default.
+/// A write-ahead log is turned into a table at this size: LevelDB's default.
 const WAL_BYTES: u64 = 4 << 20;
 
 fn is_table(name: &str) -> bool {
@@ -175,16 +175,16 @@ fn is_table(name: &str) -> bool {
 impl Writer {
     /// Opens a database. Errors have the text of the real program.
     pub fn open(source: &dyn Source) -> Result<(Self, Values, Changes), String> {
-        let names = source
+        let listing = source
             .list()
             .map_err(|error| format!("IO error: {}/LOCK: {error}", source.path()))?;
         let mut findings = Findings::default();
         let (mut visible, mut logged) = (Entries::new(), Entries::new());
-        let mut recall = Recall::new(source);
-        let mut lost = false;
+        let mut value_reader = Recall::new(source);
+        let mut has_changed = false;
         let db = leveldb::open(
             source,
-            &names,
+            &listing,
             Profile::Leveldb119,
             &mut findings,
             &mut |stored, is_visible, value| {
@@ -193,9 +193,9 @@ impl Writer {
                     return;
                 }
                 let value = value
-                    .or_else(|| recall.value(&stored.file, stored.place))
+                    .or_else(|| value_reader.value(&stored.file, stored.place))
                     .map(<[u8]>::to_vec);
-                lost |= value.is_none() && stored.record.is_some();
+                has_changed |= value.is_none() && stored.record.is_some();
                 if in_log {
                     // The newest value of a key comes first.
                     logged
@@ -210,7 +210,7 @@ impl Writer {
         if let Some(error) = db.error {
             return Err(error);
         }
-        if lost {
+        if has_changed {
             return Err("IO error: the directory changed while it was read".to_owned());
         }
         let damaged = findings
@@ -223,7 +223,7 @@ impl Writer {
             .collect();
         // If a table is damaged, all tables stay, so a newer table must contain the deletions.
         let flush = if damaged { logged } else { visible };
-        let highest = names
+        let highest = listing
             .iter()
             .filter_map(|file| leveldb::parse_name(&file.name))
             .map(|(number, _)| number)
@@ -246,7 +246,7 @@ impl Writer {
             writer.flush_at(u32::from(!damaged))
         };
         let live: Vec<&String> = changes.write.iter().map(|(name, _)| name).collect();
-        let delete = names.iter().map(|file| &file.name).filter(|name| {
+        let delete = listing.iter().map(|file| &file.name).filter(|name| {
             let is_unlisted = leveldb::parse_name(name).is_some_and(|(number, _)| {
                 number > 0 && writer.tables.iter().all(|table| table.number != number)
             });

@@ -1,6 +1,6 @@
 //! The integers of LevelDB and protobuf, little-endian and base 128, read from a slice that may end anywhere.
 
-/// A reader over a slice; every call either consumes or answers `None`.
+/// Reads from a slice. Every method consumes its value, or returns `None`.
 #[derive(Clone, Copy)]
 pub(crate) struct Cursor<'a> {
     pub rest: &'a [u8],
@@ -57,12 +57,12 @@ impl<'a> Cursor<'a> {
         Some(digits.fold(0, |value, byte| value << 7 | u64::from(byte & 0x7f)))
     }
 
-    /// A length and that many bytes.
+    /// Reads a length, and then that many bytes.
     pub fn prefixed(&mut self) -> Option<&'a [u8]> {
         let mut probe = *self;
         let len = probe.varint32()?;
-        let taken = probe.take(len as usize)?;
+        let bytes = probe.take(len as usize)?;
         self.rest = probe.rest;
-        Some(taken)
+        Some(bytes)
     }
 }

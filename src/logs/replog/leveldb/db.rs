@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::manifest::{self, Version};
 use super::merge::{Each, compare, merge};
 use super::table::Handle;
-use super::tables::{costs, meta_span};
+use super::table_runs::{costs, meta_span};
 use super::wal::{self, LogReader, SEQUENCE_MAX};
 use crate::replog::digest::digest;
 use crate::replog::finding::{Finding, Findings, Severity};
@@ -18,7 +18,7 @@ use text::directory::{FileEntry, Source, SourceError};
 
 /// Numbers that may be in use although the manifest does not show them yet: one for a log, one for a table.
 const UNTOLD_NUMBERS: u64 = 2;
-/// Tables and logs read per directory.
+/// Maximum number of tables and of logs per directory.
 pub(super) const FILES_MAX: usize = 100_000;
 /// Maximum number of entries per directory. This limits the time, not the memory.
 const ENTRIES_MAX: u64 = 50_000_000;
@@ -34,7 +34,7 @@ const CURRENT_BYTES_MAX: u64 = 4096;
 /// The longest name of a file on Linux.
 const NAME_BYTES_MAX: usize = 255;
 
-/// LevelDB version to imitate.
+/// The LevelDB version to imitate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Profile {
     /// LevelDB 1.4, part of Mesos up to 1.2; knows only `.sst`, and does not notice missing tables.
@@ -106,7 +106,7 @@ impl Stored {
     }
 }
 
-/// The whole directory as read.
+/// The result of opening a directory.
 pub(crate) struct Db {
     /// Error message if the open fails.
     pub error: Option<String>,
@@ -169,7 +169,7 @@ pub(crate) fn parse_name(name: &str) -> Option<(u64, FileKind)> {
 }
 
 pub(crate) fn is_kind(name: &str, kind: FileKind) -> bool {
-    parse_name(name).is_some_and(|(_, found)| found == kind)
+    parse_name(name).is_some_and(|(_, parsed)| parsed == kind)
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -212,7 +212,7 @@ impl Opener<'_> {
             run,
             tables,
             last_sequence,
-            &mut |stored, is_visible, value| each(stored, is_visible && !fails, value),
+            &mut |entry, is_visible, value| each(entry, is_visible && !fails, value),
         );
         Db {
             error,
@@ -363,10 +363,16 @@ impl Opener<'_> {
             .push(Finding::damage("wal-batch", text).in_file(name).at(offset));
     }
 
-    /// Reports a file that we could not read, and returns the error that LevelDB would give. `matters` says
-    /// whether a replica would read it.
-    pub fn unread(&mut self, name: &str, error: &SourceError, code: &str, matters: bool) -> String {
-        self.uncertain |= matters;
+    /// Reports a file that we could not read, and returns the error that LevelDB would give. `is_needed` says whether a
+    /// replica would read it.
+    pub fn unread(
+        &mut self,
+        name: &str,
+        error: &SourceError,
+        code: &str,
+        is_needed: bool,
+    ) -> String {
+        self.uncertain |= is_needed;
         let text = format!("{name} could not be read: {error}; its content is unknown");
         self.findings
             .push(Finding::warning(code, text).in_file(name));
@@ -400,15 +406,15 @@ impl Opener<'_> {
         {
             missing.push(meta.number);
             let name = format!("{:06}.ldb", meta.number);
-            let cost = Vec::from_iter(meta_span(meta));
+            let at_risk = Vec::from_iter(meta_span(meta));
             let text = format!(
                 "the manifest lists {name}, which does not exist{}",
-                costs(&cost)
+                costs(&at_risk)
             );
             self.findings.push(
                 Finding::damage("table-missing", text)
                     .in_file(&name)
-                    .over(&cost),
+                    .over(&at_risk),
             );
         }
         missing.sort_unstable();
@@ -437,14 +443,14 @@ impl Opener<'_> {
         let mut run = Vec::new();
         let mut any_live = false;
         for (number, file) in logs {
-            let wanted = number >= version.log_number || number == version.prev_log_number;
+            let is_needed = number >= version.log_number || number == version.prev_log_number;
             // The library takes only the number from the name, and then opens the standard name for that
             // number.
-            let named = format!("{number:06}.log");
-            let live = wanted && file.name == named;
-            if wanted && !live {
+            let standard_name = format!("{number:06}.log");
+            let live = is_needed && file.name == standard_name;
+            if is_needed && !live {
                 let text = format!(
-                    "a replica expects the name {named}, and opens the log without this file and without an error"
+                    "a replica expects the name {standard_name}, and opens the log without this file and without an error"
                 );
                 self.damage("wal-misnamed", &file.name, &text);
             }
@@ -469,7 +475,7 @@ impl Opener<'_> {
         if last_sequence >= SEQUENCE_MAX {
             // A damaged batch has the highest possible number, so the next compaction treats all other entries
             // as older.
-            run.iter_mut().for_each(|stored| stored.shown = false);
+            run.iter_mut().for_each(|entry| entry.shown = false);
         }
         (run, last_sequence)
     }
@@ -496,13 +502,13 @@ impl Opener<'_> {
                     self.too_many(&name);
                     return;
                 }
-                let (found, digest) = Stored::read(op.value);
+                let (decoded, digest) = Stored::read(op.value);
                 run.push(Stored {
                     key: op.key.into(),
                     sort_as: None,
                     sequence: op.sequence,
                     shown,
-                    record: found,
+                    record: decoded,
                     digest,
                     place: op
                         .value
@@ -554,8 +560,8 @@ impl Opener<'_> {
         let [has_sst, has_ldb] =
             [".sst", ".ldb"].map(|end| self.names.iter().any(|file| file.name.ends_with(end)));
         // LevelDB 1.4 reserves space for its log in advance, and leaves it if it is killed.
-        let ahead = self.profile == Profile::Leveldb14 || has_sst && !has_ldb;
-        let (code, severity, text) = if ahead {
+        let is_preallocated = self.profile == Profile::Leveldb14 || has_sst && !has_ldb;
+        let (code, severity, text) = if is_preallocated {
             let text = "space that Mesos up to 1.2 reserves in advance";
             ("wal-room", Severity::Info, text)
         } else {
@@ -579,7 +585,7 @@ impl Opener<'_> {
             } else {
                 "damaged, but no replica reads this old log any more"
             };
-            let cost = match (drop.torn, drop.positions.last()) {
+            let at_risk = match (drop.torn, drop.positions.last()) {
                 // Records after the end of the file left no trace.
                 (true, Some(last)) => format!(
                     "; position {} and everything after it may be lost",
@@ -588,7 +594,7 @@ impl Opener<'_> {
                 (_, None) => "; the last entries may be lost".to_owned(),
                 (false, Some(_)) => costs(&drop.positions),
             };
-            let text = format!("{} bytes are {what}: {}{cost}", drop.bytes, drop.reason);
+            let text = format!("{} bytes are {what}: {}{at_risk}", drop.bytes, drop.reason);
             self.findings.push(
                 Finding::new(code, severity, text)
                     .in_file(name)
@@ -640,23 +646,23 @@ fn hidden_by_its_name(name: &str, all: &[FileEntry]) -> Option<&'static str> {
         );
     }
     // For example `000031 (1).ldb`, `Copy of 000031.ldb`, `000031.ldb.bak`, `.000031.ldb.aB3xYz`
-    let small = name.to_ascii_lowercase();
+    let lowercase = name.to_ascii_lowercase();
     // For example `current`, `CURRENT (1)`, `manifest-000022`: if the correct name exists too, this is only a
     // copy.
-    let is_lost = ["CURRENT", "MANIFEST-"].iter().any(|begins| {
-        small.starts_with(&begins.to_ascii_lowercase())
+    let is_lost = ["CURRENT", "MANIFEST-"].iter().any(|prefix| {
+        lowercase.starts_with(&prefix.to_ascii_lowercase())
             && !all
                 .iter()
-                .any(|file| file.name.starts_with(begins) && parse_name(&file.name).is_some())
+                .any(|file| file.name.starts_with(prefix) && parse_name(&file.name).is_some())
     });
     if is_lost {
         return Some(RENAMED);
     }
-    let is_numbered = small
+    let is_numbered = lowercase
         .split(|letter: char| !letter.is_ascii_digit())
         .any(|number| number.len() == 6);
     let is_kind = [".ldb", ".sst", ".log", "_ldb", "_sst", "_log"]
         .iter()
-        .any(|kind| small.contains(kind));
+        .any(|kind| lowercase.contains(kind));
     (is_numbered && is_kind && parse_name(name).is_none()).then_some(RENAMED)
 }

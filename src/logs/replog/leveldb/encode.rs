@@ -13,7 +13,7 @@ use crate::replog::record::{put_prefixed, put_varint};
 /// Size at which a table's block is closed, as the library's default.
 const TABLE_BLOCK: usize = 4096;
 
-/// A record in log framing, to be appended to a file that has `file_len` bytes.
+/// Encodes a record in log framing, to be appended to a file that has `file_len` bytes.
 pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(record.len() + HEADER);
     let mut rest = record;
@@ -24,17 +24,17 @@ pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
             out.resize(out.len() + left, 0);
             continue;
         }
-        let (now, after) = rest.split_at((left - HEADER).min(rest.len()));
+        let (fragment, after) = rest.split_at((left - HEADER).min(rest.len()));
         let kind = match (first, after.is_empty()) {
             (true, true) => FULL,
             (true, false) => FIRST,
             (false, false) => MIDDLE,
             (false, true) => LAST,
         };
-        out.extend(crc_masked(&[&[kind], now]).to_le_bytes());
-        out.extend_from_slice(&(now.len() as u16).to_le_bytes());
+        out.extend(crc_masked(&[&[kind], fragment]).to_le_bytes());
+        out.extend_from_slice(&(fragment.len() as u16).to_le_bytes());
         out.push(kind);
-        out.extend_from_slice(now);
+        out.extend_from_slice(fragment);
         rest = after;
         first = false;
         if rest.is_empty() {
@@ -43,7 +43,7 @@ pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
     }
 }
 
-/// A write batch; `None` deletes its key.
+/// Encodes a write batch; `None` deletes its key.
 pub(crate) fn batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
     let mut out = sequence.to_le_bytes().to_vec();
     out.extend_from_slice(&(ops.len() as u32).to_le_bytes());
@@ -57,7 +57,7 @@ pub(crate) fn batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
     out
 }
 
-/// A whole manifest: one edit with everything in it.
+/// Encodes a complete manifest as one edit.
 pub(crate) fn manifest<'t>(
     log_number: u64,
     next_file: u64,
@@ -110,7 +110,7 @@ impl Block {
         self.last = key.to_vec();
     }
 
-    /// Appends the block to the table and answers its handle.
+    /// Appends the block to the table and returns its handle.
     fn finish(mut self, table: &mut Vec<u8>) -> Vec<u8> {
         if self.restarts.is_empty() {
             self.restarts.push(0);
@@ -141,7 +141,7 @@ fn internal_key(key: &[u8], sequence: u64, is_put: bool) -> Vec<u8> {
     internal
 }
 
-/// A table, with its smallest and largest internal key; `None` when there is nothing to write.
+/// Encodes a table, and returns it with its smallest and largest internal key; `None` when there is nothing to write.
 pub(crate) fn table(entries: &Entries) -> Option<(Vec<u8>, Vec<u8>, Vec<u8>)> {
     let mut out = Vec::new();
     let mut index = Block::default();

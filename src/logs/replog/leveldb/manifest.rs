@@ -51,14 +51,14 @@ struct RequiredFields {
 /// `nonempty_keys` is the check of LevelDB 1.22 and later: an empty internal key is corrupt.
 pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version, Option<String>) {
     let mut version = Version::default();
-    let mut seen = RequiredFields::default();
+    let mut present = RequiredFields::default();
     let mut error = None;
     while let Some(record) = reader.next_record() {
         // If a record was dropped before this one, the open fails before it uses this one.
         if error.is_some() || reader.drops.iter().any(|drop| !drop.torn) {
             break;
         }
-        error = apply(&mut version, &mut seen, &record.bytes, nonempty_keys).err();
+        error = apply(&mut version, &mut present, &record.bytes, nonempty_keys).err();
     }
     let reported = reader
         .drops
@@ -66,7 +66,7 @@ pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version,
         .find(|drop| !drop.torn)
         .map(|drop| format!("Corruption: {}", drop.reason));
     let error = error.or(reported).or_else(|| {
-        let missing = match (seen.next_file, seen.log_number, seen.last_sequence) {
+        let missing = match (present.next_file, present.log_number, present.last_sequence) {
             (false, _, _) => "no meta-nextfile entry in descriptor",
             (_, false, _) => "no meta-lognumber entry in descriptor",
             (_, _, false) => "no last-sequence-number entry in descriptor",
@@ -79,7 +79,7 @@ pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version,
 
 fn apply(
     version: &mut Version,
-    seen: &mut RequiredFields,
+    present: &mut RequiredFields,
     record: &[u8],
     nonempty_keys: bool,
 ) -> Result<(), String> {
@@ -106,9 +106,9 @@ fn apply(
     version.prev_log_number = edit.prev_log_number.unwrap_or(version.prev_log_number);
     version.next_file = edit.next_file.unwrap_or(version.next_file);
     version.last_sequence = edit.last_sequence.unwrap_or(version.last_sequence);
-    seen.log_number |= edit.log_number.is_some();
-    seen.next_file |= edit.next_file.is_some();
-    seen.last_sequence |= edit.last_sequence.is_some();
+    present.log_number |= edit.log_number.is_some();
+    present.next_file |= edit.next_file.is_some();
+    present.last_sequence |= edit.last_sequence.is_some();
     Ok(())
 }
 

@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 
 use super::db::{Opener, Stored, ValuePlace};
-use super::tables::{Reading, Run};
+use super::table_runs::{Reading, Run};
 
 /// Order of internal keys: user key ascending, sequence descending.
 pub(super) fn compare(a: &Stored, b: &Stored) -> Ordering {
@@ -81,26 +81,29 @@ pub(super) fn merge(
     };
     let mut heap = BinaryHeap::new();
     for run in 0..=count {
-        heap.extend(runs.next(run, opener).map(|stored| Head { stored, run }));
+        heap.extend(
+            runs.next(run, opener)
+                .map(|entry| Head { stored: entry, run }),
+        );
     }
     let mut hidden_up_to: Option<Box<[u8]>> = None;
     while let Some(mut head) = heap.peek_mut() {
-        let Head { stored, run } = &mut *head;
+        let Head { stored: entry, run } = &mut *head;
         let mut is_visible = false;
-        if stored.shown && stored.sequence <= last_sequence {
-            let deleted = stored.is_deletion();
+        if entry.shown && entry.sequence <= last_sequence {
+            let deleted = entry.is_deletion();
             is_visible = !deleted
                 && hidden_up_to
                     .as_ref()
-                    .is_none_or(|hidden| stored.key > *hidden);
+                    .is_none_or(|hidden| entry.key > *hidden);
             if deleted || is_visible {
-                hidden_up_to.get_or_insert_default().clone_from(&stored.key);
+                hidden_up_to.get_or_insert_default().clone_from(&entry.key);
             }
         }
         // This must come before the run continues and frees the block.
-        each(stored, is_visible, runs.value(*run, stored.place));
+        each(entry, is_visible, runs.value(*run, entry.place));
         match runs.next(*run, opener) {
-            Some(next) => *stored = next,
+            Some(next) => *entry = next,
             None => drop(PeekMut::pop(head)),
         }
     }

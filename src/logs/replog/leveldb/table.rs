@@ -1,8 +1,8 @@
 //! Reads tables as the library does: footer, index and blocks. Also checks every checksum.
 //!
-//! The content of a block and its visibility for the library are separate answers: see [`BlockFault::hides`]. A
-//! wrong checksum hides nothing, since Mesos does not check it. One block is in memory at a time, and its
-//! entries are returned one by one.
+//! The content of a block and its visibility for the library are separate answers: see [`BlockFault::hides_data`]. A
+//! wrong checksum hides nothing, since Mesos does not check it. One block is in memory at a time, and its entries are
+//! returned one by one.
 
 use super::bytes::Cursor;
 use super::window::{Piece, Window};
@@ -99,8 +99,8 @@ fn block_or_unchecked(
         .ok_or(BlockFault::Truncated)?;
     if handle.size > BLOCK_BYTES_MAX {
         // It is only too large for us if the file is long enough.
-        let is_cut = file.get(end - 1, 1)?.is_empty();
-        return Err(if is_cut {
+        let is_truncated = file.get(end - 1, 1)?.is_empty();
+        return Err(if is_truncated {
             BlockFault::Truncated
         } else {
             BlockFault::TooLarge
@@ -178,14 +178,14 @@ pub(crate) fn scan_block(file: &mut Window<'_>, offset: u64) -> Option<Handle> {
                 });
             }
         }
-        let (_shared, fresh, len) = (cursor.varint32()?, cursor.varint32()?, cursor.varint32()?);
-        cursor.take(fresh as usize)?;
+        let (_shared, unshared, len) = (cursor.varint32()?, cursor.varint32()?, cursor.varint32()?);
+        cursor.take(unshared as usize)?;
         cursor.take(len as usize)?;
         entries += 1;
     }
 }
 
-/// Walks a block's entries in order.
+/// Iterates over a block's entries in order.
 pub(crate) struct Entries {
     bytes: Piece,
     at: usize,
@@ -225,30 +225,30 @@ impl Entries {
         Some((first, if count == 0 { first } else { end }))
     }
 
-    /// Returns the value of the next entry; its key is in [`Entries::key`].
+    /// Returns the value of the next entry; its key is in [`BlockEntries::key`].
     pub fn next_entry(&mut self) -> Option<ValueAt> {
         if self.at >= self.end || self.fault.is_some() {
             return None;
         }
-        let found = self.step();
-        if found.is_none() {
+        let value = self.step();
+        if value.is_none() {
             self.fault = Some(BlockFault::EntryCut);
         }
-        found
+        value
     }
 
     fn step(&mut self) -> Option<ValueAt> {
         let mut cursor = Cursor::new(self.bytes.get(self.at..self.end)?);
-        let (shared, fresh, len) = (cursor.varint32()?, cursor.varint32()?, cursor.varint32()?);
+        let (shared, unshared, len) = (cursor.varint32()?, cursor.varint32()?, cursor.varint32()?);
         if self.key.len() < shared as usize {
             return None;
         }
-        let fresh = cursor.take(fresh as usize)?;
+        let unshared = cursor.take(unshared as usize)?;
         let at = self.end - cursor.rest.len();
         cursor.take(len as usize)?;
         self.at = self.end - cursor.rest.len();
         self.key.truncate(shared as usize);
-        self.key.extend_from_slice(fresh);
+        self.key.extend_from_slice(unshared);
         Some(ValueAt {
             at,
             len: len as usize,

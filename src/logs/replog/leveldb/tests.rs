@@ -1,4 +1,4 @@
-//! Directories made from first principles, for rules that no recorded directory shows.
+//! Tests with constructed directories, for rules that no recorded directory shows.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +43,7 @@ type Op = (Vec<u8>, Option<Vec<u8>>);
 /// A sequence number, a key, and a value or a deletion.
 type NumberedEntry<'r> = (u64, &'r [u8], Option<Vec<u8>>);
 
-/// A directory in the making.
+/// Builds the files of a directory.
 #[derive(Default)]
 struct DirectoryBuilder {
     files: BTreeMap<String, Vec<u8>>,
@@ -135,7 +135,7 @@ fn look(files: &Files) -> Inspection {
 fn records_cross_blocks_and_padding() {
     // Lengths around the end of a block leave every remainder that can be left, the ones too short for a head too.
     for tail in 0..24_usize {
-        let mut made = DirectoryBuilder::new();
+        let mut builder = DirectoryBuilder::new();
         let batches: Vec<_> = (1..=6_u64)
             .map(|n| {
                 (
@@ -148,8 +148,8 @@ fn records_cross_blocks_and_padding() {
             })
             .chain([(7, vec![voting()])])
             .collect();
-        made.wal(9, &batches);
-        let mut files = made.files();
+        builder.wal(9, &batches);
+        let mut files = builder.files();
         // Space that was reserved and never written follows.
         files.get_mut("000009.log").unwrap().extend(vec![0; 40_000]);
         let inspection = look(&files);
@@ -170,13 +170,13 @@ fn records_cross_blocks_and_padding() {
 
 #[test]
 fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
-    let mut made = DirectoryBuilder::new();
+    let mut builder = DirectoryBuilder::new();
     let batches: Vec<_> = [(1, vec![voting()])]
         .into_iter()
         .chain((2..=200).map(|n| (n, vec![put(n, append(n, 500))])))
         .collect();
-    made.wal(9, &batches);
-    let mut files = made.files();
+    builder.wal(9, &batches);
+    let mut files = builder.files();
     let log = files.get_mut("000009.log").unwrap();
     let at = log
         .windows(10)
@@ -206,23 +206,23 @@ fn a_bad_byte_costs_the_rest_of_its_block_and_what_follows_is_salvaged() {
 /// After a crash, a file system may return zeros for the last write. The library skips them.
 #[test]
 fn zeros_in_place_of_records_are_said() {
-    let mut made = DirectoryBuilder::new();
+    let mut builder = DirectoryBuilder::new();
     let batches: Vec<_> = [(1, vec![voting()])]
         .into_iter()
         .chain((2..=200).map(|n| (n, vec![put(n, append(n, 500))])))
         .collect();
-    made.wal(9, &batches);
+    builder.wal(9, &batches);
     let found = |files: &Files, code: &str| {
         let inspection = look(files);
         let finding = inspection.finding(code).cloned();
         (finding.unwrap(), seen(&inspection).last().copied())
     };
-    let whole = made.files();
-    let mut tail = whole.clone();
+    let complete = builder.files();
+    let mut tail = complete.clone();
     let log = tail.get_mut("000009.log").unwrap();
     let len = log.len();
     log[40_000..].fill(0);
-    // The record in which they begin has a wrong checksum, and costs its block; what follows is zeros alone.
+    // The record in which they begin has a wrong checksum, so its block is lost. Only zeros follow.
     let (finding, last) = found(&tail, "wal-torn");
     assert_eq!(
         (finding.severity, finding.offset),
@@ -246,9 +246,9 @@ fn zeros_in_place_of_records_are_said() {
             .starts_with(&format!("{len} bytes of zeros")),
         "{finding:?}"
     );
-    // An old replica takes room ahead, and is only killed.
+    // An old replica reserves space in advance, and was only killed.
     assert!(!inspect_as(&tail, Profile::Leveldb14).has("wal-torn"));
-    let mut middle = whole;
+    let mut middle = complete;
     middle.get_mut("000009.log").unwrap()[32_768..65_536].fill(0);
     let (finding, last) = found(&middle, "wal-zeros");
     assert_eq!(finding.severity, Severity::Damage);
@@ -259,20 +259,20 @@ fn zeros_in_place_of_records_are_said() {
 #[test]
 fn what_is_cut_off_may_differ() {
     let made = |early: &dyn Fn(u64) -> Vec<u8>| {
-        let mut made = DirectoryBuilder::new();
+        let mut builder = DirectoryBuilder::new();
         let values = (1..6)
             .map(|n| (n, early(n)))
             .chain((6..11).map(|n| (n, append(n, 50))))
             .chain([(11, truncate(11, 8))]);
         let batches = values.map(|(n, value)| (n + 1, vec![put(n, value)]));
-        made.wal(
+        builder.wal(
             9,
             &[(1, vec![voting()])]
                 .into_iter()
                 .chain(batches)
                 .collect::<Vec<_>>(),
         );
-        look(&made.files())
+        look(&builder.files())
     };
     let (written, blank) = (made(&|n| append(n, 50)), made(&|n| nop(n, n > 3, true)));
     let differing = |one: &Inspection, other: &Inspection| {
@@ -289,9 +289,9 @@ fn what_is_cut_off_may_differ() {
     assert_eq!(differing(&written, &blank), []);
     // Without the truncation they are two logs.
     let longer = |value: Vec<u8>| {
-        let mut made = DirectoryBuilder::new();
-        made.wal(9, &[(1, vec![voting()]), (2, vec![put(1, value)])]);
-        look(&made.files())
+        let mut builder = DirectoryBuilder::new();
+        builder.wal(9, &[(1, vec![voting()]), (2, vec![put(1, value)])]);
+        look(&builder.files())
     };
     assert_eq!(
         differing(&longer(append(1, 50)), &longer(nop(1, false, true))),
@@ -303,24 +303,25 @@ fn what_is_cut_off_may_differ() {
 #[test]
 fn a_table_that_was_not_finished_is_no_damage() {
     let made = |unfinished: Option<Vec<u8>>| {
-        let mut made = DirectoryBuilder::new();
+        let mut builder = DirectoryBuilder::new();
         let (key, value) = voting();
-        made.table(
+        builder.table(
             3,
             Some(1),
             "ldb",
             &[(1, &key, value), (2, &key_of(1), Some(append(1, 5_000)))],
         );
-        made.last_sequence = 2;
-        made.wal(
+        builder.last_sequence = 2;
+        builder.wal(
             9,
             &(3..=60)
                 .map(|n| (n, vec![put(n - 1, append(n - 1, 500))]))
                 .collect::<Vec<_>>(),
         );
-        made.files
+        builder
+            .files
             .extend(unfinished.map(|bytes| ("000011.ldb".to_owned(), bytes)));
-        made.files()
+        builder.files()
     };
     let mut flushed = DirectoryBuilder::new();
     let values: Vec<(u64, Vec<u8>)> = (2..60).map(|n| (n, key_of(n))).collect();
@@ -329,15 +330,15 @@ fn a_table_that_was_not_finished_is_no_damage() {
         .map(|(n, key)| (n + 1, key.as_slice(), Some(append(*n, 500))))
         .collect();
     flushed.table(11, None, "ldb", &entries);
-    let whole = flushed.files.remove("000011.ldb").unwrap();
+    let complete = flushed.files.remove("000011.ldb").unwrap();
     let (half, mut torn, mut zeros) = (
-        whole[..whole.len() / 2].to_vec(),
-        whole.clone(),
-        whole.clone(),
+        complete[..complete.len() / 2].to_vec(),
+        complete.clone(),
+        complete.clone(),
     );
     torn[100] ^= 1;
     zeros[4_000..].fill(0);
-    for unfinished in [Vec::new(), half, torn, zeros, vec![7; 5_000], whole] {
+    for unfinished in [Vec::new(), half, torn, zeros, vec![7; 5_000], complete] {
         let found = look(&made(Some(unfinished)));
         assert_eq!(seen(&found), (1..60).collect::<Vec<_>>());
         assert!(
@@ -357,29 +358,29 @@ fn a_table_that_was_not_finished_is_no_damage() {
 #[test]
 fn names_of_tables_and_what_is_not_listed() {
     let made = |suffix: &str| {
-        let mut made = DirectoryBuilder::new();
+        let mut builder = DirectoryBuilder::new();
         let (key, value) = voting();
-        made.table(
+        builder.table(
             3,
             Some(1),
             suffix,
             &[(1, &key, value), (2, &key_of(1), Some(nop(1, false, true)))],
         );
-        made.table(
+        builder.table(
             4,
             Some(1),
             "ldb",
             &[(3, &key_of(2), Some(nop(2, false, true)))],
         );
-        made.table(
+        builder.table(
             5,
             None,
             "ldb",
             &[(4, &key_of(3), Some(nop(3, false, true)))],
         );
-        made.last_sequence = 9;
-        made.wal(9, &[]);
-        made
+        builder.last_sequence = 9;
+        builder.wal(9, &[]);
+        builder
     };
     let mixed = look(&made("sst").files());
     assert_eq!(seen(&mixed), [1, 2]);
@@ -418,12 +419,12 @@ fn names_of_tables_and_what_is_not_listed() {
 #[test]
 fn which_logs_are_replayed() {
     let with = |prev: u64| {
-        let mut made = DirectoryBuilder::new();
-        made.wal(7, &[(1, vec![put(1, nop(1, false, true))])]);
-        made.wal(8, &[(2, vec![put(2, nop(2, false, true))])]);
-        made.wal(9, &[(3, vec![put(3, nop(3, false, true)), voting()])]);
-        made.wal(12, &[(5, vec![put(4, nop(4, false, true))])]);
-        let mut files = made.files();
+        let mut builder = DirectoryBuilder::new();
+        builder.wal(7, &[(1, vec![put(1, nop(1, false, true))])]);
+        builder.wal(8, &[(2, vec![put(2, nop(2, false, true))])]);
+        builder.wal(9, &[(3, vec![put(3, nop(3, false, true)), voting()])]);
+        builder.wal(12, &[(5, vec![put(4, nop(4, false, true))])]);
+        let mut files = builder.files();
         // Another edit: the previous log's number.
         let current = files.get_mut("MANIFEST-000001").unwrap();
         let edit = log_record(current.len() as u64, &[9, prev as u8]);
@@ -438,9 +439,9 @@ fn which_logs_are_replayed() {
 
 #[test]
 fn newer_entries_hide_older_ones_across_levels() {
-    let mut made = DirectoryBuilder::new();
+    let mut builder = DirectoryBuilder::new();
     let (key, value) = voting();
-    made.table(
+    builder.table(
         2,
         Some(2),
         "ldb",
@@ -451,7 +452,7 @@ fn newer_entries_hide_older_ones_across_levels() {
             (4, &key_of(5), Some(nop(5, false, true))),
         ],
     );
-    made.table(
+    builder.table(
         3,
         Some(0),
         "ldb",
@@ -460,7 +461,7 @@ fn newer_entries_hide_older_ones_across_levels() {
             (11, &key_of(5), None),
         ],
     );
-    made.table(
+    builder.table(
         4,
         Some(0),
         "ldb",
@@ -470,18 +471,18 @@ fn newer_entries_hide_older_ones_across_levels() {
         ],
     );
     // Beyond the last sequence that the manifest and the log know: hidden from a reader.
-    made.table(
+    builder.table(
         5,
         Some(0),
         "ldb",
         &[(99, &key_of(4), Some(nop(4, false, true)))],
     );
-    made.last_sequence = 13;
-    made.wal(
+    builder.last_sequence = 13;
+    builder.wal(
         9,
         &[(14, vec![put(6, nop(6, false, true)), (key_of(3), None)])],
     );
-    let inspection = look(&made.files());
+    let inspection = look(&builder.files());
     assert_eq!(seen(&inspection), [2, 6]);
     let view = &inspection.mesos_view;
     assert_eq!(
@@ -601,21 +602,21 @@ fn positions_at_the_edges() {
         ),
     ];
     for (entries, (begin, end, holes)) in rows {
-        let mut made = DirectoryBuilder::new();
+        let mut builder = DirectoryBuilder::new();
         let ops: Vec<_> = entries
             .into_iter()
             .map(|(key, value)| (key, Some(value)))
             .collect();
-        made.wal(9, &[(1, ops)]);
-        let view = look(&made.files()).summary.mesos_view;
+        builder.wal(9, &[(1, ops)]);
+        let view = look(&builder.files()).summary.mesos_view;
         assert_eq!(
             (view.begin, view.end, view.holes),
             (Some(begin), Some(end), Some(holes))
         );
     }
     // Two keys have the same position. The last one in the iteration counts.
-    let mut made = DirectoryBuilder::new();
-    made.wal(
+    let mut builder = DirectoryBuilder::new();
+    builder.wal(
         9,
         &[(
             1,
@@ -625,7 +626,7 @@ fn positions_at_the_edges() {
             ],
         )],
     );
-    let view = look(&made.files()).summary.mesos_view;
+    let view = look(&builder.files()).summary.mesos_view;
     assert_eq!((view.actions, view.unlearned), (1, Some(1)));
 }
 
@@ -645,13 +646,13 @@ fn batches_that_do_not_keep_their_word() {
         cut.truncate(cut.len() - 4);
         cut
     };
-    let mut made = DirectoryBuilder::new();
+    let mut builder = DirectoryBuilder::new();
     let mut file = log_record(0, &long);
     for record in [cut, vec![1, 2, 3]] {
         file.extend(log_record(file.len() as u64, &record));
     }
-    made.files.insert("000009.log".to_owned(), file);
-    let inspection = look(&made.files());
+    builder.files.insert("000009.log".to_owned(), file);
+    let inspection = look(&builder.files());
     // Everything before the error counts.
     assert_eq!(
         (inspection.mesos_view.status, seen(&inspection)),
@@ -700,15 +701,15 @@ fn varint(n: u64) -> Vec<u8> {
 #[test]
 fn blocks_of_all_kinds() {
     type Case<'c> = (&'static str, &'c [u8], u8, Option<Status>, Option<Status>);
-    // The block of a table of our own making, taken out of it.
+    // The only block of a table that our encoder wrote.
     let entries = Entries::from([(
         METADATA_KEY.to_vec(),
         (1, Some(encode_metadata(Status::Voting, 3))),
     )]);
-    let (whole, smallest, largest) = table(&entries).unwrap();
-    let block = whole
+    let (complete, smallest, largest) = table(&entries).unwrap();
+    let block = complete
         .get(
-            ..whole
+            ..complete
                 .windows(8)
                 .position(|bytes| bytes == [0, 0, 0, 0, 1, 0, 0, 0])
                 .unwrap()
@@ -755,21 +756,21 @@ fn blocks_of_all_kinds() {
         ),
     ];
     for (name, bytes, kind, bundled, distribution) in rows {
-        let mut made = DirectoryBuilder::new();
+        let mut builder = DirectoryBuilder::new();
         let file = one_block(bytes, kind);
         let size = file.len() as u64;
-        made.files.insert("000003.ldb".to_owned(), file);
+        builder.files.insert("000003.ldb".to_owned(), file);
         let (smallest, largest) = (smallest.clone(), largest.clone());
-        made.tables.push(TableMeta {
+        builder.tables.push(TableMeta {
             level: 1,
             number: 3,
             size,
             smallest,
             largest,
         });
-        made.last_sequence = 5;
-        made.wal(9, &[]);
-        let files = made.files();
+        builder.last_sequence = 5;
+        builder.wal(9, &[]);
+        let files = builder.files();
         assert_eq!(look(&files).mesos_view.status, bundled, "{name}");
         let other = inspect_as(&files, Profile::Leveldb123);
         assert_eq!(
@@ -782,12 +783,12 @@ fn blocks_of_all_kinds() {
 
 #[test]
 fn an_index_that_points_outside_is_named() {
-    let mut made = DirectoryBuilder::new();
+    let mut builder = DirectoryBuilder::new();
     let (key, value) = voting();
-    made.table(3, Some(1), "ldb", &[(1, &key, value)]);
-    made.last_sequence = 5;
-    made.wal(9, &[]);
-    let mut files = made.files();
+    builder.table(3, Some(1), "ldb", &[(1, &key, value)]);
+    builder.last_sequence = 5;
+    builder.wal(9, &[]);
+    let mut files = builder.files();
     let table = files.get_mut("000003.ldb").unwrap();
     // The index's only entry ends with the handle of the only block: an offset of zero, and its size.
     let handle = table
@@ -815,7 +816,7 @@ fn content_is_in_the_order_of_positions_whatever_the_keys() {
     let [header, one, two] = frames.as_slice() else {
         panic!("{} frames", frames.len())
     };
-    // By key: the record. Then entries, noops, transactions, what is stepped over, and aborted frames.
+    // By key: the record. Then entries, noops, transactions, skipped actions, and aborted frames.
     let cases: [Case; 6] = [
         (
             "in order",
@@ -884,8 +885,8 @@ fn content_is_in_the_order_of_positions_whatever_the_keys() {
             .zip(&records)
             .map(|(key, record)| (key.clone(), Some(record.clone())));
         wal.wal(9, &[(1, puts.chain([voting()]).collect())]);
-        for (place, made) in [("table", table), ("log", wal)] {
-            let content = &look(&made.files()).summary.content;
+        for (place, builder) in [("table", table), ("log", wal)] {
+            let content = &look(&builder.files()).summary.content;
             let found = [
                 content.entries,
                 content.noops,

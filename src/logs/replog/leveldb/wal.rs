@@ -14,9 +14,9 @@ use crate::replog::positions::{Span, spans_of};
 use crate::replog::record;
 use text::directory::{Source, SourceError};
 
-/// Blocks of the log format.
+/// The block size of the log format.
 pub(super) const BLOCK: usize = 32 * 1024;
-/// Checksum, length, type.
+/// The size of a record's header: checksum, length and type.
 pub(super) const HEADER: usize = 7;
 /// Bytes read ahead.
 const AHEAD: usize = 8 * BLOCK;
@@ -32,7 +32,7 @@ pub(super) const MIDDLE: u8 = 3;
 pub(super) const LAST: u8 = 4;
 /// The highest sequence number that the library can store.
 pub(super) const SEQUENCE_MAX: u64 = (1 << 56) - 1;
-/// Drops kept per file.
+/// Maximum number of dropped ranges that are kept per file.
 const DROPS_MAX: usize = 1_000;
 /// Maximum number of readable records in ignored places that wait to be returned.
 const HIDDEN_MAX: usize = 10_000;
@@ -131,13 +131,13 @@ impl<'s> LogReader<'s> {
             return Some(hidden);
         }
         // The fragments of an incomplete record, joined.
-        let mut scratch: Option<LogRecord> = None;
+        let mut incomplete: Option<LogRecord> = None;
         loop {
             let (offset, step) = self.physical();
             match step {
                 Step::Fragment(kind @ (FULL | FIRST), range) => {
                     // Old writers sometimes write an empty first fragment, which is no loss.
-                    if let Some(partial) = scratch.take()
+                    if let Some(partial) = incomplete.take()
                         && !partial.bytes.is_empty()
                     {
                         self.report_partial(
@@ -145,20 +145,20 @@ impl<'s> LogReader<'s> {
                             &format!("partial record without end({kind})"),
                         );
                     }
-                    scratch = Some(LogRecord {
+                    incomplete = Some(LogRecord {
                         offset,
                         bytes: self.bytes(range).to_vec(),
                         hidden: false,
                     });
                     if kind == FULL {
-                        return scratch;
+                        return incomplete;
                     }
                 }
-                Step::Fragment(kind @ (MIDDLE | LAST), range) => match &mut scratch {
+                Step::Fragment(kind @ (MIDDLE | LAST), range) => match &mut incomplete {
                     Some(partial) => {
                         partial.bytes.extend_from_slice(self.bytes(range));
                         if kind == LAST {
-                            return scratch;
+                            return incomplete;
                         }
                     }
                     None => {
@@ -168,16 +168,17 @@ impl<'s> LogReader<'s> {
                     }
                 },
                 Step::Fragment(kind, range) => {
-                    let (offset, held) = scratch.take().map_or((offset, Vec::new()), |partial| {
-                        (partial.offset, partial.bytes)
-                    });
+                    let (offset, data) =
+                        incomplete.take().map_or((offset, Vec::new()), |partial| {
+                            (partial.offset, partial.bytes)
+                        });
                     // The library reads it as a signed byte, and prints it as a long unsigned number.
                     let kind = i32::from(kind.cast_signed()).cast_unsigned();
                     let reason = format!("unknown record type {kind}");
-                    self.report(offset, range.len() + held.len(), &reason, &held);
+                    self.report(offset, range.len() + data.len(), &reason, &data);
                 }
                 Step::Bad => {
-                    if let Some(partial) = scratch.take() {
+                    if let Some(partial) = incomplete.take() {
                         self.report_partial(&partial, "error in middle of record");
                     }
                     if let Some(hidden) = self.hidden.pop() {
@@ -185,13 +186,13 @@ impl<'s> LogReader<'s> {
                     }
                 }
                 Step::Eof => {
-                    if let Some(LogRecord { offset, bytes, .. }) = scratch {
+                    if let Some(LogRecord { offset, bytes, .. }) = incomplete {
                         self.torn(offset, bytes.len(), "partial record without end(3)", &bytes);
                     }
                     return None;
                 }
             }
-            if let Some(partial) = &scratch
+            if let Some(partial) = &incomplete
                 && partial.bytes.len() > RECORD_BYTES_MAX
             {
                 self.failed = Some(SourceError::TooLarge {
@@ -247,22 +248,22 @@ impl<'s> LogReader<'s> {
             self.fill();
         }
         let (offset, from) = (self.at, self.rest);
-        let whole = self.block.len() - from;
+        let remaining = self.block.len() - from;
         let Some(head) = Physical::of(&self.block, from) else {
             return (offset, Step::Eof);
         };
         if head.data.end > self.block.len() {
             self.rest = self.block.len();
-            let held = self.bytes(head.data.start..self.block.len()).to_vec();
+            let fragment = self.bytes(head.data.start..self.block.len()).to_vec();
             if !self.eof || self.strict_eof {
-                self.report(offset, whole, "bad record length", &held);
+                self.report(offset, remaining, "bad record length", &fragment);
                 return (offset, Step::Bad);
             }
             self.torn(
                 offset,
-                whole,
+                remaining,
                 "record longer than the file",
-                if head.begins() { &held } else { &[] },
+                if head.begins() { &fragment } else { &[] },
             );
             return (offset, Step::Eof);
         }
@@ -284,7 +285,7 @@ impl<'s> LogReader<'s> {
         if !head.sound(&self.block) {
             self.rest = self.block.len();
             let positions = self.salvage(offset, head);
-            self.push(offset, whole, "checksum mismatch", false, positions);
+            self.push(offset, remaining, "checksum mismatch", false, positions);
             return (offset, Step::Bad);
         }
         self.rest = head.data.end;
@@ -326,19 +327,19 @@ impl<'s> LogReader<'s> {
     }
 
     /// Notes an incomplete record at the end of the file.
-    fn torn(&mut self, offset: u64, bytes: usize, reason: &str, held: &[u8]) {
+    fn torn(&mut self, offset: u64, bytes: usize, reason: &str, data: &[u8]) {
         self.push(
             offset,
             bytes,
             reason,
             !self.strict_eof,
-            spans_of(peek(held)),
+            spans_of(peek(data)),
         );
     }
 
     /// Notes bytes that the library reports and ignores.
-    fn report(&mut self, offset: u64, bytes: usize, reason: &str, held: &[u8]) {
-        self.push(offset, bytes, reason, false, spans_of(peek(held)));
+    fn report(&mut self, offset: u64, bytes: usize, reason: &str, data: &[u8]) {
+        self.push(offset, bytes, reason, false, spans_of(peek(data)));
     }
 
     fn push(&mut self, offset: u64, bytes: usize, reason: &str, torn: bool, positions: Vec<Span>) {
@@ -387,8 +388,8 @@ impl Physical {
 }
 
 /// Returns the positions that a batch writes, or the readable beginning of it; ascending.
-fn peek(held: &[u8]) -> Vec<u64> {
-    let mut cursor = Cursor::new(held.get(BATCH_HEADER..).unwrap_or_default());
+fn peek(data: &[u8]) -> Vec<u64> {
+    let mut cursor = Cursor::new(data.get(BATCH_HEADER..).unwrap_or_default());
     let mut positions = Vec::new();
     while let Some(1) = cursor.byte() {
         let Some(key) = cursor.prefixed() else { break };

@@ -41,11 +41,11 @@ impl From<Vec<u8>> for Piece {
 }
 
 impl<'s> Window<'s> {
-    pub fn new(source: &'s dyn Source, name: &str, ahead: usize) -> Self {
+    pub fn new(source: &'s dyn Source, name: &str, read_ahead: usize) -> Self {
         Self {
             source,
             name: name.into(),
-            ahead,
+            ahead: read_ahead,
             start: 0,
             bytes: Arc::default(),
         }
@@ -58,7 +58,7 @@ impl<'s> Window<'s> {
         Ok(self.bytes.get(from..to).unwrap_or_default())
     }
 
-    /// Returns the same bytes as a [`Piece`]. While it exists, the window uses other memory.
+    /// Returns the same bytes as a [`SharedBytes`]. While it exists, the window uses other memory.
     pub fn piece(&mut self, offset: u64, len: usize) -> Result<Piece, SourceError> {
         let (from, to) = self.range(offset, len)?;
         Ok(Piece {
@@ -75,10 +75,10 @@ impl<'s> Window<'s> {
 
     /// Returns the place of these bytes in the window. Moves the window if necessary.
     fn range(&mut self, offset: u64, len: usize) -> Result<(usize, usize), SourceError> {
-        let held = offset
+        let skipped = offset
             .checked_sub(self.start)
             .and_then(|skip| usize::try_from(skip).ok());
-        if let Some(skip) = held
+        if let Some(skip) = skipped
             && let Some(end) = skip.checked_add(len)
             && end <= self.bytes.len()
         {

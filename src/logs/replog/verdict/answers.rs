@@ -1,18 +1,18 @@
 //! Compares the engineer's answers with the evidence.
 
+use super::judge::{BAD, Weighing, host_list};
 use super::model::{Answer, AnswerCheck, Leadership, Pointer, Question};
 use super::replica_state::{ReplicaState, no_log};
-use super::weigh::{BAD, Weighing, host_list};
 use crate::replog::positions::{counted, describe};
 
 impl AnswerCheck {
-    fn new(question: Question, answered: Answer, evidence: Answer, says: &str) -> Self {
+    fn new(question: Question, answered: Answer, evidence: Answer, description: &str) -> Self {
         Self {
             question,
             asked: question.text().to_owned(),
             answered,
             evidence,
-            says: says.to_owned(),
+            says: description.to_owned(),
             contradicts: matches!(
                 (answered, evidence),
                 (Answer::Yes, Answer::No) | (Answer::No, Answer::Yes)
@@ -25,25 +25,30 @@ impl Weighing<'_> {
     /// Returns the three questions, with the engineer's answer and the evidence for each.
     pub fn check_answers(&self) -> Vec<AnswerCheck> {
         let answers = self.evidence.answers;
-        let leads = match self.evidence.leadership {
+        let leader_changes = match self.evidence.leadership {
             Leadership::Stable => Answer::No,
             Leadership::Flapping | Leadership::NotRegistering => Answer::Yes,
             Leadership::Unknown => Answer::Unsure,
         };
         let messages = &self.evidence.messages;
-        let says = if messages.says.is_empty() {
+        let description = if messages.says.is_empty() {
             "unknown"
         } else {
             &messages.says
         };
         let (corrupt, damage) = self.corrupt();
         vec![
-            AnswerCheck::new(Question::A1, answers.failing_over, leads, self.leading()),
+            AnswerCheck::new(
+                Question::A1,
+                answers.failing_over,
+                leader_changes,
+                self.leading(),
+            ),
             AnswerCheck::new(
                 Question::A2,
                 answers.unusual_messages,
                 messages.unusual,
-                says,
+                description,
             ),
             AnswerCheck::new(Question::A3, answers.log_corrupt, corrupt, &damage),
         ]
@@ -86,11 +91,11 @@ impl Weighing<'_> {
             );
             return (Answer::Yes, lost);
         }
-        let gone = self.positions_lost_everywhere();
-        if !gone.is_empty() {
+        let lost_everywhere = self.positions_lost_everywhere();
+        if !lost_everywhere.is_empty() {
             return (
                 Answer::Yes,
-                format!("{} missing on every replica", counted(&gone)),
+                format!("{} missing on every replica", counted(&lost_everywhere)),
             );
         }
         let mut torn = self.good();

@@ -1,9 +1,9 @@
 //! Finds positions that every replica has lost.
 
 use super::Replica;
+use super::judge::{Weighing, pointers};
 use super::model::{Decision, Pointer};
 use super::replica_state::ReplicaState;
-use super::weigh::{Weighing, pointers};
 use crate::replog::positions::{Span, counted, subtract_from_all, union};
 
 /// No leader writes position 0.
@@ -15,12 +15,12 @@ impl Weighing<'_> {
         let Some(summary) = &survivor.summary else {
             return;
         };
-        let missed = subtract_from_all(&summary.mesos_view.hole_spans, &[NEVER_WRITTEN]);
-        let lost = self.unreadable(&missed);
-        if missed.is_empty() {
+        let holes = subtract_from_all(&summary.mesos_view.hole_spans, &[NEVER_WRITTEN]);
+        let lost = self.unreadable(&holes);
+        if holes.is_empty() {
             return;
         }
-        let (host, spans) = (&survivor.host, counted(&missed));
+        let (host, spans) = (&survivor.host, counted(&holes));
         let text = match lost.as_slice() {
             [] => format!(
                 "{host} lacks {spans}, but the files of another replica still have this data"
@@ -32,7 +32,7 @@ impl Weighing<'_> {
                 )
             }
         };
-        self.add_reason(text, vec![Pointer::on(host, "holes", &missed)]);
+        self.add_reason(text, vec![Pointer::on(host, "holes", &holes)]);
         self.lacks = union(self.lacks.drain(..).chain(lost).collect());
     }
 
@@ -51,29 +51,29 @@ impl Weighing<'_> {
         for other in holes {
             common = subtract_from_all(&common, &subtract_from_all(&common, other));
         }
-        let mut kept = vec![NEVER_WRITTEN];
-        kept.extend(&self.evidence.given_up);
+        let mut not_lost = vec![NEVER_WRITTEN];
+        not_lost.extend(&self.evidence.given_up);
         for summary in self
             .evidence
             .replicas
             .iter()
             .flat_map(|replica| &replica.summary)
         {
-            kept.extend(&summary.salvage.learned_spans);
+            not_lost.extend(&summary.salvage.learned_spans);
         }
-        subtract_from_all(&common, &union(kept))
+        subtract_from_all(&common, &union(not_lost))
     }
 
     /// Decides what to do if every replica opens, but all lost the same positions.
-    pub fn lost_everywhere(&mut self, gone: &[Span]) -> Decision {
+    pub fn lost_everywhere(&mut self, lost: &[Span]) -> Decision {
         let text = format!(
             "{} missing on every replica, although all have later ones: this data is lost. A scheduler starts \
              without it and reports no error. Back up the log directories first: the rest may be newer than the \
              backup",
-            counted(gone)
+            counted(lost)
         );
         let good = self.good();
-        self.add_decisive_reason(text, pointers(&good, "holes", gone));
+        self.add_decisive_reason(text, pointers(&good, "holes", lost));
         self.back_up(&good);
         Decision::Reinitialize
     }

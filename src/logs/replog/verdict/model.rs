@@ -464,7 +464,7 @@ impl Verdict {
                 let hosts: Vec<&str> = self
                     .reasons_with(Reason::CATCHES_UP)
                     .flat_map(|reason| &reason.evidence)
-                    .filter_map(|at| at.replica.as_deref())
+                    .filter_map(|pointer| pointer.replica.as_deref())
                     .collect();
                 format!(
                     "{}. Start {}: the missing entries are copied from the other schedulers",
@@ -545,7 +545,8 @@ impl Verdict {
         self.other_states().next().is_some()
     }
 
-    /// Returns whether schedulers may start, except on the hosts in [`Self::contrary`]: a quorum has one state.
+    /// Returns whether schedulers may start, except on the hosts in [`Self::conflicting_hosts`]: a quorum has one
+    /// state.
     pub fn lets_start(&self) -> bool {
         matches!(
             self.decision,

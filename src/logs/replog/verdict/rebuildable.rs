@@ -1,8 +1,8 @@
 //! Finds data that is still in the files, although no replica would load it: a new log can be built from it.
 
+use super::judge::{Weighing, host_list};
 use super::model::{Decision, Pointer, Reason};
 use super::replica_state::{ReplicaState, lacking};
-use super::weigh::{Weighing, host_list};
 use crate::replog::positions::{Span, counted, describe, subtract_from_all, union};
 
 impl Weighing<'_> {
@@ -44,16 +44,16 @@ impl Weighing<'_> {
             .zip(salvages)
             .max_by_key(|(_, salvage)| salvage.end)?;
         let begin = salvage.begin.unwrap_or(0);
-        let whole = Span::new(begin, salvage.end.unwrap_or(begin));
-        let (names, missing) = (host_list(&damaged), self.unreadable(&[whole]));
-        let but = if missing.is_empty() {
+        let range = Span::new(begin, salvage.end.unwrap_or(begin));
+        let (hosts, missing) = (host_list(&damaged), self.unreadable(&[range]));
+        let except = if missing.is_empty() {
             String::new()
         } else {
             format!(", except {}", describe(&missing))
         };
         let text = format!(
-            "the data still exists: no replica can start with it, but the files on {names} contain positions \
-             {whole}{but}. Build a new log from them, and do not initialize an empty one"
+            "the data still exists: no replica can start with it, but the files on {hosts} contain positions \
+             {range}{except}. Build a new log from them, and do not initialize an empty one"
         );
         self.back_up(&damaged);
         if let Some(files) = lacking(self.evidence) {
@@ -63,7 +63,7 @@ impl Weighing<'_> {
         }
         self.lacks = missing;
         self.may_be_elsewhere();
-        Some(self.keep_copy(best, text, Reason::REBUILD, &[whole]))
+        Some(self.keep_copy(best, text, Reason::REBUILD, &[range]))
     }
 
     /// Returns whether a damaged replica has a complete state that begins after the end of every good one.
@@ -107,10 +107,10 @@ impl Weighing<'_> {
 
     /// Warns about excluded hosts that may have newer entries.
     fn may_be_elsewhere(&mut self) {
-        let out = self.evidence.left_out.join(", ");
-        if !out.is_empty() {
+        let excluded = self.evidence.left_out.join(", ");
+        if !excluded.is_empty() {
             let text = format!(
-                "{out} is excluded, and may have newer entries: power it on first, if you can"
+                "{excluded} is excluded, and may have newer entries: power it on first, if you can"
             );
             self.add_reason(text, vec![Pointer::of("left-out")]);
         }

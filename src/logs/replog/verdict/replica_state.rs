@@ -170,13 +170,13 @@ pub(super) fn lacking(evidence: &Evidence) -> Option<&'static str> {
     if evidence.replicas.len() < 2 {
         return None;
     }
-    let found = NOT_COPIED.into_iter().find(|(code, _)| {
+    let missing = NOT_COPIED.into_iter().find(|(code, _)| {
         evidence
             .replicas
             .iter()
             .all(|replica| replica.finding(code).is_some())
     });
-    found.map(|(_, files)| files)
+    missing.map(|(_, files)| files)
 }
 
 /// Returns whether the path is wrong: that does not mean that the log was wiped.

@@ -1,8 +1,8 @@
 //! Detects replicas that belong to two different logs, so that they cannot show which state is right.
 
+use super::judge::{Weighing, pointers};
 use super::model::Reason;
 use super::replica_state::ReplicaState;
-use super::weigh::{Weighing, pointers};
 
 /// Maximum difference between the clocks of schedulers, in milliseconds.
 const CLOCKS_MS: i64 = 60_000;
@@ -13,8 +13,8 @@ impl Weighing<'_> {
     pub fn two_logs(&mut self) -> bool {
         let good = self.replicas_in(&[ReplicaState::Good, ReplicaState::Astray]);
 
-        let found = good.iter().find_map(|one| {
-            let own = one.newest_snapshot().filter(|own| own.tasks > 0)?;
+        let pair = good.iter().find_map(|newer| {
+            let own = newer.newest_snapshot().filter(|own| own.tasks > 0)?;
             let other = good.iter().find(|other| {
                 other.newest_snapshot().is_some_and(|theirs| {
                     own.restored == theirs.restored
@@ -22,9 +22,9 @@ impl Weighing<'_> {
                         && own.timestamp_ms > theirs.timestamp_ms.map(|ms| ms + CLOCKS_MS)
                 })
             })?;
-            Some([*one, *other])
+            Some([*newer, *other])
         });
-        let Some(both) = found else { return false };
+        let Some(both) = pair else { return false };
         let [new, old] = both.map(|replica| &replica.host);
         let text = format!(
             "{new} has a newer state than {old}, but at an earlier position: these are two different logs. If the \

@@ -18,7 +18,7 @@ use super::{
     log_store::{Entry, in_line},
     patterns::{EmbeddedMessage, Pattern, Table},
     rotation::name_of_set,
-    scan::{KnownLine, Scanner},
+    scanner::{KnownLine, Scanner},
     summary::Sample,
     tally::{RawSample, text_of},
     time::{Clock, HOUR_MS},
@@ -82,9 +82,9 @@ pub(super) type OnMatch<'k> = dyn FnMut(KnownLine<'_>) + 'k;
 
 impl Scanner {
     /// Reads complete lines. With `single`, the bytes are one line without its end.
-    pub(super) fn read_block(&mut self, block: &[u8], single: bool, known: &mut OnMatch<'_>) {
+    pub(super) fn read_block(&mut self, block: &[u8], single: bool, on_match: &mut OnMatch<'_>) {
         let table = Arc::clone(&self.table);
-        let any_odd = is_decorated(block);
+        let any_decorated = is_decorated(block);
         let mut hits = table.anywhere(block).map(Iterator::peekable);
         let mut start = 0;
         let mut newest: &[u8] = b"";
@@ -109,8 +109,8 @@ impl Scanner {
                 (self.heading, before) = (Some(name), None);
                 continue;
             }
-            if any_odd && is_decorated(line) || self.heading.is_some() {
-                self.read_prefixed(&table, clean_line(&text_of(line)).as_bytes(), known);
+            if any_decorated && is_decorated(line) || self.heading.is_some() {
+                self.read_prefixed(&table, clean_line(&text_of(line)).as_bytes(), on_match);
                 before = None;
                 continue;
             }
@@ -124,35 +124,35 @@ impl Scanner {
                     self.read_time(line);
                     let mut parsed_line = ParsedLine::new(line, message, floating);
                     parsed_line.fatal = line.starts_with(b"F");
-                    let is_known = self.match_patterns(&table, &parsed_line, known);
+                    let is_known = self.match_patterns(&table, &parsed_line, on_match);
                     if !is_known && line.len() > SEVERAL_BYTES {
-                        self.read_joined_lines(&table, line, known);
+                        self.read_joined_lines(&table, line, on_match);
                     }
                     (true, is_known)
                 }
-                Head::Other => self.read_prefixed(&table, line, known),
+                Head::Other => self.read_prefixed(&table, line, on_match),
                 Head::None => {
                     let message = known_exception(&table, line, floating);
                     let parsed_line = ParsedLine::new(line, message, floating);
                     (
                         false,
-                        self.match_patterns(&table, &parsed_line, known)
-                            || self.read_embedded(&table, line, known),
+                        self.match_patterns(&table, &parsed_line, on_match)
+                            || self.read_embedded(&table, line, on_match),
                     )
                 }
             };
             if levelled {
                 // No continuation followed: the line was complete, or cut off.
-                if let Some(whole) = before {
+                if let Some(complete) = before {
                     let at = self.at_line.saturating_sub(1);
                     let at = self.is_in_period(before_ms).then_some(at);
-                    self.widest_lines.add(whole, at);
+                    self.widest_lines.add(complete, at);
                 }
                 self.widest_lines
                     .note_width(if is_known { line.len() } else { 0 });
                 (before, self.open) = ((!is_known).then_some(line), None);
             } else if !is_known && (before.is_some() || self.open.is_some()) {
-                self.read_continuation(&table, before.take(), line, known);
+                self.read_continuation(&table, before.take(), line, on_match);
             } else {
                 (before, self.open) = (None, None);
             }
@@ -203,8 +203,8 @@ impl Scanner {
     /// Handles the hour that occurs twice in autumn: after the clock was set back, it is the second one.
     fn second_hour(&mut self, ms: Option<i64>, last: Option<i64>) -> Option<i64> {
         let ms = ms?;
-        let put_back = last.is_some_and(|last| (BACK_MS..=HOUR_MS).contains(&(last - ms)));
-        if !(put_back || self.put_back) || !occurs_twice(ms, &self.clock.zone) {
+        let is_set_back = last.is_some_and(|last| (BACK_MS..=HOUR_MS).contains(&(last - ms)));
+        if !(is_set_back || self.put_back) || !occurs_twice(ms, &self.clock.zone) {
             return Some(ms);
         }
         self.put_back = true;
@@ -233,7 +233,7 @@ impl Scanner {
         &mut self,
         table: &Table,
         line: &[u8],
-        known: &mut OnMatch<'_>,
+        on_match: &mut OnMatch<'_>,
     ) -> (bool, bool) {
         let text = text_of(line);
         if text.starts_with('{') {
@@ -241,13 +241,13 @@ impl Scanner {
             if !entries.is_empty() {
                 let mut is_known = false;
                 for entry in &entries {
-                    is_known |= self.read_entry(table, entry, known);
+                    is_known |= self.read_entry(table, entry, on_match);
                 }
                 return (true, is_known);
             }
         }
         if line.len() > SEVERAL_BYTES && line_starts(line).nth(1).is_some() {
-            return (true, self.read_joined_lines(table, line, known));
+            return (true, self.read_joined_lines(table, line, on_match));
         }
         let parsed = parse(&text, &self.clock);
         let heading = self.heading.clone();
@@ -256,16 +256,21 @@ impl Scanner {
             line,
             &parsed,
             parsed.host.or(heading.as_deref()),
-            known,
+            on_match,
         );
         (
             parsed.level.is_some(),
-            is_known || parsed.level.is_none() && self.read_embedded(table, line, known),
+            is_known || parsed.level.is_none() && self.read_embedded(table, line, on_match),
         )
     }
 
     /// Reads lines that lost their line ends when they were copied.
-    fn read_joined_lines(&mut self, table: &Table, line: &[u8], known: &mut OnMatch<'_>) -> bool {
+    fn read_joined_lines(
+        &mut self,
+        table: &Table,
+        line: &[u8],
+        on_match: &mut OnMatch<'_>,
+    ) -> bool {
         let bounds: Vec<usize> = line_starts(line).chain([line.len()]).collect();
         if bounds.len() <= 2 {
             return false;
@@ -274,7 +279,7 @@ impl Scanner {
         for &[start, end] in bounds.array_windows() {
             let text = text_of(line.get(start..end).unwrap_or_default());
             let parsed = parse(&text, &self.clock);
-            is_known |= self.read_parsed(table, text.as_bytes(), &parsed, None, known);
+            is_known |= self.read_parsed(table, text.as_bytes(), &parsed, None, on_match);
         }
         is_known
     }
@@ -290,7 +295,7 @@ impl Scanner {
     }
 
     /// Reads one entry of a log store. Returns whether a pattern matches.
-    fn read_entry(&mut self, table: &Table, entry: &Entry, known: &mut OnMatch<'_>) -> bool {
+    fn read_entry(&mut self, table: &Table, entry: &Entry, on_match: &mut OnMatch<'_>) -> bool {
         let Some(text) = &entry.text else {
             self.note_time(entry.time_ms);
             self.count_unread(b"a line that is too long");
@@ -314,18 +319,18 @@ impl Scanner {
             if entry.odd_time.is_some() && parsed.time_ms.is_none() {
                 self.time_ms = None;
             }
-            let knows = self.read_parsed(table, text.as_bytes(), &parsed, host, known)
-                || parsed.level.is_none() && self.read_embedded(table, text.as_bytes(), known);
-            if knows {
+            let matches = self.read_parsed(table, text.as_bytes(), &parsed, host, on_match)
+                || parsed.level.is_none() && self.read_embedded(table, text.as_bytes(), on_match);
+            if matches {
                 self.widest_lines.note_width(text.len());
             } else {
                 let at = self.is_in_period(self.time_ms).then_some(entry.number);
                 self.widest_lines.add_cell(text.as_bytes(), at);
             }
-            is_known |= knows;
+            is_known |= matches;
         }
-        if let Some(odd) = &entry.odd_time {
-            self.count_unread(format!("{odd}: the format of this time is unknown").as_bytes());
+        if let Some(unparsed) = &entry.odd_time {
+            self.count_unread(format!("{unparsed}: the format of this time is unknown").as_bytes());
         }
         is_known
     }
@@ -337,10 +342,10 @@ impl Scanner {
         line: &[u8],
         parsed: &Line<'_>,
         host: Option<&str>,
-        known: &mut OnMatch<'_>,
+        on_match: &mut OnMatch<'_>,
     ) -> bool {
         if let Some(other) = self.scanner_of_host(host) {
-            return other.read_parsed(table, line, parsed, host, known);
+            return other.read_parsed(table, line, parsed, host, on_match);
         }
         let time_ms = if parsed.level.is_some() {
             self.check_order(parsed.time_ms, line)
@@ -379,18 +384,18 @@ impl Scanner {
                 fatal,
                 floating,
             },
-            known,
+            on_match,
         )
     }
 
     /// Returns the scanner of this host's lines, if it is another one.
     fn scanner_of_host(&mut self, host: Option<&str>) -> Option<&mut Self> {
-        let (host, apart) = (host?, self.apart.as_mut()?);
+        let (host, other_hosts) = (host?, self.apart.as_mut()?);
         let own = self.own.get_or_insert_with(|| host.to_owned());
-        if own == host || apart.len() >= APART_MAX && !apart.contains_key(host) {
+        if own == host || other_hosts.len() >= APART_MAX && !other_hosts.contains_key(host) {
             return None;
         }
-        let other = apart.entry(host.to_owned()).or_insert_with(|| {
+        let other = other_hosts.entry(host.to_owned()).or_insert_with(|| {
             let mut new = Self::with(self.clock.clone(), Arc::clone(&self.table));
             new.within(self.from_ms, self.to_ms);
             new
@@ -409,7 +414,7 @@ impl Scanner {
         &mut self,
         table: &Table,
         parsed_line: &ParsedLine<'_>,
-        known: &mut OnMatch<'_>,
+        on_match: &mut OnMatch<'_>,
     ) -> bool {
         let ParsedLine {
             line,
@@ -425,13 +430,17 @@ impl Scanner {
             return true;
         }
         let note = self.match_notes(table, line, message);
-        let found = table
+        let matched = table
             .find(message, floating)
             .or_else(|| table.crashed().filter(|_| fatal));
-        let Some((status, pattern, role)) = found.and_then(|(at, status)| {
-            Some((status, table.patterns().get(at)?, *self.roles.get(at)?))
+        let Some((status, pattern, role)) = matched.and_then(|(index, status)| {
+            Some((
+                status,
+                table.patterns().get(index)?,
+                *self.roles.get(index)?,
+            ))
         }) else {
-            self.report_known(note, line, known);
+            self.report_known(note, line, on_match);
             return false;
         };
         let place = self.place();
@@ -461,7 +470,7 @@ impl Scanner {
         }
         // If two match, the worse one counts.
         let worse = note.filter(|note| note.health > pattern.health);
-        self.report_known(worse.or(Some(pattern)), line, known);
+        self.report_known(worse.or(Some(pattern)), line, on_match);
         true
     }
 
@@ -472,7 +481,7 @@ impl Scanner {
         line: &[u8],
         message: &[u8],
     ) -> Option<&'t Pattern> {
-        let at = table
+        let index = table
             .note(message)
             .or_else(|| table.note(exception_message(message)?))?;
         // An unknown line is read in several ways.
@@ -480,19 +489,19 @@ impl Scanner {
         if self.noted.0 != place {
             self.noted = (place, Vec::new());
         }
-        if self.joined || self.noted.1.contains(&at) {
+        if self.joined || self.noted.1.contains(&index) {
             return None;
         }
-        self.noted.1.push(at);
+        self.noted.1.push(index);
         self.tallies
-            .get_mut(self.roles.get(at)?.tally)?
+            .get_mut(self.roles.get(index)?.tally)?
             .add(self.time_ms, None, place, line);
-        table.patterns().get(at)
+        table.patterns().get(index)
     }
 
-    fn report_known(&self, pattern: Option<&Pattern>, line: &[u8], known: &mut OnMatch<'_>) {
+    fn report_known(&self, pattern: Option<&Pattern>, line: &[u8], on_match: &mut OnMatch<'_>) {
         if let Some(pattern) = pattern {
-            known(KnownLine {
+            on_match(KnownLine {
                 pattern,
                 time_ms: self.time_ms,
                 line: self.at_line,
@@ -502,7 +511,7 @@ impl Scanner {
     }
 
     /// Reads a line without a level that no pattern matches. Its message may come after the text of another program.
-    fn read_embedded(&mut self, table: &Table, line: &[u8], known: &mut OnMatch<'_>) -> bool {
+    fn read_embedded(&mut self, table: &Table, line: &[u8], on_match: &mut OnMatch<'_>) -> bool {
         match table.within(line) {
             EmbeddedMessage::Nothing => false,
             EmbeddedMessage::Perhaps => {
@@ -511,7 +520,7 @@ impl Scanner {
             }
             EmbeddedMessage::At(at) => {
                 let message = line.get(at..).unwrap_or_default().trim_ascii_end();
-                self.match_patterns(table, &ParsedLine::new(line, message, true), known)
+                self.match_patterns(table, &ParsedLine::new(line, message, true), on_match)
             }
         }
     }
@@ -549,7 +558,7 @@ impl Scanner {
         table: &Table,
         before: Option<&[u8]>,
         line: &[u8],
-        known: &mut OnMatch<'_>,
+        on_match: &mut OnMatch<'_>,
     ) {
         let begun = before.map(|before| OpenLine {
             joined: [before.to_vec(), before.to_vec()],
@@ -578,7 +587,7 @@ impl Scanner {
             {
                 // Its parts have already been counted as notes.
                 self.joined = true;
-                self.read_parsed(table, text.as_bytes(), &parsed, parsed.host, known);
+                self.read_parsed(table, text.as_bytes(), &parsed, parsed.host, on_match);
                 self.joined = false;
                 return;
             }
@@ -635,7 +644,7 @@ fn heading(line: &[u8]) -> Option<String> {
 fn known_exception<'a>(table: &Table, line: &'a [u8], floating: bool) -> &'a [u8] {
     let line = line.trim_ascii_end();
     exception_message(line)
-        .filter(|says| table.find(says, floating).is_some())
+        .filter(|message| table.find(message, floating).is_some())
         .unwrap_or(line)
 }
 

@@ -1,4 +1,4 @@
-//! Judges the surroundings of a replica's directory: lock, owner, permissions and free space.
+//! Checks the environment of a replica's directory: lock, owner, permissions and free space.
 //!
 //! If a process holds the lock, a replica is running. If the scheduler's user cannot use the files, the replica
 //! will not start. Callers collect the facts.
@@ -134,15 +134,15 @@ pub struct Surroundings {
     pub findings: Vec<Finding>,
 }
 
-/// Below this, a replica will soon fail to write: room for a few tables and write-ahead logs.
+/// Below this, a replica will soon fail to write: space for a few tables and write-ahead logs.
 const ROOM_BYTES: u64 = 64 << 20;
 
 /// Above this size, a file is sparse or damaged: a replica's files have a few megabytes.
 const STRANGE_BYTES: u64 = 1 << 30;
 
 impl Surroundings {
-    /// Calculates totals and findings. `wanted` is the expected user, if it exists on the machine.
-    pub fn judge(&mut self, wanted: Option<&Account>) {
+    /// Calculates totals and findings. `account` is the expected user, if it exists on the machine.
+    pub fn judge(&mut self, account: Option<&Account>) {
         self.size_bytes = self
             .files
             .iter()
@@ -160,17 +160,17 @@ impl Surroundings {
         }
         self.judge_lock();
         self.judge_room();
-        self.judge_owners(wanted);
+        self.judge_owners(account);
         for file in &self.files {
             if !file.readable() {
-                let leads = match (file.sort, file.leads_to) {
+                let target = match (file.sort, file.leads_to) {
                     (FileSort::Link, Some(sort)) => format!(" to a {}", sort.word()),
                     (FileSort::Link, None) => " that points nowhere".to_owned(),
                     _ => String::new(),
                 };
                 let sort = file.sort.word();
                 let text = format!(
-                    "{} is not a regular file but a {sort}{leads}; it was not read",
+                    "{} is not a regular file but a {sort}{target}; it was not read",
                     file.name
                 );
                 self.findings
@@ -199,13 +199,13 @@ impl Surroundings {
     fn judge_lock(&mut self) {
         let finding = match &self.lock {
             Lock::Held { pid, program } => {
-                let who = match (pid, program) {
+                let holder = match (pid, program) {
                     (Some(pid), Some(program)) => format!("process {pid} ({program})"),
                     (Some(pid), None) => format!("process {pid}"),
                     _ => "a process that is not visible from here".to_owned(),
                 };
                 let text = format!(
-                    "{who} holds the lock: a replica is using this directory, and its files may change while you \
+                    "{holder} holds the lock: a replica is using this directory, and its files may change while you \
                      read this"
                 );
                 Finding::info("lock-held", text)
@@ -237,11 +237,11 @@ impl Surroundings {
 
     /// Checks permissions: unless it runs as root, a replica must be able to write and enter the directory, and
     /// to read and write every file.
-    fn judge_owners(&mut self, wanted: Option<&Account>) {
+    fn judge_owners(&mut self, expected: Option<&Account>) {
         let Some(user) = &self.expected_user else {
             return;
         };
-        let Some(account) = wanted else {
+        let Some(account) = expected else {
             let text = format!("the user {user} does not exist on this machine");
             self.findings.push(Finding::warning("user-unknown", text));
             return;

@@ -1,21 +1,21 @@
 //! Detects that a backup was restored on some replicas only.
 
 use super::Replica;
+use super::judge::{Weighing, host_list, pointers};
 use super::model::{Decision, Pointer, Reason};
 use super::replica_state::ReplicaState;
-use super::weigh::{Weighing, host_list, pointers};
 use crate::replog::{Span, positions::counted};
 
 impl<'e> Weighing<'e> {
     /// Detects a restore that fewer than a quorum have: the others are older, and can outvote it.
     pub fn restored_by_few(&mut self) -> Option<Decision> {
-        let mut at_rest = self.good();
-        at_rest.retain(|replica| !replica.live);
-        let restored = at_rest
+        let mut stopped = self.good();
+        stopped.retain(|replica| !replica.live);
+        let restored = stopped
             .iter()
             .filter_map(|replica| replica.newest_snapshot())
             .find(|newest| newest.restored)?;
-        let (with, without): (Vec<&Replica>, Vec<&Replica>) = at_rest.iter().partition(|replica| {
+        let (with, without): (Vec<&Replica>, Vec<&Replica>) = stopped.iter().partition(|replica| {
             replica
                 .summary
                 .as_ref()
@@ -27,13 +27,13 @@ impl<'e> Weighing<'e> {
         let (few, most) = (host_list(&with), host_list(&without));
         // A replica that continued after the restore no longer has its snapshot, like one that never had it.
         let end = with.iter().filter_map(|replica| replica.end()).max();
-        let may_have_gone_on = without.iter().all(|replica| {
+        let may_have_continued = without.iter().all(|replica| {
             replica.begin() > Some(restored.positions.last)
                 && replica
                     .newest_snapshot()
                     .is_some_and(|newest| Some(newest.positions.first) > end)
         });
-        let text = if may_have_gone_on {
+        let text = if may_have_continued {
             format!(
                 "the newest snapshot on {few} is a restored backup, but {most} have a later snapshot, and can elect \
                  a leader. Either {few} was down while the others continued after that restore: then the others are \
@@ -48,7 +48,7 @@ impl<'e> Weighing<'e> {
                  directory, and start no scheduler before all have the same log"
             )
         };
-        self.back_up(&at_rest);
+        self.back_up(&stopped);
         self.add_decisive_reason(text, pointers(&without, Reason::OLDER, &[]));
         Some(Decision::CannotTell)
     }

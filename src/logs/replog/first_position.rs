@@ -15,7 +15,7 @@ use super::inspect::{NOT_A_LOG, Summary};
 const MARGIN: u64 = 1_000;
 /// Distance if a replica could not be read. An old replica skips so many positions within seconds.
 const MARGIN_UNREAD: u64 = 1_000_000;
-/// Mesos up to 1.11 cannot count beyond 2147483647. This limit leaves room for years.
+/// Mesos up to 1.11 cannot count beyond 2147483647. This limit leaves enough positions for years.
 const BEGIN_MAX: u64 = 2_000_000_000;
 /// Promised proposals per position before the beginning. Every attempt to become leader uses one, even if it
 /// fails, and a replica with a higher promise than the new ones would reject their leader.
@@ -34,7 +34,7 @@ pub struct Begin(u64);
 pub struct BeginError(u64);
 
 impl Begin {
-    /// Creates a beginning at this position.
+    /// Checks that a log can begin at this position.
     pub fn at(position: u64) -> Result<Self, BeginError> {
         if (1..=BEGIN_MAX).contains(&position) {
             Ok(Self(position))
@@ -68,20 +68,20 @@ pub struct OldEnds {
 impl OldEnds {
     /// Collects the ends of these replicas, by name. `None` stands for a replica that could not be read.
     pub fn of<'a>(replicas: impl IntoIterator<Item = (&'a str, Option<&'a Summary>)>) -> Self {
-        let mut all = Self::default();
+        let mut ends = Self::default();
         for (name, summary) in replicas {
             let Some(summary) = summary.filter(|summary| is_known(summary)) else {
-                all.unread.push(name.to_owned());
+                ends.unread.push(name.to_owned());
                 continue;
             };
             let (view, salvage) = (&summary.mesos_view, &summary.salvage);
-            all.highest = all.highest.max(last(summary));
-            all.promised = all
+            ends.highest = ends.highest.max(last(summary));
+            ends.promised = ends
                 .promised
                 .max(view.promised.unwrap_or(0))
                 .max(salvage.promised.unwrap_or(0));
         }
-        all
+        ends
     }
 
     /// Returns whether a log that begins at `begin` is ahead of all replicas that were read.
@@ -94,7 +94,7 @@ impl OldEnds {
         Begin::at(self.beyond())
     }
 
-    /// Returns the same as a number, even if it is outside the possible range.
+    /// Returns the first safe position as a number, even if it is outside the possible range.
     pub fn beyond(&self) -> u64 {
         let after = self.highest.unwrap_or(0).saturating_add(1);
         let margin = if self.unread.is_empty() {
@@ -103,8 +103,9 @@ impl OldEnds {
             MARGIN_UNREAD
         };
         // A damaged number must not move the new log too far.
-        let promising = (self.promised / PROMISES + 1).min(after.saturating_add(MARGIN_UNREAD));
-        after.saturating_add(margin).max(promising)
+        let above_promises =
+            (self.promised / PROMISES + 1).min(after.saturating_add(MARGIN_UNREAD));
+        after.saturating_add(margin).max(above_promises)
     }
 }
 
@@ -132,8 +133,8 @@ const ODD: [&str; 7] = [
 
 /// Returns whether the end of this replica is reliable.
 fn is_known(summary: &Summary) -> bool {
-    let odd = ODD.iter().any(|code| summary.has(code));
-    summary.mesos_view.certain && !odd && last(summary).is_none_or(|end| end <= BEGIN_MAX)
+    let has_anomaly = ODD.iter().any(|code| summary.has(code));
+    summary.mesos_view.certain && !has_anomaly && last(summary).is_none_or(|end| end <= BEGIN_MAX)
 }
 
 #[cfg(test)]
@@ -154,9 +155,9 @@ mod tests {
             // Failed elections count promises up and write nothing.
             (old(Some(200), 7_000_000, &[]), 7_001),
         ] {
-            let found = old.begin().unwrap();
-            assert_eq!(found.position(), begin, "{old:?}");
-            assert!(old.is_behind(found), "{old:?}");
+            let begun = old.begin().unwrap();
+            assert_eq!(begun.position(), begin, "{old:?}");
+            assert!(old.is_behind(begun), "{old:?}");
         }
         assert_eq!(old(Some(200), u64::MAX, &[]).beyond(), 1_000_201);
         assert!(old(Some(BEGIN_MAX), 0, &[]).begin().is_err());

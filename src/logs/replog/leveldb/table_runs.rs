@@ -1,4 +1,4 @@
-//! Reads the tables of a directory, listed or not, and estimates what each damage may cost.
+//! Reads the tables of a directory, listed or not, and estimates which positions each damage puts at risk.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
@@ -57,7 +57,7 @@ fn range(meta: &TableMeta) -> Option<Range> {
     (first <= last).then(|| (first.into(), last.into()))
 }
 
-/// The fate of a table when a replica opens the directory.
+/// What happens to a table when a replica opens the directory.
 #[derive(Clone, Copy, PartialEq)]
 enum Fate {
     Live,
@@ -81,8 +81,8 @@ impl Opener<'_> {
     ) -> Vec<Run> {
         let mut shown = logs
             .iter()
-            .filter(|stored| stored.shown)
-            .map(|stored| &stored.key);
+            .filter(|entry| entry.shown)
+            .map(|entry| &entry.key);
         let first = shown.next();
         let logs = first.map(|first| (first.clone(), shown.next_back().unwrap_or(first).clone()));
         let ranges = joined(
@@ -165,11 +165,11 @@ impl Opener<'_> {
         &mut self,
         source: &'s dyn Source,
         planned: &PlannedTable,
-        ahead: usize,
+        read_ahead: usize,
     ) -> Option<OpenTable<'s>> {
         let (file, meta) = (&planned.file, planned.meta.as_ref());
-        let known = meta.and_then(meta_span);
-        let mut window = Window::new(source, &file.name, ahead);
+        let listed = meta.and_then(meta_span);
+        let mut window = Window::new(source, &file.name, read_ahead);
         let index = match table::open(&mut window, meta.map_or(file.len, |meta| meta.size)) {
             Ok(index) => index,
             Err(TableFault::Ours(BlockFault::Unread(error))) => {
@@ -182,19 +182,19 @@ impl Opener<'_> {
                 return None;
             }
             Err(TableFault::Ours(_)) => {
-                self.limit(&file.name, 0, known.as_slice());
+                self.limit(&file.name, 0, listed.as_slice());
                 return None;
             }
             Err(TableFault::Text(text)) => {
                 if planned.fate != Fate::Stray {
                     let text = format!(
                         "the whole table is ignored without an error when a replica opens this log ({text}){}",
-                        costs(known.as_slice())
+                        costs(listed.as_slice())
                     );
                     self.findings.push(
                         Finding::damage("table-damaged", text)
                             .in_file(&file.name)
-                            .over(known.as_slice()),
+                            .over(listed.as_slice()),
                     );
                 }
                 return Some(OpenTable::scanned(window, planned.fate));
@@ -206,7 +206,7 @@ impl Opener<'_> {
                 Finding::damage("index-checksum", message)
                     .in_file(&file.name)
                     .at(index.handle.offset)
-                    .over(known.as_slice()),
+                    .over(listed.as_slice()),
             );
         }
         let live = planned.fate == Fate::Live;
@@ -215,16 +215,16 @@ impl Opener<'_> {
                 && (!index.snappy || self.profile.snappy())
                 && self.name_known(&file.name),
             snappy: index.snappy,
-            previous: known.map(|span| span.first),
+            previous: listed.map(|span| span.first),
             range: planned.range.clone(),
             index_at: index.handle.offset,
             index: Some(index.entries),
-            known,
+            known: listed,
             ..OpenTable::scanned(window, planned.fate)
         })
     }
 
-    fn limit(&mut self, name: &str, offset: u64, cost: &[Span]) {
+    fn limit(&mut self, name: &str, offset: u64, at_risk: &[Span]) {
         self.uncertain = true;
         let text = format!(
             "a block of more than {BLOCK_BYTES_MAX} bytes was not read; its content is unknown"
@@ -233,7 +233,7 @@ impl Opener<'_> {
             Finding::warning("limit-block", text)
                 .in_file(name)
                 .at(offset)
-                .over(cost),
+                .over(at_risk),
         );
     }
 
@@ -246,10 +246,10 @@ impl Opener<'_> {
             .push(Finding::damage("block-key", text).in_file(name).at(offset));
     }
 
-    fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, cost: &[Span]) {
+    fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, at_risk: &[Span]) {
         let (code, what) = match fault {
             _ if fate == Fate::Stray => return,
-            BlockFault::TooLarge => return self.limit(name, offset, cost),
+            BlockFault::TooLarge => return self.limit(name, offset, at_risk),
             BlockFault::Unread(error) => {
                 self.unread(name, error, "table-unreadable", true);
                 return;
@@ -283,10 +283,10 @@ impl Opener<'_> {
                 "a block has a wrong checksum; Mesos does not check it, and uses the changed data",
             ),
         };
-        let costs = costs(if fault.hides() { cost } else { &[] });
+        let costs = costs(if fault.hides() { at_risk } else { &[] });
         let finding = Finding::damage(code, format!("{what}{costs}"));
         self.findings
-            .push(finding.in_file(name).at(offset).over(cost));
+            .push(finding.in_file(name).at(offset).over(at_risk));
     }
 }
 
@@ -307,12 +307,12 @@ pub(super) struct Reading<'s> {
 impl<'s> Reading<'s> {
     /// Prepares all runs. They share the memory for reading ahead.
     pub fn all(source: &'s dyn Source, runs: Vec<Run>) -> Vec<Self> {
-        let ahead = (AHEAD_TOTAL / runs.len().max(1)).clamp(AHEAD_MIN, AHEAD_MAX);
+        let read_ahead = (AHEAD_TOTAL / runs.len().max(1)).clamp(AHEAD_MIN, AHEAD_MAX);
         runs.into_iter()
             .map(|run| Self {
                 source,
                 run,
-                ahead,
+                ahead: read_ahead,
                 open: None,
             })
             .collect()
@@ -322,8 +322,8 @@ impl<'s> Reading<'s> {
     pub fn next(&mut self, opener: &mut Opener<'_>) -> Option<Stored> {
         loop {
             if let Some(table) = &mut self.open {
-                if let Some(stored) = table.next(opener) {
-                    return Some(stored);
+                if let Some(entry) = table.next(opener) {
+                    return Some(entry);
                 }
                 table.finish(opener);
                 self.open = None;
@@ -383,14 +383,14 @@ struct OpenBlock {
 }
 
 impl OpenBlock {
-    fn new(handle: Handle, block: table::Block, shown: bool, cost: Option<Span>) -> Self {
+    fn new(handle: Handle, block: table::Block, shown: bool, at_risk: Option<Span>) -> Self {
         Self {
             handle,
             entries: table::Entries::new(block.bytes),
             shown,
             checksum_ok: block.checksum_ok,
             keyless: false,
-            cost,
+            cost: at_risk,
         }
     }
 }
@@ -494,15 +494,17 @@ impl<'s> OpenTable<'s> {
             let value = index.next_entry()?;
             let handle = Handle::decode(&mut Cursor::new(index.value(value)));
             let upper = separator_position(&index.key);
-            let cost = self.cost(upper);
-            let found = handle.ok_or(BlockFault::BadHandle);
-            match found.and_then(|handle| Ok((handle, table::block(&mut self.window, handle)?))) {
+            let at_risk = self.cost(upper);
+            let valid_handle = handle.ok_or(BlockFault::BadHandle);
+            match valid_handle
+                .and_then(|handle| Ok((handle, table::block(&mut self.window, handle)?)))
+            {
                 // A half-written block may contain anything.
                 Ok((_, block)) if self.fate == Fate::Stray && !block.checksum_ok => {}
                 Ok((handle, block)) => {
                     self.snappy |= block.snappy;
                     let shown = self.visible && (!block.snappy || opener.profile.snappy());
-                    self.block = Some(OpenBlock::new(handle, block, shown, cost));
+                    self.block = Some(OpenBlock::new(handle, block, shown, at_risk));
                     return Some(());
                 }
                 Err(fault) => {
@@ -512,13 +514,13 @@ impl<'s> OpenTable<'s> {
                         self.fate,
                         offset,
                         &fault,
-                        cost.as_slice(),
+                        at_risk.as_slice(),
                     );
                     if fault == BlockFault::BadType
                         && let Some(handle) = handle
                         && let Some(block) = table::block_as_plain(&mut self.window, handle)
                     {
-                        self.block = Some(OpenBlock::new(handle, block, false, cost));
+                        self.block = Some(OpenBlock::new(handle, block, false, at_risk));
                         return Some(());
                     }
                 }
@@ -560,7 +562,7 @@ impl<'s> OpenTable<'s> {
                     .over(&spans),
             );
         }
-        let holds = if spans.is_empty() {
+        let contents = if spans.is_empty() {
             "no positions".to_owned()
         } else {
             format!("positions {}", describe(&spans))
@@ -584,7 +586,7 @@ impl<'s> OpenTable<'s> {
                 "no usable manifest lists it; it is not deleted as long as no replica can open the log",
             ),
         };
-        let text = format!("contains {holds}; {what}");
+        let text = format!("contains {contents}; {what}");
         opener.findings.push(
             Finding::new(code, severity, text)
                 .in_file(name)

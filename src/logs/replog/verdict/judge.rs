@@ -1,11 +1,11 @@
-//! Weighs all evidence, and returns one decision with its reasons.
+//! Judges all evidence, and returns one decision with its reasons.
 
-use super::age::aged;
+use super::digests::below_quorum;
 use super::model::{
     Answer, Answers, Decision, Evidence, Leadership, Mode, Pointer, Reason, Verdict,
 };
 use super::replica_state::{PACKED, ReplicaState, no_log, not_copied, one_line, replica_states};
-use super::values::below_quorum;
+use super::stale_replicas::aged;
 use super::{Replica, Values};
 use crate::replog::content::Replay;
 use crate::replog::positions::{counted, subtract_from_all};
@@ -34,7 +34,7 @@ const WITHOUT_BACKUP: &str = "To recover the log without a backup: stop every sc
                               replicas (`firstlight log rebuild`), rename the old logs, put the new one on every \
                               host, and start the schedulers";
 
-/// Weighs the evidence.
+/// Returns the verdict for this evidence.
 pub fn judge(evidence: &Evidence) -> Verdict {
     let (replica_states, reasons) = replica_states(evidence);
     let mut weighing = Weighing {
@@ -87,10 +87,10 @@ pub(super) fn pointers(replicas: &[&Replica], code: &str, spans: &[Span]) -> Vec
 }
 
 /// Returns the positions at which both replicas have learned values that differ.
-fn differing_positions(one: &Replica, other: &Replica) -> Vec<Span> {
-    match (&one.values, &other.values) {
+fn differing_positions(replica: &Replica, other: &Replica) -> Vec<Span> {
+    match (&replica.values, &other.values) {
         (Some(mine), Some(theirs)) => {
-            mine.differing(theirs, one.begin().max(other.begin()).unwrap_or(0))
+            mine.differing(theirs, replica.begin().max(other.begin()).unwrap_or(0))
         }
         _ => Vec::new(),
     }
@@ -103,7 +103,7 @@ fn starts_from_snapshot(replica: &Replica) -> bool {
         .is_some_and(|summary| summary.content.replay == Replay::FromSnapshot)
 }
 
-/// The state of a verdict while the evidence is weighed.
+/// The state of a verdict while the evidence is judged.
 pub(super) struct Weighing<'e> {
     pub evidence: &'e Evidence,
     pub replica_states: Vec<(&'e Replica, ReplicaState)>,
@@ -118,10 +118,10 @@ impl<'e> Weighing<'e> {
         self.replicas_in(&[state]).len()
     }
 
-    pub fn replicas_in(&self, of: &[ReplicaState]) -> Vec<&'e Replica> {
+    pub fn replicas_in(&self, states: &[ReplicaState]) -> Vec<&'e Replica> {
         self.replica_states
             .iter()
-            .filter(|(_, s)| of.contains(s))
+            .filter(|(_, state)| states.contains(state))
             .map(|(replica, _)| *replica)
             .collect()
     }
@@ -189,15 +189,15 @@ impl<'e> Weighing<'e> {
             };
             self.missing.push(format!("{}: {what}", replica.host));
         }
-        let out = &self.evidence.left_out;
+        let excluded = &self.evidence.left_out;
         let (total, quorum) = (
-            self.replica_states.len() + out.len(),
+            self.replica_states.len() + excluded.len(),
             self.evidence.quorum as usize,
         );
-        if !out.is_empty() {
+        if !excluded.is_empty() {
             self.missing.push(format!(
                 "the log on {}: excluded, so it is not read",
-                out.join(", ")
+                excluded.join(", ")
             ));
         }
         if quorum == 0 {
@@ -228,11 +228,11 @@ impl<'e> Weighing<'e> {
                 );
                 continue;
             };
-            let grave = summary
+            let serious = summary
                 .findings
                 .iter()
                 .filter(|finding| finding.severity != Severity::Info);
-            let mut evidence: Vec<Pointer> = grave
+            let mut evidence: Vec<Pointer> = serious
                 .take(POINTERS)
                 .map(|finding| Pointer::finding(host, finding))
                 .collect();
@@ -266,11 +266,11 @@ impl<'e> Weighing<'e> {
         let good = self.good();
         // If the groups are equal in size, the one with the highest end counts as the group. This only changes
         // the wording.
-        let Some(centre) = good.iter().copied().max_by_key(|one| {
+        let Some(reference) = good.iter().copied().max_by_key(|candidate| {
             let agreeing = good
                 .iter()
-                .filter(|other| differing_positions(one, other).is_empty());
-            (agreeing.count(), one.end())
+                .filter(|other| differing_positions(candidate, other).is_empty());
+            (agreeing.count(), candidate.end())
         }) else {
             return;
         };
@@ -278,7 +278,7 @@ impl<'e> Weighing<'e> {
             if *state != ReplicaState::Good {
                 continue;
             }
-            let spans = differing_positions(centre, replica);
+            let spans = differing_positions(reference, replica);
             if spans.is_empty() {
                 continue;
             }
@@ -286,11 +286,11 @@ impl<'e> Weighing<'e> {
             let text = format!(
                 "{} and {} have different entries at {}: the log has split, or an entry was damaged and its checksum \
                  recomputed",
-                centre.host,
+                reference.host,
                 replica.host,
                 counted(&spans)
             );
-            let evidence = pointers(&[centre, replica], Reason::DIFFER, &spans);
+            let evidence = pointers(&[reference, replica], Reason::DIFFER, &spans);
             self.reasons.push(Reason { text, evidence });
         }
     }
@@ -342,17 +342,17 @@ impl<'e> Weighing<'e> {
         let (begun, positions): (Vec<&Replica>, Vec<u64>) = blank
             .filter_map(|replica| Some((replica, replica.summary.as_ref()?.mesos_view.begun_at?)))
             .unzip();
-        let at = positions.into_iter().min()?;
+        let first_position = positions.into_iter().min()?;
         let good = self.good();
         let are_behind = good
             .iter()
-            .all(|replica| replica.end().is_some_and(|end| end < at));
+            .all(|replica| replica.end().is_some_and(|end| end < first_position));
         if begun.len() < self.quorum() || good.is_empty() || !are_behind {
             return None;
         }
         let (new, old) = (host_list(&begun), host_list(&good));
         let text = format!(
-            "a restore was started on {new} (the log begins at position {at}), but no backup is restored yet. The log \
+            "a restore was started on {new} (the log begins at position {first_position}), but no backup is restored yet. The log \
              on {old} is from before: keep it, but do not copy it to the other hosts. It cannot win an election \
              against the new log"
         );
@@ -377,12 +377,12 @@ impl<'e> Weighing<'e> {
 
     /// Handles good replicas with different values.
     fn quorum_disagrees(&mut self, good: usize) -> Option<Decision> {
-        let astray = self.replicas_in(&[ReplicaState::Astray]);
-        if astray.is_empty() {
+        let diverged = self.replicas_in(&[ReplicaState::Astray]);
+        if diverged.is_empty() {
             return None;
         }
         let agreeing = self.good();
-        let alone = astray
+        let alone = diverged
             .iter()
             .find(|replica| starts_from_snapshot(replica))
             .filter(|_| !agreeing.iter().any(|replica| starts_from_snapshot(replica)));
@@ -395,11 +395,11 @@ impl<'e> Weighing<'e> {
             return Some(self.keep_copy(replica, text, "snapshot-only-here", &[]));
         }
         if good >= self.quorum() {
-            // The others outvote them: `good_quorum` then names the first one to replace.
+            // The others outvote them: `decide_with_quorum` then names the first one to replace.
             return None;
         }
         self.back_up(&agreeing);
-        self.back_up(&astray);
+        self.back_up(&diverged);
         let unread = self.replicas_in(&[ReplicaState::Unknown]);
         if !unread.is_empty() {
             let text = format!(
@@ -532,9 +532,9 @@ impl<'e> Weighing<'e> {
             );
             return self.keep_copy(replica, text, "salvage-ahead", &spans);
         }
-        let gone = self.positions_lost_everywhere();
-        if !gone.is_empty() {
-            return self.lost_everywhere(&gone);
+        let lost = self.positions_lost_everywhere();
+        if !lost.is_empty() {
+            return self.lost_everywhere(&lost);
         }
         // Old replicas come first, because they can undo the restore.
         let old = self.replicas_in(&[ReplicaState::Old]);
@@ -571,7 +571,7 @@ impl<'e> Weighing<'e> {
         let current: Vec<&Replica> = self
             .replica_states
             .iter()
-            .filter(|(_, s)| *s != ReplicaState::Old)
+            .filter(|(_, state)| *state != ReplicaState::Old)
             .map(|(replica, _)| *replica)
             .collect();
         let all: Vec<&Values> = current
@@ -591,12 +591,12 @@ impl<'e> Weighing<'e> {
             .max()
             .unwrap_or(0);
         let good = self.good().into_iter();
-        let found = good.filter_map(|replica| {
+        let candidates = good.filter_map(|replica| {
             let values = replica.values.as_ref()?;
             let spans = below_quorum(values, &all, unknown, self.quorum(), begin);
             (!spans.is_empty()).then_some((replica, spans))
         });
-        found.max_by_key(|(_, spans)| count(spans))
+        candidates.max_by_key(|(_, spans)| count(spans))
     }
 
     /// Returns the damaged replica whose files have learned positions after the end of every good one. `None`
@@ -611,12 +611,12 @@ impl<'e> Weighing<'e> {
             ReplicaState::Idle,
             ReplicaState::CatchesUp,
         ]);
-        let found = bad.into_iter().filter_map(|replica| {
+        let candidates = bad.into_iter().filter_map(|replica| {
             let learned = &replica.summary.as_ref()?.salvage.learned_spans;
             let spans = subtract_from_all(learned, &[Span::new(0, reached)]);
             (!spans.is_empty()).then_some((replica, spans))
         });
-        found.max_by_key(|(_, spans)| count(spans))
+        candidates.max_by_key(|(_, spans)| count(spans))
     }
 
     fn all_good(&mut self) -> Decision {
@@ -689,12 +689,12 @@ impl<'e> Weighing<'e> {
         }
         let total = self.replica_states.len();
         let poisoned = self.count(ReplicaState::Poisoned);
-        let nothing = self.count(ReplicaState::Blank) + self.count(ReplicaState::Idle);
-        let out = self.evidence.left_out.join(", ");
+        let empty = self.count(ReplicaState::Blank) + self.count(ReplicaState::Idle);
+        let excluded = self.evidence.left_out.join(", ");
         let unnamed = self.evidence.unnamed();
-        let text = if !out.is_empty() {
+        let text = if !excluded.is_empty() {
             format!(
-                "no quorum of the other replicas is good, and {out} (excluded) MAY STILL HAVE THE LOG. Power it on \
+                "no quorum of the other replicas is good, and {excluded} (excluded) MAY STILL HAVE THE LOG. Power it on \
                  first, if you can. Firstlight notices when it is back"
             )
         } else if unnamed > 0 {
@@ -709,7 +709,7 @@ impl<'e> Weighing<'e> {
                 "Aurora cannot replay the log on {poisoned} of {total} replicas, although Mesos can read it: a \
                  leader crashes, or starts without the old state"
             )
-        } else if nothing == total {
+        } else if empty == total {
             "no replica has any state: only a backup can restore it".to_owned()
         } else {
             let quorum = self.quorum();

@@ -9,7 +9,7 @@ use aurora::types::ScheduleStatus;
 /// Bytes of one task: the digest of its id, its status.
 const TASK_BYTES: usize = 12;
 
-/// Tasks by their ids.
+/// The status of each task, sorted by the digest of its id.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HeldTasks(Vec<(u64, i32)>);
 
@@ -23,9 +23,9 @@ impl HeldTasks {
     /// Returns the status of the task with this id; `None` if the log does not contain it.
     pub fn status(&self, id: &str) -> Option<ScheduleStatus> {
         let id = digest(id.as_bytes());
-        let at = self.0.binary_search_by_key(&id, |(held, _)| *held).ok()?;
+        let index = self.0.binary_search_by_key(&id, |(key, _)| *key).ok()?;
         self.0
-            .get(at)
+            .get(index)
             .map(|(_, status)| ScheduleStatus::from_code(*status))
     }
 
@@ -82,9 +82,9 @@ mod tests {
             (of(ids[1]), ScheduleStatus::Killed),
         ];
         let held = HeldTasks::of(held.into_iter());
-        let came = HeldTasks::from_bytes(&held.to_bytes()).unwrap();
-        assert_eq!(came, held);
-        let found = ids.map(|id| came.status(id));
+        let decoded = HeldTasks::from_bytes(&held.to_bytes()).unwrap();
+        assert_eq!(decoded, held);
+        let found = ids.map(|id| decoded.status(id));
         assert_eq!(
             found,
             [

@@ -1,7 +1,7 @@
-//! Restores the state of a replica from LevelDB's entries, as Mesos does, and collects what Mesos would ignore.
+//! Loads the state of a replica from LevelDB's entries, as Mesos does, and collects what Mesos would ignore.
 //!
-//! Like Mesos, this parses every value, ignores its key, and uses the last value of each position. It keeps the
-//! actions without their bytes; [`ActionAt::payload`] reads those again.
+//! Like Mesos, this parses every value, ignores its key, and uses the last value of each position. It keeps the actions
+//! without their bytes; [`StoredAction::payload`] reads those again.
 
 use std::{ops::Range, sync::Arc};
 
@@ -13,7 +13,7 @@ use super::positions::{Positions, Span, count, spans_of, subtract, subtract_from
 use super::rebuild;
 use super::record::{Action, ActionKind, Key, Record, Status, key};
 
-/// One action that Mesos sees.
+/// An action, and where it is stored.
 #[derive(Debug, Clone)]
 pub struct ActionAt {
     /// The action without its bytes.
@@ -27,12 +27,12 @@ pub struct ActionAt {
 }
 
 impl ActionAt {
-    fn new(stored: &Stored, action: &Action, bytes: Option<&Range<usize>>) -> Self {
+    fn new(entry: &Stored, action: &Action, bytes: Option<&Range<usize>>) -> Self {
         Self {
             action: action.clone(),
-            digest: stored.digest,
-            file: Arc::clone(&stored.file),
-            place: stored.place,
+            digest: entry.digest,
+            file: Arc::clone(&entry.file),
+            place: entry.place,
             bytes: bytes.map(|range| (range.start as u32, range.end as u32)),
         }
     }
@@ -64,7 +64,7 @@ pub(super) fn spans_of_actions(actions: &[ActionAt], include: fn(&Action) -> boo
     spans_of(
         actions
             .iter()
-            .filter(|at| include(&at.action))
+            .filter(|stored| include(&stored.action))
             .map(ActionAt::position),
     )
 }
@@ -86,7 +86,7 @@ enum Holds {
     Nothing,
 }
 
-/// The state of a restore.
+/// Loads a replica entry by entry.
 #[derive(Default)]
 pub(super) struct ReplicaRestore {
     /// The status and the promise that a replica would load.
@@ -108,13 +108,13 @@ pub(super) struct ReplicaRestore {
 
 impl ReplicaRestore {
     /// Reads the next entry. Returns its action if a replica would use it and it is in the right order.
-    pub fn visit(&mut self, stored: &Stored, is_visible: bool) -> Option<&ActionAt> {
-        self.salvage(stored, is_visible);
-        let held = self.actions.len();
+    pub fn visit(&mut self, entry: &Stored, is_visible: bool) -> Option<&ActionAt> {
+        self.salvage(entry, is_visible);
+        let count = self.actions.len();
         if is_visible {
-            self.restore(stored);
+            self.restore(entry);
         }
-        self.actions.get(held)
+        self.actions.get(count)
     }
 
     /// Returns whether all actions so far are final: in the right order, and not truncated.
@@ -126,8 +126,8 @@ impl ReplicaRestore {
                 .is_none_or(|first| first.position() >= self.begin)
     }
 
-    fn salvage(&mut self, stored: &Stored, is_visible: bool) {
-        let holds = match &stored.record {
+    fn salvage(&mut self, entry: &Stored, is_visible: bool) {
+        let content = match &entry.record {
             Some(Ok(Record::Metadata { status, promised })) => Holds::Metadata(*status, *promised),
             Some(Ok(Record::Promise { proposal })) => Holds::Metadata(Status::Voting, *proposal),
             Some(Ok(Record::Action(action, _))) => Holds::Action {
@@ -137,9 +137,9 @@ impl ReplicaRestore {
             _ => Holds::Nothing,
         };
         let key = match &mut self.newest {
-            Some(newest) if newest.key == stored.key => {
-                let is_newer = stored.sequence > newest.sequence
-                    || stored.sequence == newest.sequence && !newest.shown;
+            Some(newest) if newest.key == entry.key => {
+                let is_newer = entry.sequence > newest.sequence
+                    || entry.sequence == newest.sequence && !newest.shown;
                 if !is_newer {
                     return;
                 }
@@ -147,18 +147,18 @@ impl ReplicaRestore {
             }
             _ => {
                 let mut key = self.finish_key();
-                key.clone_from(&stored.key);
+                key.clone_from(&entry.key);
                 key
             }
         };
         self.newest = Some(Newest {
             key,
-            sequence: stored.sequence,
-            shown: stored.shown,
-            holds,
-            hidden: match &stored.record {
+            sequence: entry.sequence,
+            shown: entry.shown,
+            holds: content,
+            hidden: match &entry.record {
                 Some(Ok(Record::Action(action, bytes))) if !is_visible => {
-                    Some(ActionAt::new(stored, action, bytes.as_ref()))
+                    Some(ActionAt::new(entry, action, bytes.as_ref()))
                 }
                 _ => None,
             },
@@ -184,11 +184,11 @@ impl ReplicaRestore {
         newest.key
     }
 
-    fn restore(&mut self, stored: &Stored) {
-        let Some(record) = &stored.record else { return };
+    fn restore(&mut self, entry: &Stored) {
+        let Some(record) = &entry.record else { return };
         match record {
             Err(bad) => self.fail(
-                stored,
+                entry,
                 bad.to_string(),
                 "record-unreadable",
                 "its value is not a Mesos record",
@@ -196,12 +196,12 @@ impl ReplicaRestore {
             Ok(Record::PartMissing(part)) => {
                 let error = format!("Check failed: record.has_{part}() ");
                 let what = format!("its record lacks its {part}");
-                self.fail(stored, error, "record-part-missing", &what);
+                self.fail(entry, error, "record-part-missing", &what);
             }
             Ok(Record::Metadata { status, promised }) => self.loaded = Some((*status, *promised)),
             Ok(Record::Promise { proposal }) => self.loaded = Some((Status::Voting, *proposal)),
             Ok(Record::Action(action, bytes)) => {
-                key_finding(stored, action, &mut self.findings);
+                key_finding(entry, action, &mut self.findings);
                 if action.is_learned() {
                     self.begin = self.begin.max(match action.kind {
                         Some(ActionKind::Truncate { to }) => to,
@@ -212,24 +212,24 @@ impl ReplicaRestore {
                     });
                 }
                 self.end = self.end.max(action.position);
-                let at = ActionAt::new(stored, action, bytes.as_ref());
+                let stored = ActionAt::new(entry, action, bytes.as_ref());
                 if self
                     .actions
                     .last()
                     .is_none_or(|last| last.position() < action.position)
                 {
-                    self.actions.push(at);
+                    self.actions.push(stored);
                 } else {
-                    self.late.push(at);
+                    self.late.push(stored);
                 }
             }
         }
     }
 
     /// Reports a record that makes the open fail. `error` is the message of Mesos.
-    fn fail(&mut self, stored: &Stored, error: String, code: &str, what: &str) {
+    fn fail(&mut self, entry: &Stored, error: String, code: &str, what: &str) {
         self.failed.get_or_insert(error);
-        self.findings.push(record_finding(stored, code, what));
+        self.findings.push(record_finding(entry, code, what));
     }
 
     /// Returns the replica's view, its actions by position, the ignored actions, and what is in the files.
@@ -249,11 +249,11 @@ impl ReplicaRestore {
         actions.sort_by_key(ActionAt::position);
         if actions
             .array_windows()
-            .any(|[one, next]| one.position() == next.position())
+            .any(|[previous, next]| previous.position() == next.position())
         {
             // If several actions have the same position, the last one counts.
             actions.reverse();
-            actions.dedup_by_key(|at| at.position());
+            actions.dedup_by_key(|stored| stored.position());
             actions.reverse();
         }
         if view.opens {
@@ -261,7 +261,7 @@ impl ReplicaRestore {
         }
         let mut hidden = std::mem::take(&mut self.hidden);
         hidden.sort_by_key(ActionAt::position);
-        hidden.dedup_by_key(|at| at.position());
+        hidden.dedup_by_key(|stored| stored.position());
         if view.opens {
             hidden.retain(|hidden| {
                 actions
@@ -274,20 +274,20 @@ impl ReplicaRestore {
     }
 
     fn salvaged(self, opens: bool, actions: &[ActionAt]) -> Salvage {
-        let (found, learned) = (self.found.finish(), self.learned.finish());
-        let seen = if opens {
+        let (in_files, learned) = (self.found.finish(), self.learned.finish());
+        let visible = if opens {
             spans_of_actions(actions, |_| true)
         } else {
             Vec::new()
         };
-        let hidden = subtract_from_all(&found, &seen);
+        let hidden = subtract_from_all(&in_files, &visible);
         let (status, promised) = self.metadata.unzip();
         Salvage {
             status,
             promised,
             learned: count(&learned),
             learned_spans: listed(learned),
-            end: found.last().map(|span| span.last),
+            end: in_files.last().map(|span| span.last),
             hidden: count(&hidden),
             hidden_spans: listed(hidden),
             begin: Some(rebuild::begin_of(actions.iter())).filter(|_| !actions.is_empty()),
@@ -319,34 +319,36 @@ impl ReplicaRestore {
 /// Finds the beginning of a log that was started after an older one: a truncation to its own position, which no
 /// leader writes.
 fn begun_at(actions: &[ActionAt], begin: u64) -> Option<u64> {
-    let at = actions
+    let index = actions
         .binary_search_by_key(&begin, ActionAt::position)
         .ok()?;
-    let action = &actions.get(at)?.action;
+    let action = &actions.get(index)?.action;
     (action.is_learned() && action.kind == Some(ActionKind::Truncate { to: begin }))
         .then_some(begin)
 }
 
-fn record_finding(stored: &Stored, code: &str, what: &str) -> Finding {
-    let (shown, spans) = match key(&stored.key) {
+fn record_finding(entry: &Stored, code: &str, what: &str) -> Finding {
+    let (subject, spans) = match key(&entry.key) {
         Key::Metadata => ("the metadata".to_owned(), Vec::new()),
-        Key::Position(at) | Key::Wrapped(at) => (format!("position {at}"), vec![Span::at(at)]),
+        Key::Position(position) | Key::Wrapped(position) => {
+            (format!("position {position}"), vec![Span::at(position)])
+        }
         Key::Foreign => (
-            format!("the unknown key {:?}", String::from_utf8_lossy(&stored.key)),
+            format!("the unknown key {:?}", String::from_utf8_lossy(&entry.key)),
             Vec::new(),
         ),
     };
     Finding::damage(
         code,
-        format!("{shown} cannot be read: {what}; no replica can open this log"),
+        format!("{subject} cannot be read: {what}; no replica can open this log"),
     )
-    .in_file(&stored.file)
-    .at(stored.offset)
+    .in_file(&entry.file)
+    .at(entry.offset)
     .over(&spans)
 }
 
-fn key_finding(stored: &Stored, action: &Action, findings: &mut Findings) {
-    let finding = match key(&stored.key) {
+fn key_finding(entry: &Stored, action: &Action, findings: &mut Findings) {
+    let finding = match key(&entry.key) {
         Key::Position(position) if position == action.position => return,
         Key::Wrapped(_) => Finding::damage(
             "key-overflow",
@@ -356,15 +358,15 @@ fn key_finding(stored: &Stored, action: &Action, findings: &mut Findings) {
             "key-mismatch",
             format!(
                 "the key {:?} contains position {}",
-                String::from_utf8_lossy(&stored.key),
+                String::from_utf8_lossy(&entry.key),
                 action.position
             ),
         ),
     };
     findings.push(
         finding
-            .in_file(&stored.file)
-            .at(stored.offset)
+            .in_file(&entry.file)
+            .at(entry.offset)
             .over(&[Span::at(action.position)]),
     );
 }

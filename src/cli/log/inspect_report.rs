@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::Path};
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Serialize;
 
-use super::{inspect::Library, surroundings::surround};
+use super::{directory_info::surround, inspect::Library};
 use crate::exit::Exit;
 use hosts::Disk;
 use logs::logscan::{HostLogSummary, leadership, messages};
@@ -99,46 +99,51 @@ pub(super) struct InspectOptions<'a> {
 }
 
 /// Reads every directory and judges them together.
-pub(super) fn report(asked: &InspectOptions<'_>) -> Report {
-    let mut read = Vec::new();
-    for dir in asked.dirs {
+pub(super) fn report(options: &InspectOptions<'_>) -> Report {
+    let mut inspected = Vec::new();
+    for dir in options.dirs {
         let path = Path::new(dir);
-        let inspection = inspect_as(&Disk::new(path), asked.library.profile());
-        read.push((inspection, surround(path, asked.user)));
+        let inspection = inspect_as(&Disk::new(path), options.library.profile());
+        inspected.push((inspection, surround(path, options.user)));
     }
-    let majority = u32::try_from(read.len() / 2 + 1).unwrap_or(u32::MAX);
-    let quorum = asked.quorum.unwrap_or(majority);
-    let (comparison, evidence) = (read.len() > 1)
-        .then(|| (comparison(&read, quorum), evidence(&read, quorum, asked)))
+    let majority = u32::try_from(inspected.len() / 2 + 1).unwrap_or(u32::MAX);
+    let quorum = options.quorum.unwrap_or(majority);
+    let (comparison, evidence) = (inspected.len() > 1)
+        .then(|| {
+            (
+                comparison(&inspected, quorum),
+                evidence(&inspected, quorum, options),
+            )
+        })
         .unzip();
     let mut report = Report {
-        hindered: read
+        hindered: inspected
             .iter()
-            .flat_map(|(_, around)| &around.findings)
+            .flat_map(|(_, info)| &info.findings)
             .any(Finding::is_damage),
-        directories: read
+        directories: inspected
             .into_iter()
-            .map(|(inspection, around)| directory(inspection.summary, around))
+            .map(|(inspection, info)| directory(inspection.summary, info))
             .collect(),
         comparison,
         verdict: None,
         decision: None,
         assumed: Assumed {
             quorum,
-            quorum_given: asked.quorum.is_some(),
-            leveldb: asked.library.name().to_owned(),
-            user: asked.user.map(str::to_owned),
+            quorum_given: options.quorum.is_some(),
+            leveldb: options.library.name().to_owned(),
+            user: options.user.map(str::to_owned),
         },
     };
     if let Some(mut evidence) = evidence {
-        let verdict = judge_without_copies(&mut evidence, asked.copies);
+        let verdict = judge_without_copies(&mut evidence, options.copies);
         report.add_verdict(verdict, evidence.unnamed());
     }
     report
 }
 
-fn comparison(read: &[(Inspection, Surroundings)], quorum: u32) -> Comparison {
-    let all: Vec<ComparedReplica<'_>> = read
+fn comparison(inspected: &[(Inspection, Surroundings)], quorum: u32) -> Comparison {
+    let all: Vec<ComparedReplica<'_>> = inspected
         .iter()
         .map(|(inspection, _)| ComparedReplica {
             name: &inspection.path,
@@ -166,7 +171,7 @@ fn judge_without_copies(evidence: &mut Evidence, copies: &[(&str, &str)]) -> Ver
     let originals: BTreeMap<&str, &str> = copies
         .iter()
         .rev()
-        .map(|(one, copy)| (*copy, *one))
+        .map(|(original, copy)| (*copy, *original))
         .collect();
     for replica in &mut evidence.replicas {
         if originals.contains_key(replica.host.as_str()) {
@@ -176,16 +181,16 @@ fn judge_without_copies(evidence: &mut Evidence, copies: &[(&str, &str)]) -> Ver
     let mut verdict = judge(evidence);
     for missing in &mut verdict.missing {
         let host = missing.split(": ").next().unwrap_or_default();
-        if let Some(one) = originals.get(host) {
+        if let Some(original) = originals.get(host) {
             *missing = format!(
-                "{host}: its own log, because this is a copy of {one}. If both hosts have this log, add --alike"
+                "{host}: its own log, because this is a copy of {original}. If both hosts have this log, add --alike"
             );
         }
     }
     for reason in &mut verdict.reasons {
         let host = reason.text.split(": ").next().unwrap_or_default();
-        if let Some(one) = originals.get(host) {
-            reason.text = format!("{host}: a copy of {one}, which does not count twice");
+        if let Some(original) = originals.get(host) {
+            reason.text = format!("{host}: a copy of {original}, which does not count twice");
         }
     }
     verdict
@@ -195,7 +200,7 @@ fn judge_without_copies(evidence: &mut Evidence, copies: &[(&str, &str)]) -> Ver
 fn are_from_different_times(directories: &[Directory]) -> bool {
     let written = directories
         .iter()
-        .filter_map(|one| Some(one.surroundings.newest_write.as_ref()?.1));
+        .filter_map(|dir| Some(dir.surroundings.newest_write.as_ref()?.1));
     let newest = written.clone().max();
     let spread = newest
         .zip(written.min())
@@ -203,15 +208,15 @@ fn are_from_different_times(directories: &[Directory]) -> bool {
     (MOMENT_MS..=COPIED_WITHIN_MS).contains(&spread)
 }
 
-fn paths_where(directories: &[Directory], is: fn(&Directory) -> bool) -> Vec<&str> {
-    let matching = directories.iter().filter(|one| is(one));
-    matching.map(|one| one.summary.path.as_str()).collect()
+fn paths_where(directories: &[Directory], predicate: fn(&Directory) -> bool) -> Vec<&str> {
+    let matching = directories.iter().filter(|dir| predicate(dir));
+    matching.map(|dir| dir.summary.path.as_str()).collect()
 }
 
 /// Returns another headline for healthy logs if a replica cannot use its log, or if not everything could be read.
-fn healthy_headline(directories: &[Directory], hindered: bool) -> Option<String> {
-    let unread = paths_where(directories, |one| !one.known());
-    if hindered {
+fn healthy_headline(directories: &[Directory], is_unusable: bool) -> Option<String> {
+    let unread = paths_where(directories, |dir| !dir.known());
+    if is_unusable {
         Some("the log is healthy, but NOT EVERY REPLICA CAN USE IT: an owner, a mode or a disk is wrong".to_owned())
     } else if unread.is_empty() {
         None
@@ -224,37 +229,37 @@ fn healthy_headline(directories: &[Directory], hindered: bool) -> Option<String>
 }
 
 fn evidence(
-    read: &[(Inspection, Surroundings)],
+    inspected: &[(Inspection, Surroundings)],
     quorum: u32,
-    asked: &InspectOptions<'_>,
+    options: &InspectOptions<'_>,
 ) -> Evidence {
-    let replicas = read.iter().map(|(inspection, around)| Replica {
+    let replicas = inspected.iter().map(|(inspection, info)| Replica {
         host: inspection.summary.path.clone(),
         summary: Some(inspection.summary.clone()),
         values: Values::of(inspection),
-        live: matches!(around.lock, Lock::Held { .. }),
+        live: matches!(info.lock, Lock::Held { .. }),
     });
-    let (leadership, leading) = leadership(asked.logs);
+    let (leadership, leading) = leadership(options.logs);
     Evidence {
         replicas: replicas.collect(),
         quorum,
-        answers: asked.answers,
+        answers: options.answers,
         leadership,
         leading,
-        messages: messages(asked.logs),
+        messages: messages(options.logs),
         ..Evidence::default()
     }
 }
 
 /// Merges the findings in a directory and those around it into one list, worst first.
 fn directory(mut summary: Summary, mut surroundings: Surroundings) -> Directory {
-    let mut around = std::mem::take(&mut surroundings.findings);
-    let only_hindered = summary.damage().is_none() && around.iter().any(Finding::is_damage);
+    let mut extra = std::mem::take(&mut surroundings.findings);
+    let only_hindered = summary.damage().is_none() && extra.iter().any(Finding::is_damage);
     // Reports an unreadable directory only once.
     if summary.has("directory-missing") || summary.has("directory-unreadable") {
-        around.retain(|finding| finding.code != "directory-problem");
+        extra.retain(|finding| finding.code != "directory-problem");
     }
-    summary.findings.extend(around);
+    summary.findings.extend(extra);
     Finding::sort(&mut summary.findings);
     Directory {
         summary,
@@ -314,9 +319,9 @@ impl Report {
             _ => {}
         }
         // A mistyped path looks like a lost log.
-        let gone = paths_where(&self.directories, |one| !one.summary.exists).join(" or ");
-        if !gone.is_empty() {
-            headline = format!("{gone} does not exist. If this path is right: {headline}");
+        let missing_paths = paths_where(&self.directories, |dir| !dir.summary.exists).join(" or ");
+        if !missing_paths.is_empty() {
+            headline = format!("{missing_paths} does not exist. If this path is right: {headline}");
         }
         self.verdict = Some(Judged {
             decision: verdict.decision.word().to_owned(),

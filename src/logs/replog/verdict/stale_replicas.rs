@@ -3,7 +3,7 @@
 use super::Replica;
 use super::replica_state::{ReplicaState, state_of};
 use crate::replog::Summary;
-use crate::replog::older::{Older, older};
+use crate::replog::stale::{Older, older};
 
 /// A replica that is, or may be, older than the restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,12 +31,14 @@ pub fn older_than_restore(replicas: &[Replica], quorum: usize) -> Vec<OldReplica
 }
 
 pub(super) fn aged(replica_states: &[(&Replica, ReplicaState)], quorum: usize) -> Vec<OldReplica> {
-    let mut found = Vec::new();
-    for (own, (replica, state)) in replica_states.iter().enumerate() {
+    let mut stale = Vec::new();
+    for (index, (replica, state)) in replica_states.iter().enumerate() {
         let others: Vec<&Summary> = replica_states
             .iter()
             .enumerate()
-            .filter(|(at, (_, other))| *at != own && *other == ReplicaState::Good)
+            .filter(|(other_index, (_, other))| {
+                *other_index != index && *other == ReplicaState::Good
+            })
             .filter_map(|(_, (other, _))| other.summary.as_ref())
             .collect();
         let readable = matches!(
@@ -54,7 +56,7 @@ pub(super) fn aged(replica_states: &[(&Replica, ReplicaState)], quorum: usize) -
             replica.host.clone(),
             summary.mesos_view.end.unwrap_or_default(),
         );
-        let is = match age {
+        let description = match age {
             Older::Dangerous => format!(
                 "{host} is older than the restore, and does not have the restored state. At the next election, its old state can replace theirs, and Aurora then kills all tasks that were started since"
             ),
@@ -66,12 +68,12 @@ pub(super) fn aged(replica_states: &[(&Replica, ReplicaState)], quorum: usize) -
                 "{host} is older than the restore, and cannot bring its state back: it ends at position {end}, before the others begin"
             ),
         };
-        found.push(OldReplica {
+        stale.push(OldReplica {
             host,
-            is,
+            is: description,
             remedy: OLD_REMEDY,
             may_catch_up,
         });
     }
-    found
+    stale
 }

@@ -16,7 +16,7 @@ const NAMES_MAX: usize = 100_000;
 /// Collects the facts about the directory at `path`. `expected_user` is the scheduler's user, by name or id, if
 /// known.
 pub fn surround(path: &Path, expected_user: Option<&str>) -> Surroundings {
-    let mut around = Surroundings {
+    let mut info = Surroundings {
         path: path.display().to_string(),
         expected_user: expected_user.map(str::to_owned),
         ..Surroundings::default()
@@ -24,58 +24,58 @@ pub fn surround(path: &Path, expected_user: Option<&str>) -> Surroundings {
     let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
     // Follows a link to the directory, as a replica does.
     match statat(CWD, path, AtFlags::empty()) {
-        Ok(found) => {
-            around.directory = Some(facts(".", &found, &passwd));
-            around.problem =
-                (sort(&found) != FileSort::Directory).then(|| "not a directory".to_owned());
+        Ok(stat) => {
+            info.directory = Some(facts(".", &stat, &passwd));
+            info.problem =
+                (sort(&stat) != FileSort::Directory).then(|| "not a directory".to_owned());
         }
         Err(error) => {
-            around.problem = Some(format!("cannot be read: {}", std::io::Error::from(error)));
+            info.problem = Some(format!("cannot be read: {}", std::io::Error::from(error)));
         }
     }
-    if around.problem.is_some() {
-        around.judge(None);
-        return around;
+    if info.problem.is_some() {
+        info.judge(None);
+        return info;
     }
-    if let Ok(room) = statvfs(path) {
-        around.free_bytes = Some(room.f_bavail.saturating_mul(room.f_frsize));
-        around.read_only_fs = room.f_flag.contains(StatVfsMountFlags::RDONLY);
+    if let Ok(file_system) = statvfs(path) {
+        info.free_bytes = Some(file_system.f_bavail.saturating_mul(file_system.f_frsize));
+        info.read_only_fs = file_system.f_flag.contains(StatVfsMountFlags::RDONLY);
     }
     match fs::read_dir(path) {
         Ok(entries) => {
-            around.lock = Lock::NoFile;
+            info.lock = Lock::NoFile;
             for entry in entries.flatten().take(NAMES_MAX) {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 let Ok(own) = statat(CWD, entry.path(), AtFlags::SYMLINK_NOFOLLOW) else {
                     continue;
                 };
                 // A replica also follows links to files, including the lock.
-                let behind = match sort(&own) {
+                let target = match sort(&own) {
                     FileSort::Link => statat(CWD, entry.path(), AtFlags::empty()).ok(),
                     _ => None,
                 };
-                let found = behind.as_ref().unwrap_or(&own);
+                let stat = target.as_ref().unwrap_or(&own);
                 if name == "LOCK" {
-                    around.lock = lock(&entry.path(), found.st_dev, found.st_ino);
+                    info.lock = lock(&entry.path(), stat.st_dev, stat.st_ino);
                 }
-                let leads_to = behind.as_ref().map(sort);
-                around.files.push(FileFacts {
+                let leads_to = target.as_ref().map(sort);
+                info.files.push(FileFacts {
                     sort: sort(&own),
                     leads_to,
-                    ..facts(&name, found, &passwd)
+                    ..facts(&name, stat, &passwd)
                 });
             }
         }
-        Err(error) => around.problem = Some(format!("cannot be listed: {error}")),
+        Err(error) => info.problem = Some(format!("cannot be listed: {error}")),
     }
-    around.files.sort_by(|a, b| a.name.cmp(&b.name));
-    let wanted = expected_user.and_then(|user| account(user, &passwd));
-    around.judge(wanted.as_ref());
-    around
+    info.files.sort_by(|a, b| a.name.cmp(&b.name));
+    let expected = expected_user.and_then(|user| account(user, &passwd));
+    info.judge(expected.as_ref());
+    info
 }
 
-fn sort(found: &Stat) -> FileSort {
-    match FileType::from_raw_mode(found.st_mode) {
+fn sort(stat: &Stat) -> FileSort {
+    match FileType::from_raw_mode(stat.st_mode) {
         FileType::RegularFile => FileSort::File,
         FileType::Directory => FileSort::Directory,
         FileType::Symlink => FileSort::Link,
@@ -85,56 +85,56 @@ fn sort(found: &Stat) -> FileSort {
     }
 }
 
-fn facts(name: &str, found: &Stat, passwd: &str) -> FileFacts {
+fn facts(name: &str, stat: &Stat, passwd: &str) -> FileFacts {
     FileFacts {
         name: name.to_owned(),
-        sort: sort(found),
+        sort: sort(stat),
         leads_to: None,
-        len: u64::try_from(found.st_size).unwrap_or(0),
-        disk_bytes: u64::try_from(found.st_blocks)
+        len: u64::try_from(stat.st_size).unwrap_or(0),
+        disk_bytes: u64::try_from(stat.st_blocks)
             .unwrap_or(0)
             .saturating_mul(512),
-        uid: found.st_uid,
-        gid: found.st_gid,
+        uid: stat.st_uid,
+        gid: stat.st_gid,
         owner: users(passwd)
-            .find(|user| user.uid == found.st_uid)
-            .map_or_else(|| found.st_uid.to_string(), |user| user.name.to_owned()),
-        mode: found.st_mode & 0o7777,
-        modified_ms: found
+            .find(|user| user.uid == stat.st_uid)
+            .map_or_else(|| stat.st_uid.to_string(), |user| user.name.to_owned()),
+        mode: stat.st_mode & 0o7777,
+        modified_ms: stat
             .st_mtime
             .saturating_mul(1000)
-            .saturating_add(i64::try_from(found.st_mtime_nsec).unwrap_or(0) / 1_000_000),
+            .saturating_add(i64::try_from(stat.st_mtime_nsec).unwrap_or(0) / 1_000_000),
     }
 }
 
 /// Returns a user by name or id, with the groups in `/etc/group` (name, password, id, members).
-fn account(wanted: &str, passwd: &str) -> Option<Account> {
-    let Some(User { name, uid, gid }) = user(wanted, passwd) else {
-        return wanted.parse().ok().map(|uid| Account {
+fn account(name_or_id: &str, passwd: &str) -> Option<Account> {
+    let Some(User { name, uid, gid }) = user(name_or_id, passwd) else {
+        return name_or_id.parse().ok().map(|uid| Account {
             uid,
             groups: Vec::new(),
         });
     };
     let list = fs::read_to_string("/etc/group").unwrap_or_default();
-    let joined = list.lines().filter_map(|line| {
+    let groups = list.lines().filter_map(|line| {
         let fields: Vec<&str> = line.split(':').collect();
         let member = fields.get(3)?.split(',').any(|member| member == name);
         member.then(|| fields.get(2)?.parse().ok()).flatten()
     });
     Some(Account {
         uid,
-        groups: joined.chain([gid]).collect(),
+        groups: groups.chain([gid]).collect(),
     })
 }
 
 /// Returns user id and group id, by name or id, if `/etc/passwd` has the user.
-pub fn user_and_group(wanted: &str) -> Option<(u32, u32)> {
+pub fn user_and_group(name_or_id: &str) -> Option<(u32, u32)> {
     let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
-    user(wanted, &passwd).map(|user| (user.uid, user.gid))
+    user(name_or_id, &passwd).map(|user| (user.uid, user.gid))
 }
 
-fn user<'a>(wanted: &str, passwd: &'a str) -> Option<User<'a>> {
-    users(passwd).find(|user| user.name == wanted || user.uid.to_string() == wanted)
+fn user<'a>(name_or_id: &str, passwd: &'a str) -> Option<User<'a>> {
+    users(passwd).find(|user| user.name == name_or_id || user.uid.to_string() == name_or_id)
 }
 
 /// A line of `/etc/passwd`: name, password, user id, group id.

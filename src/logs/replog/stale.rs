@@ -24,18 +24,18 @@ pub(crate) enum Older {
     Dangerous,
 }
 
-/// Returns what `one` can do if it is older than the state that a quorum of `others` restored.
-pub(crate) fn older(one: &Summary, others: &[&Summary], quorum: usize) -> Option<Older> {
-    let own = one.content.newest_snapshot()?;
-    let end = one.mesos_view.end?;
+/// Returns how dangerous `replica` is if it is older than the state that a quorum of `others` restored.
+pub(crate) fn older(replica: &Summary, others: &[&Summary], quorum: usize) -> Option<Older> {
+    let own = replica.content.newest_snapshot()?;
+    let end = replica.mesos_view.end?;
     let theirs = others
         .iter()
         .filter_map(|other| other.content.newest_snapshot())
-        .find(|found| with_newest(others, found).count() >= quorum.max(1))?;
+        .find(|snapshot| with_newest(others, snapshot).count() >= quorum.max(1))?;
     // A replica with a restore that the others do not have is not older, even if its backup was. If both have a
     // restore, the one with the newer state may be the later one. The logs do not show the order.
     let may_be_newer = own.restored && (!theirs.restored || own.timestamp_ms > theirs.timestamp_ms);
-    if one.may_have_had(theirs) {
+    if replica.may_have_had(theirs) {
         return None;
     }
     let first = with_newest(others, theirs)
@@ -53,8 +53,8 @@ pub(crate) fn older(one: &Summary, others: &[&Summary], quorum: usize) -> Option
     }
     // Schedulers that were started with an empty log write a state without tasks. This replica may then be the last
     // good copy.
-    let later = theirs.timestamp_ms > own.timestamp_ms && theirs.tasks > 0;
-    (theirs.restored || later).then_some(Older::Dangerous)
+    let theirs_is_newer = theirs.timestamp_ms > own.timestamp_ms && theirs.tasks > 0;
+    (theirs.restored || theirs_is_newer).then_some(Older::Dangerous)
 }
 
 /// Returns the replicas with this newest snapshot.

@@ -12,7 +12,7 @@ use super::{
     file_format::FileReader,
     leadership::{LeadershipTracker, affects_leadership},
     loopback::names_callers,
-    messages::{OnMatch, OpenLine},
+    matching::{OnMatch, OpenLine},
     patterns::{Pattern, Table},
     summary::{Scan, Zeros},
     tally::Tally,
@@ -49,7 +49,7 @@ struct ZeroRun {
     bytes: u64,
 }
 
-/// The purposes of a pattern's lines.
+/// How the scanner uses the lines of a pattern.
 #[derive(Clone, Copy)]
 pub(super) struct Role {
     /// The index of the kind's tally.
@@ -127,10 +127,10 @@ impl Scanner {
     /// Creates a scanner with these patterns.
     pub fn with(clock: Clock, table: Arc<Table>) -> Self {
         let (mut roles, mut tallies) = (Vec::new(), Vec::new());
-        let mut known: BTreeMap<&str, usize> = BTreeMap::new();
-        for (at, pattern) in table.patterns().iter().enumerate() {
-            let tally = *known.entry(&pattern.kind).or_insert_with(|| {
-                tallies.push(Tally::of(at));
+        let mut by_kind: BTreeMap<&str, usize> = BTreeMap::new();
+        for (index, pattern) in table.patterns().iter().enumerate() {
+            let tally = *by_kind.entry(&pattern.kind).or_insert_with(|| {
+                tallies.push(Tally::of(index));
                 tallies.len() - 1
             });
             roles.push(Role {
@@ -152,7 +152,7 @@ impl Scanner {
     }
 
     /// Distinguishes the hosts whose lines are in the same file, such as the output of a log store.
-    /// [`Scanner::finish_each`] returns them.
+    /// [`Scanner::finish_per_host`] returns them.
     pub fn by_host(&mut self) {
         self.apart = Some(BTreeMap::new());
     }
@@ -209,7 +209,7 @@ impl Scanner {
 
     fn count_zeros(&mut self, offset: u64, bytes: u64) {
         let (file, _) = self.place();
-        let [newest, most] = &mut self.zeros;
+        let [newest, longest] = &mut self.zeros;
         if newest.file == file && newest.offset + newest.bytes == offset {
             newest.bytes += bytes;
         } else {
@@ -219,16 +219,16 @@ impl Scanner {
                 bytes,
             };
         }
-        if newest.bytes > most.bytes {
-            *most = *newest;
+        if newest.bytes > longest.bytes {
+            *longest = *newest;
         }
         self.scan.zeros += bytes;
     }
 
     /// Reads the next bytes, and passes on each known line.
-    pub fn feed_to(&mut self, bytes: &[u8], known: &mut OnMatch<'_>) {
+    pub fn feed_to(&mut self, bytes: &[u8], on_match: &mut OnMatch<'_>) {
         let (mut reader, clock) = (std::mem::take(&mut self.reader), self.clock.clone());
-        reader.take(bytes, &clock, &mut |text| self.read_text(text, known));
+        reader.take(bytes, &clock, &mut |text| self.read_text(text, on_match));
         let entries = reader.take_if_too_many();
         self.reader = reader;
         self.read_entries(&entries);
@@ -248,25 +248,25 @@ impl Scanner {
         self.open = None;
     }
 
-    fn read_text(&mut self, bytes: &[u8], known: &mut OnMatch<'_>) {
+    fn read_text(&mut self, bytes: &[u8], on_match: &mut OnMatch<'_>) {
         let mut rest = bytes;
         let end = self.at_byte + bytes.len() as u64;
         // A crash or a truncation leaves zeros. They end an incomplete line.
         while let Some(at) = memchr(0, rest) {
             let (before, after) = rest.split_at(at);
-            self.read_lines(before, known);
+            self.read_lines(before, on_match);
             let torn = !self.carry.is_empty();
-            self.flush(known);
+            self.flush(on_match);
             self.at_line -= u64::from(torn);
             let zeros = after.iter().take_while(|byte| **byte == 0).count();
             self.count_zeros(end - after.len() as u64, zeros as u64);
             rest = after.split_at(zeros).1;
         }
-        self.read_lines(rest, known);
+        self.read_lines(rest, on_match);
         self.at_byte = end;
     }
 
-    fn read_lines(&mut self, bytes: &[u8], known: &mut OnMatch<'_>) {
+    fn read_lines(&mut self, bytes: &[u8], on_match: &mut OnMatch<'_>) {
         let mut rest = bytes;
         if !self.carry.is_empty() || self.carry_cut {
             let end = memchr(b'\n', rest);
@@ -276,30 +276,30 @@ impl Scanner {
                 return;
             }
             rest = after;
-            self.flush(known);
+            self.flush(on_match);
         }
         if let Some(end) = memrchr(b'\n', rest) {
             let (lines, after) = rest.split_at(end + 1);
-            self.read_block(lines, false, known);
+            self.read_block(lines, false, on_match);
             rest = after;
         }
         self.keep_incomplete(rest);
     }
 
     fn keep_incomplete(&mut self, bytes: &[u8]) {
-        let room = CARRY_BYTES.saturating_sub(self.carry.len());
+        let space = CARRY_BYTES.saturating_sub(self.carry.len());
         self.carry
-            .extend_from_slice(bytes.get(..room).unwrap_or(bytes));
-        self.carry_cut |= bytes.len() > room;
+            .extend_from_slice(bytes.get(..space).unwrap_or(bytes));
+        self.carry_cut |= bytes.len() > space;
     }
 
-    fn flush(&mut self, known: &mut OnMatch<'_>) {
+    fn flush(&mut self, on_match: &mut OnMatch<'_>) {
         if self.carry.is_empty() && !self.carry_cut {
             return;
         }
         self.scan.cut += u64::from(std::mem::take(&mut self.carry_cut));
         let line = std::mem::take(&mut self.carry);
-        self.read_block(line.strip_suffix(b"\n").unwrap_or(&line), true, known);
+        self.read_block(line.strip_suffix(b"\n").unwrap_or(&line), true, on_match);
         self.carry = line;
         self.carry.clear();
     }
@@ -332,11 +332,11 @@ impl Scanner {
             .into_iter()
             .filter_map(|tally| tally.finish(&self.table, files));
         self.scan.counts.extend(counts);
-        let [_, most] = self.zeros;
-        self.scan.zeros_most = (most.bytes > 0).then(|| Zeros {
-            file: files.get(most.file).cloned().unwrap_or_default(),
-            offset: most.offset,
-            bytes: most.bytes,
+        let [_, longest] = self.zeros;
+        self.scan.zeros_most = (longest.bytes > 0).then(|| Zeros {
+            file: files.get(longest.file).cloned().unwrap_or_default(),
+            offset: longest.offset,
+            bytes: longest.bytes,
         });
         self.scan.ignore_other_program();
         if self.grave_lines >= GRAVE_MIN && self.ordinary_lines == 0 {

@@ -11,7 +11,7 @@ use text::directory::Source;
 /// Bytes to read ahead: most callers read values in the order of the file.
 const AHEAD: usize = 128 << 10;
 
-/// Keeps the last block or record.
+/// Reads values again. Caches the last block or record, which often has the next value too.
 pub(crate) struct Recall<'s> {
     source: &'s dyn Source,
     window: Option<Window<'s>>,
@@ -30,17 +30,25 @@ impl<'s> Recall<'s> {
 
     /// Returns a stored value; `None` for a deletion, or if the value can no longer be read.
     pub fn value(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<&[u8]> {
-        let (offset, at, len) = match place {
+        let (offset, start, len) = match place {
             ValuePlace::Deleted => return None,
-            ValuePlace::Wal { record, at, len } => (record, at, len),
-            ValuePlace::Table { block, at, len } => (block.offset, at, len),
+            ValuePlace::Wal {
+                record,
+                at: start,
+                len,
+            } => (record, start, len),
+            ValuePlace::Table {
+                block,
+                at: start,
+                len,
+            } => (block.offset, start, len),
         };
         if !matches!(&self.held, Some((name, from, _)) if *from == offset && name == file) {
             self.held = None;
             self.held = Some((Arc::clone(file), offset, self.load(file, place)?));
         }
         let (_, _, bytes) = self.held.as_ref()?;
-        bytes.get(at as usize..(at as usize).checked_add(len as usize)?)
+        bytes.get(start as usize..(start as usize).checked_add(len as usize)?)
     }
 
     fn load(&mut self, file: &Arc<str>, place: ValuePlace) -> Option<Piece> {
@@ -49,9 +57,9 @@ impl<'s> Recall<'s> {
         match place {
             ValuePlace::Deleted => None,
             ValuePlace::Wal { record, .. } => {
-                let (found, window) = LogReader::record_at(window, record);
+                let (loaded, window) = LogReader::record_at(window, record);
                 self.window = Some(window);
-                Some(found?.bytes.into())
+                Some(loaded?.bytes.into())
             }
             ValuePlace::Table { block, .. } => Some(
                 table::block_again(self.window.insert(window), block)

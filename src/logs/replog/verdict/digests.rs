@@ -127,20 +127,22 @@ fn advance_to(rest: &mut &[Value], position: u64) -> Option<Value> {
         .filter(|value| value.position == position)
 }
 
-/// Returns learned positions of `of`, from `begin` on, that fewer than `quorum` of `all` have, even if
-/// `unknown` more have them.
+/// Returns learned positions of `own`, from `begin` on, that fewer than `quorum` of `all` have, even if `unknown` more
+/// have them.
 pub(super) fn below_quorum(
-    of: &Values,
+    own: &Values,
     all: &[&Values],
     unknown: usize,
     quorum: usize,
     begin: u64,
 ) -> Vec<Span> {
     let mut rest: Vec<&[Value]> = all.iter().map(|values| values.0.as_slice()).collect();
-    let positions = of.learned_from(begin).map(|value| value.position);
+    let positions = own.learned_from(begin).map(|value| value.position);
     spans_of(positions.filter(|position| {
-        let held = rest.iter_mut().filter_map(|one| advance_to(one, *position));
-        held.count() + unknown < quorum
+        let holders = rest
+            .iter_mut()
+            .filter_map(|values_left| advance_to(values_left, *position));
+        holders.count() + unknown < quorum
     }))
 }
 

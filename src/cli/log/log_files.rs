@@ -17,16 +17,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
+    file_order::{Begin, begin, copies, in_turn, side_by_side},
     inspect::without_end_slashes,
-    log_order::{Begin, begin, copies, in_turn, side_by_side},
     progress::Progress,
 };
 use crate::cli::suggested_command::{Kept, holds};
-use ::text::clean;
 use aurora::snapshot::{told_by_begin, told_by_end};
 use logs::logscan::{
     Age, CURRENT, Days, JOURNAL_ARGS, Program, Scanner, Unpack, is_log, rotated, without_days,
 };
+use text::clean;
 
 /// Bytes to read at once.
 const READ_BYTES: usize = 256 * 1024;
@@ -49,7 +49,7 @@ const BACKUP: [u8; 6] = [10, 0, 1, 0, 0, 1];
 /// Time between two reads of a growing file.
 const POLL: Duration = Duration::from_millis(200);
 
-/// The beginning and the end of each file.
+/// The preview of each file.
 type Begins = BTreeMap<PathBuf, Begin>;
 
 /// A source of log lines.
@@ -94,10 +94,10 @@ impl NotRead {
 /// Describes an error. If the file is a link, its target is missing.
 fn why(place: &Path, error: &io::Error) -> String {
     match fs::read_link(place) {
-        Ok(to) if error.kind() == io::ErrorKind::NotFound => {
+        Ok(target) if error.kind() == io::ErrorKind::NotFound => {
             format!(
                 "it is a link to {}, which does not exist",
-                clean::line(to.as_os_str().as_encoded_bytes())
+                clean::line(target.as_os_str().as_encoded_bytes())
             )
         }
         _ => error.to_string(),
@@ -156,7 +156,7 @@ pub(super) fn sources(
     host: Option<&str>,
     journal: &[String],
 ) -> Result<(Hosts, Vec<NotRead>), String> {
-    let (mut found, mut not_read) = (Vec::new(), Vec::new());
+    let (mut sources, mut not_read) = (Vec::new(), Vec::new());
     for arg in args {
         let (named, path) = match arg.split_once('=') {
             Some((name, path)) if !name.contains('/') && !Path::new(arg).exists() => {
@@ -165,29 +165,29 @@ pub(super) fn sources(
             _ => (host.map(str::to_owned), arg.as_str()),
         };
         if path == "-" {
-            found.push(Source::stream(Location::Stdin, path, named));
+            sources.push(Source::stream(Location::Stdin, path, named));
             continue;
         }
         for file in files(&without_end_slashes(path), &mut not_read)? {
-            found.push(Source::of_file(file, named.clone()));
+            sources.push(Source::of_file(file, named.clone()));
         }
     }
-    let begins = without_copies(&mut found)?;
-    remove_dates(&mut found, &begins);
-    part_hosts(&mut found, &begins);
+    let previews = without_copies(&mut sources)?;
+    remove_dates(&mut sources, &previews);
+    part_hosts(&mut sources, &previews);
     for unit in journal {
         let place = Location::Journal(unit.clone());
-        found.push(Source::stream(place, unit, host.map(str::to_owned)));
+        sources.push(Source::stream(place, unit, host.map(str::to_owned)));
     }
-    let names = HostNames::of(&found);
+    let names = HostNames::of(&sources);
     let mut hosts: BTreeMap<String, Vec<Source>> = BTreeMap::new();
-    for source in found {
+    for source in sources {
         let host = source.host.clone().unwrap_or_else(|| names.find(&source));
         hosts.entry(host).or_default().push(source);
     }
     let hosts = hosts
         .into_iter()
-        .map(|(host, sources)| (host, in_order(sources, &begins)));
+        .map(|(host, of_host)| (host, in_order(of_host, &previews)));
     Ok((hosts.collect(), not_read))
 }
 
@@ -229,7 +229,7 @@ impl HostNames {
 }
 
 /// Returns the sources of one host, oldest first.
-fn in_order(mut sources: Vec<Source>, begins: &Begins) -> Vec<Location> {
+fn in_order(mut sources: Vec<Source>, previews: &Begins) -> Vec<Location> {
     sources.sort_by(|a, b| (&a.dir, a.set(), &a.age).cmp(&(&b.dir, b.set(), &b.age)));
     sources.dedup_by(|a, b| a.place == b.place);
     // The names of one rotated set are in order. Other names and directories are not.
@@ -239,36 +239,36 @@ fn in_order(mut sources: Vec<Source>, begins: &Begins) -> Vec<Location> {
     if !is_one_set
         && sources
             .iter()
-            .all(|source| first_ms(source, begins).is_some())
+            .all(|source| first_ms(source, previews).is_some())
     {
-        sources.sort_by_key(|source| first_ms(source, begins));
+        sources.sort_by_key(|source| first_ms(source, previews));
     }
     sources.into_iter().map(|source| source.place).collect()
 }
 
 /// Returns the time of the first line, if it is known. An empty file comes first, because its place does not matter.
-fn first_ms(source: &Source, begins: &Begins) -> Option<i64> {
+fn first_ms(source: &Source, previews: &Begins) -> Option<i64> {
     let file = source.place.file()?;
-    let first = begins.get(file).and_then(|begin| begin.first_ms);
-    let is_empty = fs::metadata(file).is_ok_and(|found| found.len() == 0);
+    let first = previews.get(file).and_then(|begin| begin.first_ms);
+    let is_empty = fs::metadata(file).is_ok_and(|metadata| metadata.len() == 0);
     first.or(is_empty.then_some(i64::MIN))
 }
 
 /// Removes dates from the directories' names. An ambiguous name counts as a date only if no two of its logs were
 /// written at the same time.
-fn remove_dates(sources: &mut [Source], begins: &Begins) {
-    let mut together: BTreeMap<(PathBuf, &str), Vec<&Path>> = BTreeMap::new();
+fn remove_dates(sources: &mut [Source], previews: &Begins) {
+    let mut sets: BTreeMap<(PathBuf, &str), Vec<&Path>> = BTreeMap::new();
     for source in sources.iter() {
         let dir = without_days(&source.dir, Days::Perhaps);
-        let files = together.entry((dir, &source.base)).or_default();
+        let files = sets.entry((dir, &source.base)).or_default();
         files.extend(source.place.file());
     }
-    let is_ambiguous = together
+    let is_ambiguous = sets
         .values()
         .any(|files| files.array_windows().any(|[a, b]| a.parent() != b.parent()));
-    let are_all_in_turn = together
+    let are_all_in_turn = sets
         .values()
-        .all(|files| in_turn(files.iter().filter_map(|file| begins.get(*file))));
+        .all(|files| in_turn(files.iter().filter_map(|file| previews.get(*file))));
     let days = if is_ambiguous && are_all_in_turn {
         Days::Perhaps
     } else {
@@ -279,8 +279,8 @@ fn remove_dates(sources: &mut [Source], begins: &Begins) {
     }
 }
 
-/// Removes copies of other files, and reports them. Returns the beginning of each file if there are several. Refuses
-/// one log for two hosts, because it would count twice.
+/// Removes copies of other files, and reports them. Returns the preview of each file if there are several. Refuses one
+/// log for two hosts, because it would count twice.
 fn without_copies(sources: &mut Vec<Source>) -> Result<Begins, String> {
     let mut by_host: BTreeMap<Option<String>, Begins> = BTreeMap::new();
     if sources.len() > 1 {
@@ -346,18 +346,18 @@ fn given_twice(by_host: &BTreeMap<Option<String>, Begins>, all: &Begins) -> Opti
 }
 
 /// Assigns numbered files to several hosts if they were written at the same time: `scheduler.1.log`, `scheduler.2.log`.
-fn part_hosts(sources: &mut [Source], begins: &Begins) {
-    let mut together: BTreeMap<(PathBuf, String), Vec<&Begin>> = BTreeMap::new();
+fn part_hosts(sources: &mut [Source], previews: &Begins) {
+    let mut sets: BTreeMap<(PathBuf, String), Vec<&Begin>> = BTreeMap::new();
     for source in sources.iter().filter(|source| source.host.is_none()) {
-        let logs = together
+        let logs = sets
             .entry((source.dir.clone(), source.base.clone()))
             .or_default();
-        logs.extend(source.place.file().and_then(|file| begins.get(file)));
+        logs.extend(source.place.file().and_then(|file| previews.get(file)));
     }
     // Files of svlogd have no such numbers.
-    together.retain(|(_, base), logs| base != CURRENT && side_by_side(logs.iter().copied()));
+    sets.retain(|(_, base), logs| base != CURRENT && side_by_side(logs.iter().copied()));
     for source in sources.iter_mut().filter(|source| source.host.is_none()) {
-        if together.contains_key(&(source.dir.clone(), source.base.clone()))
+        if sets.contains_key(&(source.dir.clone(), source.base.clone()))
             && let Some(name) = source.place.file().map(file_name)
         {
             (source.base, source.age) = (name, Age::Live);
@@ -377,11 +377,12 @@ fn service(directory: &Path) -> Option<String> {
 /// Returns the file, or the log files in a directory.
 fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String> {
     let place = PathBuf::from(path);
-    let found = fs::metadata(&place).map_err(|error| format!("{path}: {}", why(&place, &error)))?;
-    if found.is_file() {
+    let metadata =
+        fs::metadata(&place).map_err(|error| format!("{path}: {}", why(&place, &error)))?;
+    if metadata.is_file() {
         return no_log(&place).map_or_else(|| Ok(vec![place]), |why| Err(format!("{path}: {why}")));
     }
-    if !found.is_dir() {
+    if !metadata.is_dir() {
         return Err(format!(
             "{path} is neither a file nor a directory; pipe it in and name it -"
         ));
@@ -392,33 +393,33 @@ fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String
         ));
     }
     let entries = fs::read_dir(&place).map_err(|error| format!("{path}: {error}"))?;
-    let (mut inside, mut deeper, mut others) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut logs, mut subdirs, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for entry in entries.take(NAMES_MAX) {
         let file = entry.map_err(|error| format!("{path}: {error}"))?.path();
         if !is_log(&file_name(&file)) {
             continue;
         }
         match fs::metadata(&file) {
-            Ok(found) if found.is_file() && no_log(&file).is_some() => others.push(file),
-            Ok(found) if found.is_file() => inside.push(file),
-            Ok(found) if found.is_dir() => deeper.push(file),
+            Ok(metadata) if metadata.is_file() && no_log(&file).is_some() => others.push(file),
+            Ok(metadata) if metadata.is_file() => logs.push(file),
+            Ok(metadata) if metadata.is_dir() => subdirs.push(file),
             Ok(_) => {}
             Err(error) => not_read.push(NotRead::of(&file, &error)),
         }
     }
-    deeper.sort();
+    subdirs.sort();
     if let Some(why) = others.iter().find_map(|file| no_log(file)) {
         // Next to a replica's files, empty files belong to the replica.
-        inside.retain(|file| fs::metadata(file).is_ok_and(|found| found.len() > 0));
-        if inside.is_empty() && deeper.is_empty() {
+        logs.retain(|file| fs::metadata(file).is_ok_and(|metadata| metadata.len() > 0));
+        if logs.is_empty() && subdirs.is_empty() {
             return Err(format!(
                 "{path} contains no log file of a scheduler. One of its files: {why}"
             ));
         }
     }
     // Logs that were collected from several hosts have a directory for each.
-    if !inside.iter().any(|file| is_surely_log(file)) {
-        let below: Vec<PathBuf> = deeper
+    if !logs.iter().any(|file| is_surely_log(file)) {
+        let below: Vec<PathBuf> = subdirs
             .iter()
             .flat_map(|dir| logs_below(dir, LEVELS - 1, not_read))
             .collect();
@@ -426,24 +427,24 @@ fn files(path: &str, not_read: &mut Vec<NotRead>) -> Result<Vec<PathBuf>, String
             return Ok(below);
         }
     }
-    let mut deeper: Vec<String> = deeper
+    let mut subdirs: Vec<String> = subdirs
         .iter()
         .map(|dir| clean::line(file_name(dir)))
         .collect();
-    if !deeper.is_empty() {
-        let more = if deeper.len() > DEEPER_SHOWN {
+    if !subdirs.is_empty() {
+        let more = if subdirs.len() > DEEPER_SHOWN {
             ", …"
         } else {
             ""
         };
-        deeper.truncate(DEEPER_SHOWN);
-        let deeper = deeper.join(", ");
+        subdirs.truncate(DEEPER_SHOWN);
+        let subdirs = subdirs.join(", ");
         tell!(
-            "firstlight: skipped the directories in {path}: {deeper}{more}. If they contain logs, name them, too"
+            "firstlight: skipped the directories in {path}: {subdirs}{more}. If they contain logs, name them, too"
         );
     }
     match not_read.last() {
-        _ if !inside.is_empty() => Ok(inside),
+        _ if !logs.is_empty() => Ok(logs),
         Some(last) => Err(format!(
             "{path} contains no readable log. {}: {}",
             last.place, last.why
@@ -503,18 +504,18 @@ fn logs_below(dir: &Path, levels: usize, not_read: &mut Vec<NotRead>) -> Vec<Pat
             .parent()
             .is_some_and(|above| without_days(dir, Days::Sure) == without_days(above, Days::Sure));
     let levels = if is_day { levels } else { levels - 1 };
-    let mut found = Vec::new();
+    let mut logs = Vec::new();
     for path in entries {
         match fs::metadata(&path) {
-            Ok(entry) if entry.is_dir() && levels > 0 => {
-                found.extend(logs_below(&path, levels, not_read));
+            Ok(metadata) if metadata.is_dir() && levels > 0 => {
+                logs.extend(logs_below(&path, levels, not_read));
             }
-            Ok(entry) if entry.is_file() && is_surely_log(&path) => found.push(path),
+            Ok(metadata) if metadata.is_file() && is_surely_log(&path) => logs.push(path),
             Err(error) if is_surely_log(&path) => not_read.push(NotRead::of(&path, &error)),
             Ok(_) | Err(_) => {}
         }
     }
-    found
+    logs
 }
 
 /// Returns when a file was last written, in milliseconds since 1970. No line in it is newer.
@@ -524,26 +525,26 @@ pub(super) fn written_ms(path: &Path) -> Option<i64> {
 }
 
 /// Reads a source into the scanner. Returns a text if something could not be read.
-pub(super) fn read(place: &Location, to: &mut Scanner) -> Result<Option<String>, String> {
+pub(super) fn read(place: &Location, scanner: &mut Scanner) -> Result<Option<String>, String> {
     match place {
         Location::Stdin => {
             let mut unpack = Unpack::default();
             pump(&mut io::stdin().lock(), &mut |bytes| {
-                unpack.feed(bytes, &mut |log| to.feed(log))
+                unpack.feed(bytes, &mut |log| scanner.feed(log))
             })
             .map_err(|error| error.to_string())?;
-            Ok(unpack.finish(&mut |log| to.feed(log)))
+            Ok(unpack.finish(&mut |log| scanner.feed(log)))
         }
-        Location::Journal(unit) => match journal(unit, to) {
-            Ok(ended) if ended.success() => Ok(None),
-            Ok(ended) => Err(format!("journalctl ended with {ended}")),
+        Location::Journal(unit) => match journal(unit, scanner) {
+            Ok(status) if status.success() => Ok(None),
+            Ok(status) => Err(format!("journalctl ended with {status}")),
             Err(error) => Err(format!("journalctl: {error}")),
         },
-        Location::File(path) => file(path, to).map_err(|error| why(path, &error)),
+        Location::File(path) => file(path, scanner).map_err(|error| why(path, &error)),
     }
 }
 
-fn file(path: &Path, to: &mut Scanner) -> io::Result<Option<String>> {
+fn file(path: &Path, scanner: &mut Scanner) -> io::Result<Option<String>> {
     // Reading a pipe could wait forever.
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("not a regular file"));
@@ -552,46 +553,46 @@ fn file(path: &Path, to: &mut Scanner) -> io::Result<Option<String>> {
     let mut file = File::open(path)?;
     let len = file.metadata()?.len();
     let mut progress = Progress::of(path, len);
-    let (mut at, mut bytes) = (0, vec![0; READ_BYTES]);
+    let (mut offset, mut bytes) = (0, vec![0; READ_BYTES]);
     loop {
-        let hole = data_from(&mut file, at)? - at;
-        at += hole;
+        let hole = data_from(&mut file, offset)? - offset;
+        offset += hole;
         // A few zero bytes are enough to show the unpacker a hole.
         let begin = usize::try_from(hole).unwrap_or(usize::MAX).min(HOLE_BYTES);
-        if hole > 0 && !unpack.feed(&vec![0; begin], &mut |log| to.feed(log)) {
+        if hole > 0 && !unpack.feed(&vec![0; begin], &mut |log| scanner.feed(log)) {
             break;
         }
-        to.zeros(hole - begin as u64);
+        scanner.zeros(hole - begin as u64);
         let count = match file.read(&mut bytes) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             read => read?,
         };
         let new = bytes.split_at(count).0;
-        if new.is_empty() || !unpack.feed(new, &mut |log| to.feed(log)) {
+        if new.is_empty() || !unpack.feed(new, &mut |log| scanner.feed(log)) {
             break;
         }
-        at += count as u64;
-        progress.at(at);
+        offset += count as u64;
+        progress.at(offset);
     }
     match unpack.program(len) {
-        Some(program) => by_program(&program, path, to),
-        None => Ok(unpack.finish(&mut |log| to.feed(log))),
+        Some(program) => by_program(&program, path, scanner),
+        None => Ok(unpack.finish(&mut |log| scanner.feed(log))),
     }
 }
 
 /// Returns the next position with data. A log that was truncated while it was written begins with a hole, which may be
 /// larger than the disk.
-fn data_from(file: &mut File, at: u64) -> io::Result<u64> {
-    match rustix::fs::seek(&*file, rustix::fs::SeekFrom::Data(at)) {
+fn data_from(file: &mut File, offset: u64) -> io::Result<u64> {
+    match rustix::fs::seek(&*file, rustix::fs::SeekFrom::Data(offset)) {
         Ok(data) => Ok(data),
         // The rest of the file is a hole.
-        Err(rustix::io::Errno::NXIO) => Ok(file.seek(SeekFrom::End(0))?.max(at)),
+        Err(rustix::io::Errno::NXIO) => Ok(file.seek(SeekFrom::End(0))?.max(offset)),
         // Not every file system supports holes.
-        Err(_) => Ok(at),
+        Err(_) => Ok(offset),
     }
 }
 
-fn by_program(program: &Program, path: &Path, to: &mut Scanner) -> io::Result<Option<String>> {
+fn by_program(program: &Program, path: &Path, scanner: &mut Scanner) -> io::Result<Option<String>> {
     let argv = program.argv(&path.to_string_lossy());
     let [name, args @ ..] = argv.as_slice() else {
         return Ok(None);
@@ -602,37 +603,37 @@ fn by_program(program: &Program, path: &Path, to: &mut Scanner) -> io::Result<Op
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
-    let given = read_output(&mut child, to);
-    let mut said = Vec::new();
+    let byte_count = read_output(&mut child, scanner);
+    let mut stderr = Vec::new();
     // Its messages are short, so they wait in the pipe.
-    let heard = child
+    let stderr_read = child
         .stderr
         .take()
-        .map_or(Ok(0), |err| err.take(SAID_BYTES).read_to_end(&mut said));
+        .map_or(Ok(0), |err| err.take(SAID_BYTES).read_to_end(&mut stderr));
     child.wait()?;
-    let given = given?;
-    heard.map(|_| program.finish(given, &said))
+    let byte_count = byte_count?;
+    stderr_read.map(|_| program.finish(byte_count, &stderr))
 }
 
 /// Reads the output of a program into the scanner. Returns the number of bytes.
-fn read_output(child: &mut Child, to: &mut Scanner) -> io::Result<u64> {
-    let mut given = 0;
+fn read_output(child: &mut Child, scanner: &mut Scanner) -> io::Result<u64> {
+    let mut byte_count = 0;
     if let Some(mut out) = child.stdout.take() {
         pump(&mut out, &mut |bytes| {
-            given += bytes.len() as u64;
-            to.feed(bytes);
+            byte_count += bytes.len() as u64;
+            scanner.feed(bytes);
             true
         })?;
     }
-    Ok(given)
+    Ok(byte_count)
 }
 
-/// Reads to the end, or until `take` returns false.
-fn pump(from: &mut dyn Read, take: &mut dyn FnMut(&[u8]) -> bool) -> io::Result<()> {
+/// Reads to the end, or until `sink` returns false.
+fn pump(from: &mut dyn Read, sink: &mut dyn FnMut(&[u8]) -> bool) -> io::Result<()> {
     let mut bytes = vec![0; READ_BYTES];
     loop {
         match from.read(&mut bytes) {
-            Ok(count) if count > 0 && take(bytes.split_at(count).0) => {}
+            Ok(count) if count > 0 && sink(bytes.split_at(count).0) => {}
             Ok(_) => return Ok(()),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
@@ -640,47 +641,47 @@ fn pump(from: &mut dyn Read, take: &mut dyn FnMut(&[u8]) -> bool) -> io::Result<
     }
 }
 
-fn journal(unit: &str, to: &mut Scanner) -> io::Result<ExitStatus> {
+fn journal(unit: &str, scanner: &mut Scanner) -> io::Result<ExitStatus> {
     let mut child = Command::new("journalctl")
         .args(JOURNAL_ARGS)
         .arg(unit)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;
-    let read = read_output(&mut child, to);
-    let ended = child.wait()?;
-    read.and(Ok(ended))
+    let read = read_output(&mut child, scanner);
+    let status = child.wait()?;
+    read.and(Ok(status))
 }
 
-/// Reads a file and everything that is added to it, until the time is over or `take` returns false. Returns a note
+/// Reads a file and everything that is added to it, until the time is over or `sink` returns false. Returns a note
 /// for each rotation and truncation.
 ///
 /// A rotation loses no lines, because the old file is read to its end first. A file that was truncated and has grown
 /// beyond its old end is recognised by the bytes before that end.
 pub(super) fn follow(
     path: &Path,
-    lasts: Duration,
-    take: &mut dyn FnMut(&[u8]) -> bool,
+    duration: Duration,
+    sink: &mut dyn FnMut(&[u8]) -> bool,
 ) -> io::Result<Vec<String>> {
     let mut notes = Vec::new();
-    let until = Instant::now() + lasts;
+    let until = Instant::now() + duration;
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("only a regular file can be followed"));
     }
     let mut file = File::open(path)?;
-    let mut at: u64 = 0;
+    let mut offset: u64 = 0;
     let mut last = Vec::new();
     let mut bytes = vec![0; READ_BYTES];
     loop {
-        let over = Instant::now() >= until;
+        let is_over = Instant::now() >= until;
         // Checked before reading, so that lines written meanwhile are still read from the old file.
-        let named = fs::metadata(path).ok().filter(Metadata::is_file);
+        let at_path = fs::metadata(path).ok().filter(Metadata::is_file);
         loop {
             let count = file.read(&mut bytes)?;
             // Checked after reading, because the file may have been truncated at any moment before.
-            if !still_before(&file, at, &last)? {
+            if !still_before(&file, offset, &last)? {
                 file.rewind()?;
-                (at, last) = (0, Vec::new());
+                (offset, last) = (0, Vec::new());
                 notes.push(
                     "truncated while it was followed; read from the beginning again".to_owned(),
                 );
@@ -689,22 +690,24 @@ pub(super) fn follow(
             if count == 0 {
                 break;
             }
-            at += count as u64;
+            offset += count as u64;
             let new = bytes.split_at(count).0;
             last.extend_from_slice(new.split_at(count.saturating_sub(LAST_BYTES)).1);
             last.drain(..last.len().saturating_sub(LAST_BYTES));
-            if !take(new) || Instant::now() >= until {
+            if !sink(new) || Instant::now() >= until {
                 return Ok(notes);
             }
         }
-        if over {
+        if is_over {
             return Ok(notes);
         }
-        let own = file.metadata()?;
-        if named.is_some_and(|named| (named.dev(), named.ino()) != (own.dev(), own.ino())) {
+        let opened = file.metadata()?;
+        if at_path
+            .is_some_and(|at_path| (at_path.dev(), at_path.ino()) != (opened.dev(), opened.ino()))
+        {
             // The new file may be gone already.
             if let Ok(next) = File::open(path) {
-                (file, at, last) = (next, 0, Vec::new());
+                (file, offset, last) = (next, 0, Vec::new());
                 notes.push("rotated while it was followed".to_owned());
                 continue;
             }
@@ -714,10 +717,10 @@ pub(super) fn follow(
 }
 
 /// Returns whether these bytes are still before this position of a file.
-fn still_before(file: &File, at: u64, last: &[u8]) -> io::Result<bool> {
-    let mut found = vec![0; last.len()];
-    match file.read_exact_at(&mut found, at.saturating_sub(last.len() as u64)) {
-        Ok(()) => Ok(found == last),
+fn still_before(file: &File, offset: u64, last: &[u8]) -> io::Result<bool> {
+    let mut actual = vec![0; last.len()];
+    match file.read_exact_at(&mut actual, offset.saturating_sub(last.len() as u64)) {
+        Ok(()) => Ok(actual == last),
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(false),
         Err(error) => Err(error),
     }

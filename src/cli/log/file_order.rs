@@ -14,9 +14,9 @@ use std::{
 
 use jiff::{Timestamp, tz::TimeZone};
 
-use super::source::{file_name, written_ms};
-use ::text::Packed;
+use super::log_files::{file_name, written_ms};
 use logs::logscan::{Clock, Scan, Scanner, Unpack, rotated, whole_log};
+use text::Packed;
 
 /// Bytes in which the first time of a log is found.
 const PEEK_BYTES: u64 = 64 * 1024;
@@ -27,7 +27,7 @@ const BEGIN_MIN: usize = 200;
 /// Logs of one host may overlap by this time, because a clock can be corrected during a rotation.
 const BESIDE_MS: i64 = 60_000;
 
-/// The beginning and the end of a log.
+/// The first and last bytes of a log file, and their times.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Begin {
     text: Vec<u8>,
@@ -43,10 +43,10 @@ pub(super) struct Begin {
 impl Begin {
     /// Returns false if the other log, which has the same beginning, differs at the end of this one.
     fn may_be_in(&self, other: &Path) -> bool {
-        let mut there = vec![0; self.end.len()];
-        let at = self.bytes.saturating_sub(self.end.len() as u64);
-        let read = File::open(other).and_then(|file| file.read_exact_at(&mut there, at));
-        self.end.is_empty() || read.is_ok_and(|()| there == self.end)
+        let mut bytes = vec![0; self.end.len()];
+        let offset = self.bytes.saturating_sub(self.end.len() as u64);
+        let read = File::open(other).and_then(|file| file.read_exact_at(&mut bytes, offset));
+        self.end.is_empty() || read.is_ok_and(|()| bytes == self.end)
     }
 }
 
@@ -54,13 +54,13 @@ impl Begin {
 pub(super) fn begin(path: &Path) -> Begin {
     let (mut bytes, mut end) = (Vec::new(), Vec::new());
     let opened = File::open(path).and_then(|mut file| {
-        let whole = file.metadata()?;
-        if whole.is_file() {
+        let metadata = file.metadata()?;
+        if metadata.is_file() {
             file.by_ref().take(PEEK_BYTES).read_to_end(&mut bytes)?;
-            file.seek(SeekFrom::Start(whole.len().saturating_sub(PEEK_BYTES)))?;
+            file.seek(SeekFrom::Start(metadata.len().saturating_sub(PEEK_BYTES)))?;
             file.take(PEEK_BYTES).read_to_end(&mut end)?;
         }
-        Ok(whole.len())
+        Ok(metadata.len())
     });
     let Ok(len) = opened else {
         return Begin::default();
@@ -98,8 +98,8 @@ pub(super) fn side_by_side<'b>(logs: impl Iterator<Item = &'b Begin>) -> bool {
         .collect();
     spans.sort_unstable();
     spans.array_windows().any(|[(from, end), (next, last)]| {
-        let (both, shorter) = (end.min(last) - next, (end - from).min(last - next));
-        both > BESIDE_MS || both > 0 && both * 2 > shorter
+        let (overlap, shorter) = (end.min(last) - next, (end - from).min(last - next));
+        overlap > BESIDE_MS || overlap > 0 && overlap * 2 > shorter
     })
 }
 
@@ -123,45 +123,48 @@ fn scan(path: &Path, text: &[u8]) -> Scan {
 
 /// Returns files whose lines are all in another file, each with that file.
 pub(super) fn copies(files: &BTreeMap<PathBuf, Begin>) -> BTreeMap<PathBuf, PathBuf> {
-    let mut found = BTreeMap::new();
-    let mut whole = BTreeMap::new();
+    let mut originals = BTreeMap::new();
+    let mut complete = BTreeMap::new();
     for file in files.keys() {
         let name = file_name(file);
         if whole_log(&name).is_none() {
-            whole.insert((file.parent(), rotated(&name).0), file);
+            complete.insert((file.parent(), rotated(&name).0), file);
         }
     }
     for file in files.keys() {
-        let other = whole_log(&file_name(file)).and_then(|set| whole.get(&(file.parent(), set)));
-        found.extend(other.map(|other| (file.clone(), (*other).clone())));
+        let other = whole_log(&file_name(file)).and_then(|set| complete.get(&(file.parent(), set)));
+        originals.extend(other.map(|other| (file.clone(), (*other).clone())));
     }
     let mut longest: BTreeMap<&[u8], (&PathBuf, &Begin)> = BTreeMap::new();
-    for (file, begin) in files {
-        if begin.first_ms.is_none() || begin.text.len() < BEGIN_MIN || found.contains_key(file) {
+    for (file, preview) in files {
+        if preview.first_ms.is_none()
+            || preview.text.len() < BEGIN_MIN
+            || originals.contains_key(file)
+        {
             continue;
         }
-        let Some(known) = longest.get_mut(begin.text.as_slice()) else {
-            longest.insert(&begin.text, (file, begin));
+        let Some(best) = longest.get_mut(preview.text.as_slice()) else {
+            longest.insert(&preview.text, (file, preview));
             continue;
         };
 
-        let (whole, copy) = if rank(*known) >= rank((file, begin)) {
-            (*known, (file, begin))
+        let (complete, copy) = if rank(*best) >= rank((file, preview)) {
+            (*best, (file, preview))
         } else {
-            ((file, begin), *known)
+            ((file, preview), *best)
         };
         // Logs without times may have the same beginning on several hosts.
-        if copy.1.may_be_in(whole.0) {
-            found.insert(copy.0.clone(), whole.0.clone());
-            *known = whole;
+        if copy.1.may_be_in(complete.0) {
+            originals.insert(copy.0.clone(), complete.0.clone());
+            *best = complete;
         }
     }
-    found
+    originals
 }
 
 /// Ranks files with the same beginning: the longer one is kept, or else the one with the shorter name.
-fn rank((file, begin): (&PathBuf, &Begin)) -> (u64, Reverse<usize>) {
-    (begin.bytes, Reverse(file.as_os_str().len()))
+fn rank((file, preview): (&PathBuf, &Begin)) -> (u64, Reverse<usize>) {
+    (preview.bytes, Reverse(file.as_os_str().len()))
 }
 
 #[cfg(test)]

@@ -1,16 +1,16 @@
 //! Prints the result of `log inspect` for a terminal.
 
-use super::report::{Directory, Judged, Report};
+use super::inspect_report::{Directory, Judged, Report};
 use crate::cli::page::{Page, Side};
-use ::text::{cut_front, words};
 use logs::replog::{
     Comparison, Finding, Lock, Restart, Severity, Surroundings,
     content::{Content, Replay},
     describe,
     verdict::{Pointer, one_line},
 };
+use text::{cut_front, words};
 
-/// Findings shown of a directory unless all are asked for.
+/// Findings to show per directory without `--all`.
 const FINDINGS_SHOWN: usize = 8;
 /// Columns of a directory's name in the comparison.
 const NAME_WIDTH: usize = 26;
@@ -170,10 +170,10 @@ fn add_advice(page: &mut Page, directory: &Directory) {
         }
     } else if summary.damage().is_some() && summary.salvage.learned > 0 {
         // `cp` would copy a link, not its target.
-        let whole = std::fs::canonicalize(path)
+        let real_path = std::fs::canonicalize(path)
             .map_or_else(|_| path.clone(), |path| path.display().to_string());
         page.words("  → ", "back it up before anything opens it:");
-        page.command(&["cp", "-a", &whole, &format!("{whole}.copy")]);
+        page.command(&["cp", "-a", &real_path, &format!("{real_path}.copy")]);
     }
 }
 
@@ -226,11 +226,11 @@ fn content(content: &Content) -> String {
     }
 }
 
-fn surroundings(page: &mut Page, files: u64, around: &Surroundings) {
-    let Some(directory) = &around.directory else {
+fn surroundings(page: &mut Page, files: u64, info: &Surroundings) {
+    let Some(directory) = &info.directory else {
         return;
     };
-    let written = around
+    let written = info
         .newest_write
         .as_ref()
         .map(|(name, ms)| format!("; {name} written {} ago", age(*ms)));
@@ -239,13 +239,11 @@ fn surroundings(page: &mut Page, files: u64, around: &Surroundings) {
         &format!(
             "{}, {}{}",
             words::count(files, "file"),
-            words::bytes(around.size_bytes),
+            words::bytes(info.size_bytes),
             written.unwrap_or_default()
         ),
     );
-    let free = around
-        .free_bytes
-        .map_or_else(|| "?".to_owned(), words::bytes);
+    let free = info.free_bytes.map_or_else(|| "?".to_owned(), words::bytes);
     page.field(
         "owner",
         &format!(
@@ -253,7 +251,7 @@ fn surroundings(page: &mut Page, files: u64, around: &Surroundings) {
             directory.owner, directory.mode
         ),
     );
-    let lock = match &around.lock {
+    let lock = match &info.lock {
         Lock::Held {
             pid: Some(pid),
             program: Some(name),
