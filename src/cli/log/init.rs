@@ -3,10 +3,7 @@
 use clap::Args;
 use serde_json::json;
 
-use super::{
-    first_position::BeginArgs,
-    new_log::{OwnerArgs, Planned, files_json, heading, make, plan},
-};
+use super::new_log::{NewLogArgs, Planned, files_json, heading, make, plan};
 use crate::{
     cli::{
         output::{print, print_json},
@@ -14,9 +11,9 @@ use crate::{
     },
     exit::Exit,
 };
-use ::text::words;
-use logs::replog::{Begin, Status, Summary, begun_files, initialized_files};
+use logs::replog::{Begin, NewFile, Status, Summary, begun_files, initialized_files};
 use text::digest::sha256_hex;
+use text::words;
 
 #[derive(Debug, Args)]
 pub struct InitArgs {
@@ -24,43 +21,35 @@ pub struct InitArgs {
     #[arg(value_name = "DIR")]
     dir: String,
     #[command(flatten)]
-    owner: OwnerArgs,
-    #[command(flatten)]
-    begin: BeginArgs,
-    /// Show what would be written, and write nothing.
-    #[arg(long)]
-    dry_run: bool,
-    /// Print JSON.
-    #[arg(long)]
-    json: bool,
+    new_log: NewLogArgs,
 }
 
 /// Writes the log, or shows what would be written.
-pub(super) fn init(args: &InitArgs) -> anyhow::Result<Exit> {
+pub(super) fn init(InitArgs { dir, new_log: args }: &InitArgs) -> anyhow::Result<Exit> {
     let begin = args.begin.position()?;
-    let planned = plan(&args.dir, &args.owner)?;
+    let planned = plan(dir, args)?;
     let files = begin.map_or_else(initialized_files, begun_files);
     if !args.dry_run {
-        make(&planned, &files, &|found| is_new(found, begin))?;
+        make(&planned, &files, &|summary| is_new(summary, begin))?;
     }
     report(args, &planned, begin, &files)?;
     Ok(Exit::Done)
 }
 
 /// Returns whether a log votes, begins at the right position, and has no entries.
-fn is_new(found: &Summary, begin: Option<Begin>) -> bool {
-    let view = &found.mesos_view;
+fn is_new(summary: &Summary, begin: Option<Begin>) -> bool {
+    let view = &summary.mesos_view;
     view.status == Some(Status::Voting)
         && view.written() == 0
         && view.begun_at == begin.map(Begin::position)
-        && found.damage().is_none()
+        && summary.damage().is_none()
 }
 
 fn report(
-    args: &InitArgs,
+    args: &NewLogArgs,
     planned: &Planned,
     begin: Option<Begin>,
-    files: &[(&'static str, Vec<u8>)],
+    files: &[NewFile],
 ) -> anyhow::Result<()> {
     let path = planned.target.display().to_string();
     if args.json {
@@ -120,6 +109,6 @@ fn elsewhere(page: &mut Page, path: &str, begin: Option<Begin>) {
         return;
     };
     page.words("", "Begin it at the same position on every other host:");
-    let at = begin.position().to_string();
-    page.command(&["firstlight", "log", "init", path, "--begin", &at]);
+    let position = begin.position().to_string();
+    page.command(&["firstlight", "log", "init", path, "--begin", &position]);
 }

@@ -17,18 +17,19 @@ use std::{
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::directory_info::user_and_group;
+use super::first_position::BeginArgs;
 use super::inspect::without_end_slashes;
-use super::surroundings::user_and_group;
 use crate::{
     cli::{
-        args::{EndsWith, bad_input},
+        args::bad_input,
         page::{Page, command},
     },
     exit::Exit,
 };
-use ::text::{digest::sha256_hex, words};
 use hosts::Disk;
-use logs::replog::{LOST, Summary, inspect, verdict::one_line};
+use logs::replog::{LOST, NewFile, Summary, inspect, verdict::one_line};
+use text::{digest::sha256_hex, words};
 
 /// Mode of the files, as a replica creates them.
 const FILE_MODE: u32 = 0o644;
@@ -36,7 +37,7 @@ const FILE_MODE: u32 = 0o644;
 const DIR_MODE: u32 = 0o755;
 
 #[derive(Debug, Args)]
-pub(super) struct OwnerArgs {
+pub(super) struct NewLogArgs {
     /// The owner of the new log, by name or number: the scheduler's user. Without it, the owner of the empty directory,
     /// or you.
     #[arg(long)]
@@ -44,6 +45,14 @@ pub(super) struct OwnerArgs {
     /// The mode of the directory, in octal. Without it, the mode of the empty directory, or 755.
     #[arg(long, value_parser = octal)]
     mode: Option<u32>,
+    #[command(flatten)]
+    pub begin: BeginArgs,
+    /// Show what would be written, and write nothing.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Print JSON.
+    #[arg(long)]
+    pub json: bool,
 }
 
 fn octal(text: &str) -> Result<u32, String> {
@@ -73,77 +82,83 @@ impl Planned {
 }
 
 /// Describes an error of the file system, and how to solve it.
-fn failed(doing: &str, path: &Path, error: &io::Error) -> anyhow::Error {
-    let next = match error.kind() {
+fn failed(operation: &str, path: &Path, error: &io::Error) -> anyhow::Error {
+    let advice = match error.kind() {
         io::ErrorKind::PermissionDenied => "; run as the scheduler's user or with sudo",
         io::ErrorKind::StorageFull => "; free space on this file system first",
         _ => "",
     };
-    EndsWith::new(
-        Exit::Failed,
-        format!("{doing} {}: {error}{next}", path.display()),
-    )
-    .into()
+    Exit::Failed.because(format!("{operation} {}: {error}{advice}", path.display()))
 }
 
 /// Checks the directory and its owner, before anything is written.
-pub(super) fn plan(dir: &str, owned: &OwnerArgs) -> anyhow::Result<Planned> {
+pub(super) fn plan(dir: &str, args: &NewLogArgs) -> anyhow::Result<Planned> {
     let target = PathBuf::from(without_end_slashes(dir));
+    let shown = target.display();
     let (Some(parent), Some(name)) = (target.parent(), target.file_name()) else {
         return Err(bad_input(format!(
-            "{} cannot be a log: name a separate directory",
-            target.display()
+            "{shown} cannot be a log: name a separate directory"
         )));
     };
     let parent = or_current(parent);
-    let there = match fs::symlink_metadata(&target) {
-        Ok(found) => Some(found),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        Err(error) => return Err(bad_input(format!("reading {}: {error}", target.display()))),
-    };
-    let shown = target.display();
-    match &there {
-        Some(found) if found.is_symlink() => {
+    let existing = match fs::symlink_metadata(&target) {
+        Ok(metadata) if metadata.is_symlink() => {
             return Err(bad_input(format!(
                 "{shown} is a symbolic link; name its target"
             )));
         }
-        Some(found) if !found.is_dir() => {
+        Ok(metadata) if !metadata.is_dir() => {
             return Err(bad_input(format!(
                 "{shown} is not a directory; see -native_log_file_path for the right one"
             )));
         }
-        Some(_) => empty(&target)?,
-        None if !parent.is_dir() => {
+        Ok(metadata) => {
+            empty(&target)?;
+            Some(metadata)
+        }
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            return Err(bad_input(format!("reading {shown}: {error}")));
+        }
+        Err(_) if !parent.is_dir() => {
             return Err(bad_input(format!(
                 "{} does not exist: create it first",
                 parent.display()
             )));
         }
-        None => {}
-    }
-    let owner = match (&owned.user, &there) {
-        (Some(user), _) => Some(account(user)?),
-        (None, Some(found)) => Some((found.uid(), found.gid())),
-        (None, None) => None,
+        Err(_) => None,
     };
-    let (at, own, handed_on) = match &there {
-        Some(found) => (target.clone(), found.mode() & 0o777, found.mode() & 0o7000),
+    let owner = match &args.user {
+        Some(user) => Some(account(user)?),
+        None => existing
+            .as_ref()
+            .map(|metadata| (metadata.uid(), metadata.gid())),
+    };
+    let (work_dir, default_mode, special_bits) = match &existing {
+        Some(metadata) => (
+            target.clone(),
+            metadata.mode() & 0o777,
+            metadata.mode() & 0o7000,
+        ),
         None => {
             let draft = format!(
                 ".{}.firstlight-{}",
                 name.to_string_lossy(),
                 std::process::id()
             );
-            let above = fs::metadata(parent).map_err(|error| failed("reading", parent, &error))?;
-            (parent.join(draft), DIR_MODE, above.mode() & 0o2000)
+            let parent_metadata =
+                fs::metadata(parent).map_err(|error| failed("reading", parent, &error))?;
+            (
+                parent.join(draft),
+                DIR_MODE,
+                parent_metadata.mode() & 0o2000,
+            )
         }
     };
     Ok(Planned {
         target,
-        at,
+        at: work_dir,
         owner,
-        mode: owned.mode.unwrap_or(own) | handed_on,
+        mode: args.mode.unwrap_or(default_mode) | special_bits,
     })
 }
 
@@ -188,13 +203,14 @@ type IsRight<'f> = dyn Fn(&Summary) -> bool + 'f;
 /// Writes the log, and checks it before and after it gets its name. Removes it again if that fails.
 pub(super) fn make(
     planned: &Planned,
-    files: &[(&'static str, Vec<u8>)],
+    files: &[NewFile],
     is_right: &IsRight<'_>,
 ) -> anyhow::Result<()> {
-    let mut made = Vec::new();
-    if let Err(error) = write(planned, files, is_right, &mut made).and_then(|()| place(planned)) {
+    let mut created = Vec::new();
+    if let Err(error) = write(planned, files, is_right, &mut created).and_then(|()| place(planned))
+    {
         // Only files of this process. The directory is removed only if it is empty.
-        made.iter().for_each(|path| drop(fs::remove_file(path)));
+        created.iter().for_each(|path| drop(fs::remove_file(path)));
         if planned.fresh() {
             drop(fs::remove_dir(&planned.at));
         }
@@ -203,57 +219,57 @@ pub(super) fn make(
     verify(&planned.target, is_right)
 }
 
-fn write_file(path: &Path, bytes: &[u8], made: &mut Vec<PathBuf>) -> io::Result<()> {
+fn write_file(path: &Path, bytes: &[u8], created: &mut Vec<PathBuf>) -> io::Result<()> {
     let mut file = OpenOptions::new()
         .write(true)
         .create_new(true)
         .mode(FILE_MODE)
         .open(path)?;
-    made.push(path.to_owned());
+    created.push(path.to_owned());
     file.write_all(bytes)?;
     file.set_permissions(Permissions::from_mode(FILE_MODE))?;
     file.sync_all()
 }
 
-/// Writes the log. `made` lists the files to remove if that fails.
+/// Writes the log. `created` lists the files to remove if that fails.
 fn write(
     planned: &Planned,
-    files: &[(&'static str, Vec<u8>)],
+    files: &[NewFile],
     is_right: &IsRight<'_>,
-    made: &mut Vec<PathBuf>,
+    created: &mut Vec<PathBuf>,
 ) -> anyhow::Result<()> {
-    let at = planned.at.as_path();
+    let work_dir = planned.at.as_path();
     if planned.fresh() {
         // Fails if an earlier process left a directory with this name. It may contain anything.
         DirBuilder::new()
             .mode(0o700)
-            .create(at)
-            .map_err(|error| failed("creating", at, &error))?;
+            .create(work_dir)
+            .map_err(|error| failed("creating", work_dir, &error))?;
     }
     for (name, bytes) in files {
-        let path = at.join(name);
-        write_file(&path, bytes, made).map_err(|error| failed("writing", &path, &error))?;
+        let path = work_dir.join(name);
+        write_file(&path, bytes, created).map_err(|error| failed("writing", &path, &error))?;
         give(&path, planned.owner)?;
     }
-    verify(at, is_right)?;
-    give(at, planned.owner)?;
-    let mode = fs::metadata(at)
-        .map_err(|error| failed("reading", at, &error))?
+    verify(work_dir, is_right)?;
+    give(work_dir, planned.owner)?;
+    let mode = fs::metadata(work_dir)
+        .map_err(|error| failed("reading", work_dir, &error))?
         .mode()
         & 0o7777;
     if mode != planned.mode {
-        fs::set_permissions(at, Permissions::from_mode(planned.mode))
-            .map_err(|error| failed("setting the mode of", at, &error))?;
+        fs::set_permissions(work_dir, Permissions::from_mode(planned.mode))
+            .map_err(|error| failed("setting the mode of", work_dir, &error))?;
     }
-    sync(at)
+    sync(work_dir)
 }
 
 fn give(path: &Path, owner: Option<(u32, u32)>) -> anyhow::Result<()> {
     let Some((uid, gid)) = owner else {
         return Ok(());
     };
-    let found = fs::symlink_metadata(path).map_err(|error| failed("reading", path, &error))?;
-    if (found.uid(), found.gid()) == (uid, gid) {
+    let metadata = fs::symlink_metadata(path).map_err(|error| failed("reading", path, &error))?;
+    if (metadata.uid(), metadata.gid()) == (uid, gid) {
         return Ok(());
     }
     chown(path, Some(uid), Some(gid)).map_err(|error| failed("changing the owner of", path, &error))
@@ -285,20 +301,20 @@ fn or_current(dir: &Path) -> &Path {
 
 /// Reads a new log back, and fails unless `is_right` accepts it.
 fn verify(path: &Path, is_right: &IsRight<'_>) -> anyhow::Result<()> {
-    let found = inspect(&Disk::new(path)).summary;
-    if is_right(&found) {
+    let summary = inspect(&Disk::new(path)).summary;
+    if is_right(&summary) {
         return Ok(());
     }
     let why = format!(
         "{} was written, but is wrong: {}. Do not start a scheduler with it",
         path.display(),
-        one_line(&found)
+        one_line(&summary)
     );
-    Err(EndsWith::new(Exit::Failed, why).into())
+    Err(Exit::Failed.because(why))
 }
 
 /// Describes the files of a new log for the JSON output.
-pub(super) fn files_json(files: &[(&'static str, Vec<u8>)]) -> Vec<Value> {
+pub(super) fn files_json(files: &[NewFile]) -> Vec<Value> {
     files.iter().map(|(name, bytes)| json!({ "name": name, "bytes": bytes.len(), "sha256": sha256_hex(bytes) })).collect()
 }
 

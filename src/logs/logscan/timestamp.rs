@@ -4,6 +4,7 @@ use jiff::{civil::DateTime, tz::TimeZone};
 
 use super::{
     log_store::parse_spreadsheet_time,
+    summary::ZoneWord,
     time::{Clock, iso_time, month_number, on_day, time_of_day},
 };
 use text::units::zone_word::{self, Said};
@@ -28,6 +29,15 @@ pub struct SharedZone<'a> {
     pub word: &'a str,
     /// True if the host's own zone is one of them. Otherwise the time was still read in the host's zone.
     pub settled: bool,
+}
+
+impl From<SharedZone<'_>> for ZoneWord {
+    fn from(SharedZone { word, settled }: SharedZone<'_>) -> Self {
+        Self {
+            word: word.to_owned(),
+            settled,
+        }
+    }
 }
 
 impl ZonedTime<'_> {
@@ -61,7 +71,7 @@ pub(super) fn stamp<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     };
     parse_numbers(text, clock)
         .or_else(|| parse_iso(text, clock))
-        .or_else(|| parse_named_month_with_zone(text, clock))
+        .or_else(|| parse_month_name(text).and_then(|(wall, zone)| zoned(wall, zone, clock)))
 }
 
 /// Reads the time in the format of `journalctl --output=short-full`: a weekday, a date, a time and a zone.
@@ -84,9 +94,14 @@ fn parse_numbers<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
     if date.split(['.', '/']).count() != 3 || !time.contains(':') {
         return None;
     }
-    let (half, rest) = am_or_pm(rest);
-    let half = half.map(|half| format!(" {half}")).unwrap_or_default();
-    let wall = parse_spreadsheet_time(&format!("{date} {}{half}", time.replace(',', ".")), clock)?;
+    let (meridiem, rest) = am_or_pm(rest);
+    let meridiem = meridiem
+        .map(|meridiem| format!(" {meridiem}"))
+        .unwrap_or_default();
+    let wall = parse_spreadsheet_time(
+        &format!("{date} {}{meridiem}", time.replace(',', ".")),
+        clock,
+    )?;
     zoned(wall, first_word(rest).0, clock)
 }
 
@@ -107,12 +122,12 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         rest.find(' ').filter(|_| is_offset).unwrap_or(0)
     };
     let (offset, rest) = rest.split_at_checked(offset)?;
-    let (half, rest) = am_or_pm(rest);
-    let late = half_day_ms(half, time.get(..2))?;
+    let (meridiem, rest) = am_or_pm(rest);
+    let shift_ms = half_day_ms(meridiem, time.get(..2))?;
     if !offset.is_empty() {
         let (ms, _) = iso_time(&format!("{date}T{time}{fraction}{offset} "), clock)?;
         return Some(ZonedTime {
-            ms: ms + late,
+            ms: ms + shift_ms,
             zone: None,
         });
     }
@@ -120,20 +135,13 @@ fn parse_iso<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
         date.parse().ok()?,
         time_of_day(&format!("{time}{fraction}"))?,
     )?;
-    zoned(wall, first_word(rest).0, clock).map(|stamp| ZonedTime {
-        ms: stamp.ms + late,
-        ..stamp
-    })
+    let mut stamp = zoned(wall, first_word(rest).0, clock)?;
+    stamp.ms += shift_ms;
+    Some(stamp)
 }
 
 fn leading_digits(text: &str) -> usize {
     text.bytes().take_while(u8::is_ascii_digit).count()
-}
-
-/// Nov 22 15:35:34 CST 2026, Nov 22 03:35:34 PM CST 2026, 22 Nov 2026 15:35:34 CST
-fn parse_named_month_with_zone<'a>(text: &'a str, clock: &Clock) -> Option<ZonedTime<'a>> {
-    let (wall, zone) = parse_month_name(text)?;
-    zoned(wall, zone, clock)
 }
 
 /// Parses a time in a cell with the name of the month: `22-Nov-2026 15:35`.
@@ -141,7 +149,8 @@ pub(super) fn parse_named_month(text: &str) -> Option<DateTime> {
     parse_month_name(&text.replace('-', " ")).map(|(wall, _)| wall)
 }
 
-/// Parses a time with the name of the month, and returns the word after it.
+/// Parses a time with the name of the month, and returns the word after it: `Nov 22 15:35:34 CST 2026`,
+/// `Nov 22 03:35:34 PM CST 2026`, `22 Nov 2026 15:35:34 CST`.
 fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
     let (first, rest) = first_word(text);
     let (second, rest) = first_word(rest);
@@ -155,7 +164,7 @@ fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
         (Some(year(before).or_else(|| short_year(before))?), after)
     };
     let (time, rest) = first_word(rest);
-    let (half, rest) = am_or_pm(rest);
+    let (meridiem, rest) = am_or_pm(rest);
     let (zone, after) = first_word(rest);
     // Without a zone, the year is at this place.
     let is_zone = zone.contains('/') || !zone.contains(char::is_lowercase);
@@ -168,8 +177,8 @@ fn parse_month_name(text: &str) -> Option<(DateTime, &str)> {
     } else {
         time.to_owned()
     };
-    let late = half_day_ms(half, time.split(':').next())?;
-    Some((on_day(date, time_of_day(&time)? + late)?, zone))
+    let shift_ms = half_day_ms(meridiem, time.split(':').next())?;
+    Some((on_day(date, time_of_day(&time)? + shift_ms)?, zone))
 }
 
 /// Parses a year at the beginning of a text.
@@ -200,24 +209,26 @@ fn am_or_pm(text: &str) -> (Option<&str>, &str) {
     }
     match text.trim_start().split_at_checked(2) {
         // A line may begin immediately after it.
-        Some((half, after))
-            if ["AM", "PM", "am", "pm"].contains(&half)
+        Some((meridiem, after))
+            if ["AM", "PM", "am", "pm"].contains(&meridiem)
                 && (!after.starts_with(char::is_alphabetic)
                     || after
                         .get(1..2)
                         .is_some_and(|next| next.parse::<u8>().is_ok())) =>
         {
-            (Some(half), after)
+            (Some(meridiem), after)
         }
         _ => (None, text),
     }
 }
 
 /// Returns the milliseconds that AM or PM adds to an hour; `None` if they follow an invalid hour.
-fn half_day_ms(half: Option<&str>, hour: Option<&str>) -> Option<i64> {
-    let Some(half) = half else { return Some(0) };
+fn half_day_ms(meridiem: Option<&str>, hour: Option<&str>) -> Option<i64> {
+    let Some(meridiem) = meridiem else {
+        return Some(0);
+    };
     Some(
-        match (half.starts_with(['p', 'P']), hour?.parse::<i64>().ok()?) {
+        match (meridiem.starts_with(['p', 'P']), hour?.parse::<i64>().ok()?) {
             (true, ..12) => HALF_DAY_MS,
             (false, 12) => -HALF_DAY_MS,
             _ => 0,
@@ -262,10 +273,10 @@ mod tests {
                 now_ms: 1_795_374_000_000,
                 zone: TimeZone::get(zone).unwrap(),
             };
-            let found = stamp(text, &clock).unwrap_or_else(|| panic!("{text}"));
-            let zone = found.zone.map(|zone| (zone.word, zone.settled));
+            let parsed = stamp(text, &clock).unwrap_or_else(|| panic!("{text}"));
+            let zone = parsed.zone.map(|zone| (zone.word, zone.settled));
             assert_eq!(
-                (told(found.ms).as_str(), zone),
+                (told(parsed.ms).as_str(), zone),
                 (at, shared),
                 "{text} in {zone:?}"
             );

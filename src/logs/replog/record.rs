@@ -171,11 +171,11 @@ fn message<'v>(bytes: &'v [u8], mut each: impl FnMut(u32, Field<'v>) -> Option<(
     Some(())
 }
 
-/// Reads a message whose only field is a number. `found` stays unchanged if the field is absent.
-fn only_number(bytes: &[u8], found: &mut Option<u64>) -> Option<()> {
+/// Reads a message whose only field is a number. `value` stays unchanged if the field is absent.
+fn only_number(bytes: &[u8], value: &mut Option<u64>) -> Option<()> {
     message(bytes, |number, field| {
         if let (1, Field::Varint(n)) = (number, field) {
-            *found = Some(n);
+            *value = Some(n);
         }
         Some(())
     })
@@ -246,12 +246,12 @@ impl<'v> RawAction<'v> {
             learned: self.learned,
             kind,
         };
-        let place = self.bytes.filter(|_| action.is_append()).map(|bytes| {
+        let range = self.bytes.filter(|_| action.is_append()).map(|bytes| {
             // The bytes are a part of the value.
             let start = bytes.as_ptr().addr() - value.as_ptr().addr();
             start..start + bytes.len()
         });
-        Some(Record::Action(action, place))
+        Some(Record::Action(action, range))
     }
 }
 
@@ -411,14 +411,20 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, mut n: u64) {
     out.push(n as u8);
 }
 
+/// Appends bytes after their length.
+pub(crate) fn put_prefixed(out: &mut Vec<u8>, bytes: &[u8]) {
+    put_varint(out, bytes.len() as u64);
+    out.extend_from_slice(bytes);
+}
+
 fn put_field(out: &mut Vec<u8>, tag: u8, n: u64) {
     out.push(tag);
     put_varint(out, n);
 }
 
 fn put_bytes(out: &mut Vec<u8>, tag: u8, bytes: &[u8]) {
-    put_field(out, tag, bytes.len() as u64);
-    out.extend_from_slice(bytes);
+    out.push(tag);
+    put_prefixed(out, bytes);
 }
 
 /// Encodes a metadata record, byte for byte as Mesos does.

@@ -4,8 +4,8 @@
 //! merged into one table and a new write-ahead log, as Mesos does. If a table is damaged, the listed tables
 //! stay unchanged, as after a failed compaction. This code does not write files itself.
 
-use super::begin::Begin;
 use super::finding::Findings;
+use super::first_position::Begin;
 use super::leveldb::{self, Entries, Profile, Recall, TableMeta};
 use super::record::{
     Action, ActionKind, METADATA_KEY, Status, encode_action, encode_metadata, key_of,
@@ -13,7 +13,7 @@ use super::record::{
 use text::directory::Source;
 
 /// The name and the bytes of a file of a new log.
-pub(super) type NewFile = (&'static str, Vec<u8>);
+pub type NewFile = (&'static str, Vec<u8>);
 
 /// Returns the files of a log that `mesos-log initialize` has just created, without LevelDB's text log. The
 /// write-ahead log has the same 40 bytes every time.
@@ -129,8 +129,7 @@ fn blank_files() -> Vec<NewFile> {
         &[2, 3, 9, 0, 3, 4, 4, 0],
         &[2, 4, 9, 0, 3, 6, 4, 0],
     ] {
-        let record = leveldb::log_record(manifest.len() as u64, edit);
-        manifest.extend(record);
+        manifest.extend(leveldb::log_record(manifest.len() as u64, edit));
     }
     vec![
         ("LOCK", Vec::new()),
@@ -163,9 +162,9 @@ pub struct Changes {
 /// The values of an open directory by key.
 pub type Values = std::collections::BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// A table stops growing at about this size, as the library's default.
+/// The target size of a table: LevelDB's default.
 const TABLE_BYTES: usize = 2 << 20;
-/// A write-ahead log is turned into a table at this size, as the library's default.
+/// A write-ahead log is turned into a table at this size: LevelDB's default.
 const WAL_BYTES: u64 = 4 << 20;
 
 fn is_table(name: &str) -> bool {
@@ -176,16 +175,16 @@ fn is_table(name: &str) -> bool {
 impl Writer {
     /// Opens a database. Errors have the text of the real program.
     pub fn open(source: &dyn Source) -> Result<(Self, Values, Changes), String> {
-        let names = source
+        let listing = source
             .list()
             .map_err(|error| format!("IO error: {}/LOCK: {error}", source.path()))?;
         let mut findings = Findings::default();
         let (mut visible, mut logged) = (Entries::new(), Entries::new());
-        let mut recall = Recall::new(source);
-        let mut lost = false;
+        let mut value_reader = Recall::new(source);
+        let mut has_changed = false;
         let db = leveldb::open(
             source,
-            &names,
+            &listing,
             Profile::Leveldb119,
             &mut findings,
             &mut |stored, is_visible, value| {
@@ -194,9 +193,9 @@ impl Writer {
                     return;
                 }
                 let value = value
-                    .or_else(|| recall.value(&stored.file, stored.place))
+                    .or_else(|| value_reader.value(&stored.file, stored.place))
                     .map(<[u8]>::to_vec);
-                lost |= value.is_none() && stored.record.is_some();
+                has_changed |= value.is_none() && stored.record.is_some();
                 if in_log {
                     // The newest value of a key comes first.
                     logged
@@ -211,7 +210,7 @@ impl Writer {
         if let Some(error) = db.error {
             return Err(error);
         }
-        if lost {
+        if has_changed {
             return Err("IO error: the directory changed while it was read".to_owned());
         }
         let damaged = findings
@@ -224,7 +223,7 @@ impl Writer {
             .collect();
         // If a table is damaged, all tables stay, so a newer table must contain the deletions.
         let flush = if damaged { logged } else { visible };
-        let highest = names
+        let highest = listing
             .iter()
             .filter_map(|file| leveldb::parse_name(&file.name))
             .map(|(number, _)| number)
@@ -244,10 +243,10 @@ impl Writer {
         let mut changes = if highest == 0 {
             writer.first()
         } else {
-            writer.roll(u32::from(!damaged))
+            writer.flush_at(u32::from(!damaged))
         };
         let live: Vec<&String> = changes.write.iter().map(|(name, _)| name).collect();
-        let delete = names.iter().map(|file| &file.name).filter(|name| {
+        let delete = listing.iter().map(|file| &file.name).filter(|name| {
             let is_unlisted = leveldb::parse_name(name).is_some_and(|(number, _)| {
                 number > 0 && writer.tables.iter().all(|table| table.number != number)
             });
@@ -263,15 +262,16 @@ impl Writer {
             .into_iter()
             .map(|(name, bytes)| (name.to_owned(), bytes))
             .collect();
-        write.push(("000004.log".to_owned(), Vec::new()));
+        write.push((FIRST_LOG.to_owned(), Vec::new()));
         Changes {
             write,
             delete: Vec::new(),
         }
     }
 
-    /// Writes tables from the unsaved entries, and starts a new write-ahead log and manifest.
-    fn roll(&mut self, level: u32) -> Changes {
+    /// Writes the unsaved entries to tables of this level, and starts a new write-ahead log and manifest. For a level
+    /// other than 0, their keys must be higher than all existing ones.
+    pub fn flush_at(&mut self, level: u32) -> Changes {
         let mut changes = Changes::default();
         let mut part = Entries::new();
         let mut size = 0;
@@ -346,13 +346,7 @@ impl Writer {
 
     /// Turns the write-ahead log into a table.
     pub fn flush(&mut self) -> Changes {
-        self.roll(0)
-    }
-
-    /// Turns the write-ahead log into tables of a deeper level. Their keys must be higher than all existing
-    /// ones.
-    pub fn flush_at(&mut self, level: u32) -> Changes {
-        self.roll(level)
+        self.flush_at(0)
     }
 }
 

@@ -8,17 +8,12 @@ use std::collections::BTreeMap;
 use super::manifest::TableMeta;
 use super::table::{RESTART, crc_masked};
 use super::wal::{BLOCK, FIRST, FULL, HEADER, LAST, MIDDLE};
-use crate::replog::record::put_varint;
+use crate::replog::record::{put_prefixed, put_varint};
 
 /// Size at which a table's block is closed, as the library's default.
 const TABLE_BLOCK: usize = 4096;
 
-fn prefixed(out: &mut Vec<u8>, bytes: &[u8]) {
-    put_varint(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
-}
-
-/// A record in log framing, to be appended to a file that has `file_len` bytes.
+/// Encodes a record in log framing, to be appended to a file that has `file_len` bytes.
 pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(record.len() + HEADER);
     let mut rest = record;
@@ -29,17 +24,17 @@ pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
             out.resize(out.len() + left, 0);
             continue;
         }
-        let (now, after) = rest.split_at((left - HEADER).min(rest.len()));
+        let (fragment, after) = rest.split_at((left - HEADER).min(rest.len()));
         let kind = match (first, after.is_empty()) {
             (true, true) => FULL,
             (true, false) => FIRST,
             (false, false) => MIDDLE,
             (false, true) => LAST,
         };
-        out.extend(crc_masked(&[&[kind], now]).to_le_bytes());
-        out.extend_from_slice(&(now.len() as u16).to_le_bytes());
+        out.extend(crc_masked(&[&[kind], fragment]).to_le_bytes());
+        out.extend_from_slice(&(fragment.len() as u16).to_le_bytes());
         out.push(kind);
-        out.extend_from_slice(now);
+        out.extend_from_slice(fragment);
         rest = after;
         first = false;
         if rest.is_empty() {
@@ -48,21 +43,21 @@ pub(crate) fn log_record(file_len: u64, record: &[u8]) -> Vec<u8> {
     }
 }
 
-/// A write batch; `None` deletes its key.
+/// Encodes a write batch; `None` deletes its key.
 pub(crate) fn batch(sequence: u64, ops: &[(&[u8], Option<&[u8]>)]) -> Vec<u8> {
     let mut out = sequence.to_le_bytes().to_vec();
     out.extend_from_slice(&(ops.len() as u32).to_le_bytes());
     for (key, value) in ops {
         out.push(u8::from(value.is_some()));
-        prefixed(&mut out, key);
+        put_prefixed(&mut out, key);
         if let Some(value) = value {
-            prefixed(&mut out, value);
+            put_prefixed(&mut out, value);
         }
     }
     out
 }
 
-/// A whole manifest: one edit with everything in it.
+/// Encodes a complete manifest as one edit.
 pub(crate) fn manifest<'t>(
     log_number: u64,
     next_file: u64,
@@ -70,7 +65,7 @@ pub(crate) fn manifest<'t>(
     tables: impl Iterator<Item = &'t TableMeta>,
 ) -> Vec<u8> {
     let mut edit = vec![1];
-    prefixed(&mut edit, super::manifest::COMPARATOR);
+    put_prefixed(&mut edit, super::manifest::COMPARATOR);
     for (tag, value) in [(2, log_number), (9, 0), (3, next_file), (4, last_sequence)] {
         edit.push(tag);
         put_varint(&mut edit, value);
@@ -80,8 +75,8 @@ pub(crate) fn manifest<'t>(
         put_varint(&mut edit, u64::from(table.level));
         put_varint(&mut edit, table.number);
         put_varint(&mut edit, table.size);
-        prefixed(&mut edit, &table.smallest);
-        prefixed(&mut edit, &table.largest);
+        put_prefixed(&mut edit, &table.smallest);
+        put_prefixed(&mut edit, &table.largest);
     }
     log_record(0, &edit)
 }
@@ -115,7 +110,7 @@ impl Block {
         self.last = key.to_vec();
     }
 
-    /// Appends the block to the table and answers its handle.
+    /// Appends the block to the table and returns its handle.
     fn finish(mut self, table: &mut Vec<u8>) -> Vec<u8> {
         if self.restarts.is_empty() {
             self.restarts.push(0);
@@ -146,7 +141,7 @@ fn internal_key(key: &[u8], sequence: u64, is_put: bool) -> Vec<u8> {
     internal
 }
 
-/// A table, with its smallest and largest internal key; `None` when there is nothing to write.
+/// Encodes a table, and returns it with its smallest and largest internal key; `None` when there is nothing to write.
 pub(crate) fn table(entries: &Entries) -> Option<(Vec<u8>, Vec<u8>, Vec<u8>)> {
     let mut out = Vec::new();
     let mut index = Block::default();

@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::bytes::Cursor;
-use super::wal::{Drop, LogReader};
-use text::directory::SourceError;
+use super::wal::LogReader;
 
 /// Number of levels in the library; an edit with a higher one is corrupt.
 const LEVELS: u32 = 7;
@@ -39,16 +38,6 @@ pub(crate) struct Version {
     pub cut: bool,
 }
 
-/// The result of reading a manifest.
-pub(crate) struct ManifestScan {
-    pub version: Version,
-    /// Error message with which an open would fail.
-    pub error: Option<String>,
-    pub drops: Vec<Drop>,
-    /// Why not everything was read.
-    pub failed: Option<SourceError>,
-}
-
 /// Fields that a manifest must have.
 #[derive(Default)]
 struct RequiredFields {
@@ -57,17 +46,19 @@ struct RequiredFields {
     last_sequence: bool,
 }
 
-/// Reads a manifest. `nonempty_keys` is the check of LevelDB 1.22 and later: an empty internal key is corrupt.
-pub(crate) fn scan(mut reader: LogReader<'_>, nonempty_keys: bool) -> ManifestScan {
+/// Reads a manifest as far as it is valid. Also returns the error with which an open would fail.
+///
+/// `nonempty_keys` is the check of LevelDB 1.22 and later: an empty internal key is corrupt.
+pub(crate) fn scan(reader: &mut LogReader<'_>, nonempty_keys: bool) -> (Version, Option<String>) {
     let mut version = Version::default();
-    let mut seen = RequiredFields::default();
+    let mut present = RequiredFields::default();
     let mut error = None;
     while let Some(record) = reader.next_record() {
         // If a record was dropped before this one, the open fails before it uses this one.
         if error.is_some() || reader.drops.iter().any(|drop| !drop.torn) {
             break;
         }
-        error = apply(&mut version, &mut seen, &record.bytes, nonempty_keys).err();
+        error = apply(&mut version, &mut present, &record.bytes, nonempty_keys).err();
     }
     let reported = reader
         .drops
@@ -75,7 +66,7 @@ pub(crate) fn scan(mut reader: LogReader<'_>, nonempty_keys: bool) -> ManifestSc
         .find(|drop| !drop.torn)
         .map(|drop| format!("Corruption: {}", drop.reason));
     let error = error.or(reported).or_else(|| {
-        let missing = match (seen.next_file, seen.log_number, seen.last_sequence) {
+        let missing = match (present.next_file, present.log_number, present.last_sequence) {
             (false, _, _) => "no meta-nextfile entry in descriptor",
             (_, false, _) => "no meta-lognumber entry in descriptor",
             (_, _, false) => "no last-sequence-number entry in descriptor",
@@ -83,17 +74,12 @@ pub(crate) fn scan(mut reader: LogReader<'_>, nonempty_keys: bool) -> ManifestSc
         };
         Some(format!("Corruption: {missing}"))
     });
-    ManifestScan {
-        version,
-        error,
-        drops: reader.drops,
-        failed: reader.failed,
-    }
+    (version, error)
 }
 
 fn apply(
     version: &mut Version,
-    seen: &mut RequiredFields,
+    present: &mut RequiredFields,
     record: &[u8],
     nonempty_keys: bool,
 ) -> Result<(), String> {
@@ -120,9 +106,9 @@ fn apply(
     version.prev_log_number = edit.prev_log_number.unwrap_or(version.prev_log_number);
     version.next_file = edit.next_file.unwrap_or(version.next_file);
     version.last_sequence = edit.last_sequence.unwrap_or(version.last_sequence);
-    seen.log_number |= edit.log_number.is_some();
-    seen.next_file |= edit.next_file.is_some();
-    seen.last_sequence |= edit.last_sequence.is_some();
+    present.log_number |= edit.log_number.is_some();
+    present.next_file |= edit.next_file.is_some();
+    present.last_sequence |= edit.last_sequence.is_some();
     Ok(())
 }
 

@@ -14,9 +14,9 @@ use crate::replog::positions::{Span, spans_of};
 use crate::replog::record;
 use text::directory::{Source, SourceError};
 
-/// Blocks of the log format.
+/// The block size of the log format.
 pub(super) const BLOCK: usize = 32 * 1024;
-/// Checksum, length, type.
+/// The size of a record's header: checksum, length and type.
 pub(super) const HEADER: usize = 7;
 /// Bytes read ahead.
 const AHEAD: usize = 8 * BLOCK;
@@ -30,7 +30,9 @@ pub(super) const FULL: u8 = 1;
 pub(super) const FIRST: u8 = 2;
 pub(super) const MIDDLE: u8 = 3;
 pub(super) const LAST: u8 = 4;
-/// Drops kept per file.
+/// The highest sequence number that the library can store.
+pub(super) const SEQUENCE_MAX: u64 = (1 << 56) - 1;
+/// Maximum number of dropped ranges that are kept per file.
 const DROPS_MAX: usize = 1_000;
 /// Maximum number of readable records in ignored places that wait to be returned.
 const HIDDEN_MAX: usize = 10_000;
@@ -128,90 +130,82 @@ impl<'s> LogReader<'s> {
         if let Some(hidden) = self.hidden.pop() {
             return Some(hidden);
         }
-        let mut scratch: Option<(u64, Vec<u8>)> = None;
+        // The fragments of an incomplete record, joined.
+        let mut incomplete: Option<LogRecord> = None;
         loop {
             let (offset, step) = self.physical();
             match step {
                 Step::Fragment(kind @ (FULL | FIRST), range) => {
                     // Old writers sometimes write an empty first fragment, which is no loss.
-                    if let Some((start, whole)) = scratch.take()
-                        && !whole.is_empty()
+                    if let Some(partial) = incomplete.take()
+                        && !partial.bytes.is_empty()
                     {
-                        self.report(
-                            start,
-                            whole.len(),
+                        self.report_partial(
+                            &partial,
                             &format!("partial record without end({kind})"),
-                            &whole,
                         );
                     }
-                    let bytes = self.bytes(range).to_vec();
+                    incomplete = Some(LogRecord {
+                        offset,
+                        bytes: self.bytes(range).to_vec(),
+                        hidden: false,
+                    });
                     if kind == FULL {
-                        return Some(LogRecord {
-                            offset,
-                            bytes,
-                            hidden: false,
-                        });
+                        return incomplete;
                     }
-                    scratch = Some((offset, bytes));
                 }
-                Step::Fragment(kind @ (MIDDLE | LAST), range) => match scratch.take() {
-                    Some((offset, mut bytes)) => {
-                        bytes.extend_from_slice(self.bytes(range));
+                Step::Fragment(kind @ (MIDDLE | LAST), range) => match &mut incomplete {
+                    Some(partial) => {
+                        partial.bytes.extend_from_slice(self.bytes(range));
                         if kind == LAST {
-                            return Some(LogRecord {
-                                offset,
-                                bytes,
-                                hidden: false,
-                            });
+                            return incomplete;
                         }
-                        scratch = Some((offset, bytes));
                     }
                     None => {
                         let place = if kind == MIDDLE { 1 } else { 2 };
-                        self.report(
-                            offset,
-                            range.len(),
-                            &format!("missing start of fragmented record({place})"),
-                            &[],
-                        );
+                        let reason = format!("missing start of fragmented record({place})");
+                        self.report(offset, range.len(), &reason, &[]);
                     }
                 },
                 Step::Fragment(kind, range) => {
-                    let (offset, held) = scratch.take().unwrap_or((offset, Vec::new()));
+                    let (offset, data) =
+                        incomplete.take().map_or((offset, Vec::new()), |partial| {
+                            (partial.offset, partial.bytes)
+                        });
                     // The library reads it as a signed byte, and prints it as a long unsigned number.
                     let kind = i32::from(kind.cast_signed()).cast_unsigned();
-                    self.report(
-                        offset,
-                        range.len() + held.len(),
-                        &format!("unknown record type {kind}"),
-                        &held,
-                    );
+                    let reason = format!("unknown record type {kind}");
+                    self.report(offset, range.len() + data.len(), &reason, &data);
                 }
                 Step::Bad => {
-                    if let Some((start, whole)) = scratch.take() {
-                        self.report(start, whole.len(), "error in middle of record", &whole);
+                    if let Some(partial) = incomplete.take() {
+                        self.report_partial(&partial, "error in middle of record");
                     }
                     if let Some(hidden) = self.hidden.pop() {
                         return Some(hidden);
                     }
                 }
                 Step::Eof => {
-                    if let Some((start, whole)) = scratch.take() {
-                        self.torn(start, whole.len(), "partial record without end(3)", &whole);
+                    if let Some(LogRecord { offset, bytes, .. }) = incomplete {
+                        self.torn(offset, bytes.len(), "partial record without end(3)", &bytes);
                     }
                     return None;
                 }
             }
-            if let Some((_, whole)) = &scratch
-                && whole.len() > RECORD_BYTES_MAX
+            if let Some(partial) = &incomplete
+                && partial.bytes.len() > RECORD_BYTES_MAX
             {
                 self.failed = Some(SourceError::TooLarge {
-                    len: whole.len() as u64,
+                    len: partial.bytes.len() as u64,
                     limit: RECORD_BYTES_MAX as u64,
                 });
                 return None;
             }
         }
+    }
+
+    fn report_partial(&mut self, record: &LogRecord, reason: &str) {
+        self.report(record.offset, record.bytes.len(), reason, &record.bytes);
     }
 
     fn bytes(&self, range: Range<usize>) -> &[u8] {
@@ -254,26 +248,22 @@ impl<'s> LogReader<'s> {
             self.fill();
         }
         let (offset, from) = (self.at, self.rest);
-        let whole = self.block.len() - from;
+        let remaining = self.block.len() - from;
         let Some(head) = Physical::of(&self.block, from) else {
             return (offset, Step::Eof);
         };
         if head.data.end > self.block.len() {
             self.rest = self.block.len();
-            let held = self
-                .block
-                .get(head.data.start..)
-                .unwrap_or_default()
-                .to_vec();
+            let fragment = self.bytes(head.data.start..self.block.len()).to_vec();
             if !self.eof || self.strict_eof {
-                self.report(offset, whole, "bad record length", &held);
+                self.report(offset, remaining, "bad record length", &fragment);
                 return (offset, Step::Bad);
             }
             self.torn(
                 offset,
-                whole,
+                remaining,
                 "record longer than the file",
-                if head.begins() { &held } else { &[] },
+                if head.begins() { &fragment } else { &[] },
             );
             return (offset, Step::Eof);
         }
@@ -295,7 +285,7 @@ impl<'s> LogReader<'s> {
         if !head.sound(&self.block) {
             self.rest = self.block.len();
             let positions = self.salvage(offset, head);
-            self.push(offset, whole, "checksum mismatch", false, positions);
+            self.push(offset, remaining, "checksum mismatch", false, positions);
             return (offset, Step::Bad);
         }
         self.rest = head.data.end;
@@ -337,19 +327,19 @@ impl<'s> LogReader<'s> {
     }
 
     /// Notes an incomplete record at the end of the file.
-    fn torn(&mut self, offset: u64, bytes: usize, reason: &str, held: &[u8]) {
+    fn torn(&mut self, offset: u64, bytes: usize, reason: &str, data: &[u8]) {
         self.push(
             offset,
             bytes,
             reason,
             !self.strict_eof,
-            spans_of(peek(held)),
+            spans_of(peek(data)),
         );
     }
 
     /// Notes bytes that the library reports and ignores.
-    fn report(&mut self, offset: u64, bytes: usize, reason: &str, held: &[u8]) {
-        self.push(offset, bytes, reason, false, spans_of(peek(held)));
+    fn report(&mut self, offset: u64, bytes: usize, reason: &str, data: &[u8]) {
+        self.push(offset, bytes, reason, false, spans_of(peek(data)));
     }
 
     fn push(&mut self, offset: u64, bytes: usize, reason: &str, torn: bool, positions: Vec<Span>) {
@@ -398,8 +388,8 @@ impl Physical {
 }
 
 /// Returns the positions that a batch writes, or the readable beginning of it; ascending.
-fn peek(held: &[u8]) -> Vec<u64> {
-    let mut cursor = Cursor::new(held.get(BATCH_HEADER..).unwrap_or_default());
+fn peek(data: &[u8]) -> Vec<u64> {
+    let mut cursor = Cursor::new(data.get(BATCH_HEADER..).unwrap_or_default());
     let mut positions = Vec::new();
     while let Some(1) = cursor.byte() {
         let Some(key) = cursor.prefixed() else { break };
@@ -468,7 +458,7 @@ impl<'a> Iterator for Batch<'a> {
             return None;
         }
         // Sequence numbers above 56 bits overlap with the type byte, in the library too.
-        let sequence = self.first.wrapping_add(u64::from(self.found)) & ((1 << 56) - 1);
+        let sequence = self.first.wrapping_add(u64::from(self.found)) & SEQUENCE_MAX;
         let (op, problem) = match self.cursor.byte() {
             Some(1) => (
                 self.cursor.prefixed().zip(self.cursor.prefixed().map(Some)),

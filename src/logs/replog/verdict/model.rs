@@ -464,7 +464,7 @@ impl Verdict {
                 let hosts: Vec<&str> = self
                     .reasons_with(Reason::CATCHES_UP)
                     .flat_map(|reason| &reason.evidence)
-                    .filter_map(|at| at.replica.as_deref())
+                    .filter_map(|pointer| pointer.replica.as_deref())
                     .collect();
                 format!(
                     "{}. Start {}: the missing entries are copied from the other schedulers",
@@ -520,13 +520,12 @@ impl Verdict {
         let Decision::OneReplicaOnly { host, then } = &self.decision else {
             return Vec::new();
         };
-        std::iter::once(host)
-            .chain(then)
+        let hosts = std::iter::once(host).chain(then).map(String::as_str);
+        hosts
             .filter(|host| {
                 self.other_states()
-                    .any(|pointer| pointer.replica.as_ref() == Some(*host))
+                    .any(|pointer| pointer.replica.as_deref() == Some(host))
             })
-            .map(String::as_str)
             .collect()
     }
 
@@ -546,7 +545,8 @@ impl Verdict {
         self.other_states().next().is_some()
     }
 
-    /// Returns whether schedulers may start, except on the hosts in [`Self::contrary`]: a quorum has one state.
+    /// Returns whether schedulers may start, except on the hosts in [`Self::conflicting_hosts`]: a quorum has one
+    /// state.
     pub fn lets_start(&self) -> bool {
         matches!(
             self.decision,

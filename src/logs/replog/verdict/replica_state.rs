@@ -170,13 +170,13 @@ pub(super) fn lacking(evidence: &Evidence) -> Option<&'static str> {
     if evidence.replicas.len() < 2 {
         return None;
     }
-    let found = NOT_COPIED.into_iter().find(|(code, _)| {
+    let missing = NOT_COPIED.into_iter().find(|(code, _)| {
         evidence
             .replicas
             .iter()
             .all(|replica| replica.finding(code).is_some())
     });
-    found.map(|(_, files)| files)
+    missing.map(|(_, files)| files)
 }
 
 /// Returns whether the path is wrong: that does not mean that the log was wiped.
@@ -248,13 +248,11 @@ pub fn one_line(summary: &Summary) -> String {
         Some(at) if view.written() == 0 => format!("{status}, begins at position {at}, {holds}"),
         _ => format!("{status}, positions {begin} to {end}, {holds}"),
     };
-    match summary.damage() {
-        Some(Finding {
-            code,
-            file: Some(file),
-            ..
-        }) => format!("{line}; {code} in {file}"),
-        Some(Finding { code, .. }) => format!("{line}; {code}"),
-        None => line,
+    let Some(Finding { code, file, .. }) = summary.damage() else {
+        return line;
+    };
+    match file {
+        Some(file) => format!("{line}; {code} in {file}"),
+        None => format!("{line}; {code}"),
     }
 }

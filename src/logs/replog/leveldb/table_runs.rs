@@ -1,4 +1,4 @@
-//! Reads the tables of a directory, listed or not, and estimates what each damage may cost.
+//! Reads the tables of a directory, listed or not, and estimates which positions each damage puts at risk.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
@@ -38,16 +38,14 @@ type Range = (Box<[u8]>, Box<[u8]>);
 /// Joins overlapping ranges and sorts them.
 fn joined(mut ranges: Vec<Range>) -> Vec<Arc<Range>> {
     ranges.sort_unstable();
-    let mut joined: Vec<Range> = Vec::new();
-    for range in ranges {
-        match joined.last_mut() {
-            Some(before) if range.0 <= before.1 => {
-                before.1 = range.1.max(std::mem::take(&mut before.1));
-            }
-            _ => joined.push(range),
+    ranges.dedup_by(|next, before| {
+        let overlaps = next.0 <= before.1;
+        if overlaps && next.1 > before.1 {
+            before.1.clone_from(&next.1);
         }
-    }
-    joined.into_iter().map(Arc::new).collect()
+        overlaps
+    });
+    ranges.into_iter().map(Arc::new).collect()
 }
 
 /// Returns the range of a table's keys, according to the manifest.
@@ -59,7 +57,7 @@ fn range(meta: &TableMeta) -> Option<Range> {
     (first <= last).then(|| (first.into(), last.into()))
 }
 
-/// The fate of a table when a replica opens the directory.
+/// What happens to a table when a replica opens the directory.
 #[derive(Clone, Copy, PartialEq)]
 enum Fate {
     Live,
@@ -83,8 +81,8 @@ impl Opener<'_> {
     ) -> Vec<Run> {
         let mut shown = logs
             .iter()
-            .filter(|stored| stored.shown)
-            .map(|stored| &stored.key);
+            .filter(|entry| entry.shown)
+            .map(|entry| &entry.key);
         let first = shown.next();
         let logs = first.map(|first| (first.clone(), shown.next_back().unwrap_or(first).clone()));
         let ranges = joined(
@@ -167,11 +165,11 @@ impl Opener<'_> {
         &mut self,
         source: &'s dyn Source,
         planned: &PlannedTable,
-        ahead: usize,
+        read_ahead: usize,
     ) -> Option<OpenTable<'s>> {
         let (file, meta) = (&planned.file, planned.meta.as_ref());
-        let known: Vec<Span> = meta.and_then(meta_span).into_iter().collect();
-        let mut window = Window::new(source, &file.name, ahead);
+        let listed = meta.and_then(meta_span);
+        let mut window = Window::new(source, &file.name, read_ahead);
         let index = match table::open(&mut window, meta.map_or(file.len, |meta| meta.size)) {
             Ok(index) => index,
             Err(TableFault::Ours(BlockFault::Unread(error))) => {
@@ -184,19 +182,19 @@ impl Opener<'_> {
                 return None;
             }
             Err(TableFault::Ours(_)) => {
-                self.limit(&file.name, 0, &known);
+                self.limit(&file.name, 0, listed.as_slice());
                 return None;
             }
             Err(TableFault::Text(text)) => {
                 if planned.fate != Fate::Stray {
                     let text = format!(
                         "the whole table is ignored without an error when a replica opens this log ({text}){}",
-                        costs(&known)
+                        costs(listed.as_slice())
                     );
                     self.findings.push(
                         Finding::damage("table-damaged", text)
                             .in_file(&file.name)
-                            .over(&known),
+                            .over(listed.as_slice()),
                     );
                 }
                 return Some(OpenTable::scanned(window, planned.fate));
@@ -208,7 +206,7 @@ impl Opener<'_> {
                 Finding::damage("index-checksum", message)
                     .in_file(&file.name)
                     .at(index.handle.offset)
-                    .over(&known),
+                    .over(listed.as_slice()),
             );
         }
         let live = planned.fate == Fate::Live;
@@ -217,17 +215,16 @@ impl Opener<'_> {
                 && (!index.snappy || self.profile.snappy())
                 && self.name_known(&file.name),
             snappy: index.snappy,
-            previous: known.first().map(|span| span.first),
-            last: known.first().map(|span| span.last),
+            previous: listed.map(|span| span.first),
             range: planned.range.clone(),
             index_at: index.handle.offset,
             index: Some(index.entries),
-            known,
+            known: listed,
             ..OpenTable::scanned(window, planned.fate)
         })
     }
 
-    fn limit(&mut self, name: &str, offset: u64, cost: &[Span]) {
+    fn limit(&mut self, name: &str, offset: u64, at_risk: &[Span]) {
         self.uncertain = true;
         let text = format!(
             "a block of more than {BLOCK_BYTES_MAX} bytes was not read; its content is unknown"
@@ -236,7 +233,7 @@ impl Opener<'_> {
             Finding::warning("limit-block", text)
                 .in_file(name)
                 .at(offset)
-                .over(cost),
+                .over(at_risk),
         );
     }
 
@@ -249,21 +246,47 @@ impl Opener<'_> {
             .push(Finding::damage("block-key", text).in_file(name).at(offset));
     }
 
-    fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, cost: &[Span]) {
-        match fault {
+    fn fault(&mut self, name: &str, fate: Fate, offset: u64, fault: &BlockFault, at_risk: &[Span]) {
+        let (code, what) = match fault {
             _ if fate == Fate::Stray => return,
-            BlockFault::TooLarge => return self.limit(name, offset, cost),
+            BlockFault::TooLarge => return self.limit(name, offset, at_risk),
             BlockFault::Unread(error) => {
                 self.unread(name, error, "table-unreadable", true);
                 return;
             }
-            _ => {}
-        }
-        let (code, what) = describe_fault(fault);
-        let costs = costs(if fault.hides() { cost } else { &[] });
+            BlockFault::BadHandle => (
+                "block-handle",
+                "an index entry does not say where its block is; the block is ignored without an error",
+            ),
+            BlockFault::Truncated => (
+                "block-outside",
+                "a block lies outside the file; it is ignored without an error",
+            ),
+            BlockFault::BadType => (
+                "block-type",
+                "a block with unknown compression is ignored without an error",
+            ),
+            BlockFault::BadSnappy => (
+                "block-snappy",
+                "a block cannot be uncompressed; it is ignored without an error",
+            ),
+            BlockFault::BadContents => (
+                "block-contents",
+                "a block has impossible restart points; it is ignored without an error",
+            ),
+            BlockFault::EntryCut => (
+                "block-entry",
+                "an entry of a block is impossible; it and the rest of the block are ignored without an error",
+            ),
+            BlockFault::Checksum => (
+                "block-checksum",
+                "a block has a wrong checksum; Mesos does not check it, and uses the changed data",
+            ),
+        };
+        let costs = costs(if fault.hides() { at_risk } else { &[] });
         let finding = Finding::damage(code, format!("{what}{costs}"));
         self.findings
-            .push(finding.in_file(name).at(offset).over(cost));
+            .push(finding.in_file(name).at(offset).over(at_risk));
     }
 }
 
@@ -284,12 +307,12 @@ pub(super) struct Reading<'s> {
 impl<'s> Reading<'s> {
     /// Prepares all runs. They share the memory for reading ahead.
     pub fn all(source: &'s dyn Source, runs: Vec<Run>) -> Vec<Self> {
-        let ahead = (AHEAD_TOTAL / runs.len().max(1)).clamp(AHEAD_MIN, AHEAD_MAX);
+        let read_ahead = (AHEAD_TOTAL / runs.len().max(1)).clamp(AHEAD_MIN, AHEAD_MAX);
         runs.into_iter()
             .map(|run| Self {
                 source,
                 run,
-                ahead,
+                ahead: read_ahead,
                 open: None,
             })
             .collect()
@@ -299,8 +322,8 @@ impl<'s> Reading<'s> {
     pub fn next(&mut self, opener: &mut Opener<'_>) -> Option<Stored> {
         loop {
             if let Some(table) = &mut self.open {
-                if let Some(stored) = table.next(opener) {
-                    return Some(stored);
+                if let Some(entry) = table.next(opener) {
+                    return Some(entry);
                 }
                 table.finish(opener);
                 self.open = None;
@@ -341,10 +364,10 @@ struct OpenTable<'s> {
     range: Option<Arc<Range>>,
     visible: bool,
     snappy: bool,
-    /// First position that the next block can contain, and the last one of the table, if known.
+    /// First position that the next block can contain, if known.
     previous: Option<u64>,
-    last: Option<u64>,
-    known: Vec<Span>,
+    /// The positions of the table, according to the manifest.
+    known: Option<Span>,
     /// Positions that were found, for tables that need a finding.
     positions: Positions,
 }
@@ -360,14 +383,14 @@ struct OpenBlock {
 }
 
 impl OpenBlock {
-    fn new(handle: Handle, block: table::Block, shown: bool, cost: Option<Span>) -> Self {
+    fn new(handle: Handle, block: table::Block, shown: bool, at_risk: Option<Span>) -> Self {
         Self {
             handle,
             entries: table::Entries::new(block.bytes),
             shown,
             checksum_ok: block.checksum_ok,
             keyless: false,
-            cost,
+            cost: at_risk,
         }
     }
 }
@@ -386,8 +409,7 @@ impl<'s> OpenTable<'s> {
             visible: false,
             snappy: false,
             previous: None,
-            last: None,
-            known: Vec::new(),
+            known: None,
             positions: Positions::default(),
         }
     }
@@ -472,15 +494,17 @@ impl<'s> OpenTable<'s> {
             let value = index.next_entry()?;
             let handle = Handle::decode(&mut Cursor::new(index.value(value)));
             let upper = separator_position(&index.key);
-            let cost = self.cost(upper);
-            let found = handle.ok_or(BlockFault::BadHandle);
-            match found.and_then(|handle| Ok((handle, table::block(&mut self.window, handle)?))) {
+            let at_risk = self.cost(upper);
+            let valid_handle = handle.ok_or(BlockFault::BadHandle);
+            match valid_handle
+                .and_then(|handle| Ok((handle, table::block(&mut self.window, handle)?)))
+            {
                 // A half-written block may contain anything.
                 Ok((_, block)) if self.fate == Fate::Stray && !block.checksum_ok => {}
                 Ok((handle, block)) => {
                     self.snappy |= block.snappy;
                     let shown = self.visible && (!block.snappy || opener.profile.snappy());
-                    self.block = Some(OpenBlock::new(handle, block, shown, cost));
+                    self.block = Some(OpenBlock::new(handle, block, shown, at_risk));
                     return Some(());
                 }
                 Err(fault) => {
@@ -490,13 +514,13 @@ impl<'s> OpenTable<'s> {
                         self.fate,
                         offset,
                         &fault,
-                        cost.as_slice(),
+                        at_risk.as_slice(),
                     );
                     if fault == BlockFault::BadType
                         && let Some(handle) = handle
                         && let Some(block) = table::block_as_plain(&mut self.window, handle)
                     {
-                        self.block = Some(OpenBlock::new(handle, block, false, cost));
+                        self.block = Some(OpenBlock::new(handle, block, false, at_risk));
                         return Some(());
                     }
                 }
@@ -506,7 +530,7 @@ impl<'s> OpenTable<'s> {
 
     /// Returns the positions that a block up to this key can contain.
     fn cost(&mut self, upper: Option<u64>) -> Option<Span> {
-        let last = upper?.min(self.last.unwrap_or(u64::MAX));
+        let last = upper?.min(self.known.unwrap_or(Span::ALL).last);
         let first = self.previous.replace(last.saturating_add(1))?;
         (first <= last).then_some(Span { first, last })
     }
@@ -525,7 +549,7 @@ impl<'s> OpenTable<'s> {
                 Finding::damage("index-damaged", message)
                     .in_file(name)
                     .at(self.index_at)
-                    .over(&self.known),
+                    .over(self.known.as_slice()),
             );
         }
         let spans = std::mem::take(&mut self.positions).finish();
@@ -538,7 +562,7 @@ impl<'s> OpenTable<'s> {
                     .over(&spans),
             );
         }
-        let holds = if spans.is_empty() {
+        let contents = if spans.is_empty() {
             "no positions".to_owned()
         } else {
             format!("positions {}", describe(&spans))
@@ -562,48 +586,12 @@ impl<'s> OpenTable<'s> {
                 "no usable manifest lists it; it is not deleted as long as no replica can open the log",
             ),
         };
-        let text = format!("contains {holds}; {what}");
+        let text = format!("contains {contents}; {what}");
         opener.findings.push(
             Finding::new(code, severity, text)
                 .in_file(name)
                 .over(&spans),
         );
-    }
-}
-
-fn describe_fault(fault: &BlockFault) -> (&'static str, &'static str) {
-    match fault {
-        BlockFault::BadHandle => (
-            "block-handle",
-            "an index entry does not say where its block is; the block is ignored without an error",
-        ),
-        BlockFault::Truncated => (
-            "block-outside",
-            "a block lies outside the file; it is ignored without an error",
-        ),
-        BlockFault::BadType => (
-            "block-type",
-            "a block with unknown compression is ignored without an error",
-        ),
-        BlockFault::BadSnappy => (
-            "block-snappy",
-            "a block cannot be uncompressed; it is ignored without an error",
-        ),
-        BlockFault::BadContents => (
-            "block-contents",
-            "a block has impossible restart points; it is ignored without an error",
-        ),
-        BlockFault::EntryCut => (
-            "block-entry",
-            "an entry of a block is impossible; it and the rest of the block are ignored without an error",
-        ),
-        BlockFault::TooLarge | BlockFault::Unread(_) => {
-            ("block-unread", "a block could not be read")
-        }
-        BlockFault::Checksum => (
-            "block-checksum",
-            "a block has a wrong checksum; Mesos does not check it, and uses the changed data",
-        ),
     }
 }
 
