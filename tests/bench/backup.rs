@@ -1,12 +1,14 @@
 //! How fast a backup is decoded, counted and judged, and in how much memory.
 //!
-//! A backup of a million tasks is made in a temporary directory, then read by a process of its own, so that what making it took does not count.
-//! `FIRSTLIGHT_BENCH_TASKS` makes it smaller. Beside it, in the same run: the bare reading of as many bytes (what no reader can be faster
-//! than), and the decoding of the whole struct into memory, which is what Aurora's own generated code does; that of a tenth, because a whole
-//! one does not fit.
+//! The benchmark writes a backup of a million tasks to a temporary directory. A separate process
+//! reads it, so that generating it is not measured. `FIRSTLIGHT_BENCH_TASKS` makes it smaller. The
+//! same run measures two baselines: a plain read of the file, which no reader can beat, and
+//! decoding the whole struct into memory, as Aurora's generated code does. The second uses a tenth
+//! of the tasks, because all of them do not fit into memory.
 //!
-//! Figures of others for a file of this size, seen on two cores: Aurora's own load (Java) 14.7 s and 4.9 GB, generated C++ code 8.8 s and
-//! 3 GB. The aims are a tenth of the time of the latter, and 100 MB.
+//! Reference figures for a file of this size, on two cores: Aurora's own load (Java) takes 14.7 s
+//! and 4.9 GB, generated C++ code 8.8 s and 3 GB. The targets are a tenth of the C++ time, and 100
+//! MB.
 
 use std::{
     env,
@@ -26,7 +28,7 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 const TASKS: u64 = 1_000_000;
 const RUNS: usize = 5;
 
-/// Of a file of a million tasks.
+/// Reference figures for a file of a million tasks.
 const JAVA_SECONDS: f64 = 14.7;
 const JAVA_MB: f64 = 4_900.0;
 const CPP_SECONDS: f64 = 8.8;
@@ -34,11 +36,11 @@ const CPP_MB: f64 = 3_000.0;
 const SECONDS_AIM: f64 = CPP_SECONDS / 10.0;
 const MB_AIM: f64 = 100.0;
 
-/// What a child measured.
+/// The measurements of a child process.
 struct Figure {
-    /// By the clock on the wall.
+    /// Wall-clock time.
     seconds: f64,
-    /// On a processor; less than the wall's when others use the machine.
+    /// CPU time. It is less than the wall-clock time if the machine is busy.
     cpu_seconds: f64,
     peak_mb: f64,
 }
@@ -109,7 +111,7 @@ fn make(path: &Path, tasks: u64) -> Result<f64> {
     Ok(path.metadata()?.len() as f64)
 }
 
-/// The fastest of some runs, each in a process of its own; with the most memory of any.
+/// Returns the best time and the highest peak memory of several runs, each in its own process.
 fn best(how: &str, path: &Path) -> Result<Figure> {
     let mut best = Figure {
         seconds: f64::INFINITY,
@@ -145,7 +147,7 @@ fn line(what: &str, bytes: f64, figure: &Figure) {
     );
 }
 
-/// One run; prints its seconds and the most memory this process had.
+/// Runs once, and prints the times and the peak memory of this process.
 fn measure(how: &str, path: &str) -> Result<()> {
     let begun = Instant::now();
     let mut file = File::open(path)?;
@@ -180,7 +182,7 @@ fn measure(how: &str, path: &str) -> Result<()> {
     Ok(())
 }
 
-/// Seconds this process, of one thread, was on a processor.
+/// CPU seconds of this single-threaded process.
 fn cpu_seconds() -> Result<f64> {
     let schedstat = std::fs::read_to_string("/proc/self/schedstat")?;
     let nanos: f64 = schedstat

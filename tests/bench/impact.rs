@@ -1,8 +1,10 @@
-//! How long it takes to say what restoring a backup of a million tasks would do to a million that run, and in how much memory.
+//! Time and memory to predict the impact of restoring a backup of a million tasks on a million
+//! running tasks.
 //!
-//! The backup and the master's answer are made as they are read, so that what is measured is what the program keeps: the answer of a master
-//! with a million tasks is half a gigabyte, and a million ids alone are 80 MB. One task in fifty was started since the backup, one in fifty is
-//! gone. The reading of the answer is a figure of its own, from memory as well as from a stream.
+//! The backup and the master's response are generated while they are read, so that only the memory
+//! that the program keeps is measured: the response for a million tasks is half a gigabyte, and a
+//! million ids alone are 80 MB. One task in fifty was started after the backup, and one in fifty is
+//! gone. Parsing the response is measured separately, from memory and from a stream.
 
 use std::{error::Error, fmt::Write as _, io::Read, time::Duration};
 
@@ -97,14 +99,14 @@ pub fn run(args: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// What it took of a core: on a machine with other work, time on the wall is that of the others.
+/// Measures CPU time, because wall-clock time on a busy machine includes other programs.
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     let start = on_core();
     let done = work();
     (done, on_core().saturating_sub(start))
 }
 
-/// Time on cores of this program since its start, in steps of ten milliseconds.
+/// CPU time of this program since its start, in steps of ten milliseconds.
 fn on_core() -> Duration {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let after_name = stat.rsplit(')').next().unwrap_or_default();
@@ -145,7 +147,7 @@ fn backup(size: Size) -> BackupSide {
     side
 }
 
-/// A master's answer, made as it is read.
+/// A master's `/state` response, generated while it is read.
 struct State {
     size: Size,
     next: u64,

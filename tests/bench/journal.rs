@@ -1,12 +1,13 @@
-//! How fast a session is folded, and how far the journal is from the disk beneath it.
+//! How fast a session is folded, and how much slower the journal is than its disk.
 //!
-//! Each bench is a program of its own (`harness = false`) that prints one line a figure and ends with 1 if a figure
-//! misses its aim where the aim does not depend on the disk. A figure that the machine decides is printed as a ratio
-//! to the machine's own: a journal's appends beside a bare write and sync of as many bytes.
+//! Each benchmark is a separate program (`harness = false`) that prints one line per figure. It
+//! exits with 1 if a figure misses a target that does not depend on the disk. A figure that depends
+//! on the machine is printed as a ratio to a baseline: journal appends are compared with a plain
+//! write and sync of as many bytes.
 //!
-//! The aims of the other benches, each in a file beside this one: from exec to the first frame under 30 ms; from a key
-//! to its frame under 8 ms for 99 of 100 keys, with 1,000 steps and 100,000 lines of output; under 0.2 % of a core
-//! when nothing happens; under 25 MB of resident memory.
+//! The targets of the other benchmarks in this directory: under 30 ms from exec to the first frame;
+//! under 8 ms from a key to its frame for 99 of 100 keys, with 1,000 steps and 100,000 lines of
+//! output; under 0.2 % of a core when idle; under 25 MB of resident memory.
 
 use std::{
     error::Error,
@@ -51,7 +52,7 @@ pub fn run() -> Result<()> {
     Ok(())
 }
 
-/// A session that retries and looks for a long time.
+/// The events of a session that retries and checks for a long time.
 fn events() -> Result<Vec<(Stamp, Event)>> {
     let runbook = "
 format: 1
@@ -126,7 +127,7 @@ phases:
         .collect())
 }
 
-/// One attempt on one host, with what is seen of it.
+/// Adds one attempt on one host, with its observations.
 fn round(list: &mut Vec<Event>, attempt: AttemptId, host: &str, kind: &Kind, gate: &Kind) {
     let step = || "stop".into();
     let report =
@@ -213,7 +214,7 @@ fn fold(events: &[(Stamp, Event)]) -> Result<Duration> {
     Ok(fold_best)
 }
 
-/// Appends beside bare writes and syncs of as many bytes to a file in the same directory.
+/// Compares appends with plain writes and syncs of as many bytes in the same directory.
 fn appends(events: &[(Stamp, Event)]) -> Result<()> {
     let dir = tempfile::Builder::new()
         .prefix("bench-")
@@ -229,7 +230,7 @@ fn appends(events: &[(Stamp, Event)]) -> Result<()> {
         .open(dir.path().join("journal"))?;
     let mut journal = Journal::on(Box::new(FileDisk(file)), Head::EMPTY);
     let (mut bare_times, mut journal_times) = (Vec::new(), Vec::new());
-    // One of each in turn, so that what else the disk does meets both.
+    // Alternate, so that other disk activity affects both equally.
     for ((at, event), len) in events.iter().zip(lengths).take(APPENDS) {
         let bytes = vec![b'x'; len];
         let start = Instant::now();

@@ -1,9 +1,11 @@
-//! How fast a scheduler's log is scanned with all patterns, beside a search for the same alternation of patterns.
+//! How fast a scheduler's log is scanned with all patterns, compared with a search tool that gets
+//! the same patterns.
 //!
-//! The log is made on a disk, `FIRSTLIGHT_BENCH_MB` of it (2048 if left out), of the kinds of lines that a busy leader
-//! writes: half of them traffic of the log, which is counted, half of them Aurora's own, which no pattern knows. The
-//! peer is `rg`, or `grep -E` in the C locale where there is none, counting the lines that any pattern matches. Both
-//! read the same file, in turns, from the page cache.
+//! The benchmark writes `FIRSTLIGHT_BENCH_MB` megabytes (default 2048) of typical lines of a busy
+//! leader to disk. Half are replicated log traffic, which is counted, and half are Aurora's own
+//! lines, which match no pattern. The baseline is `rg`, or `grep -E` in the C locale if `rg` is
+//! missing; it counts the lines that match any pattern. Both read the same file from the page
+//! cache, in turns.
 
 use std::{
     error::Error,
@@ -84,7 +86,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     (done, start.elapsed())
 }
 
-/// The patterns as one regular expression a line, as both programs read them.
+/// The patterns as one regular expression per line, in a form that both programs accept.
 fn alternation() -> String {
     let mut out = String::new();
     for pattern in Table::embedded().patterns() {

@@ -1,16 +1,16 @@
-//! Made clusters: deterministic, of any size, written straight to a stream. Shared by the benches.
+//! Generated clusters for the benchmarks: deterministic, of any size, written straight to a stream.
 //!
-//! A task here has the fields, in the order and of the sizes, that those of a recorded backup of 20,000 tasks have: about 900 bytes. Tasks of
-//! one job do not stand together, because a scheduler writes hash sets.
+//! A task has the same fields, field order and sizes as in a recorded backup of 20,000 tasks: about
+//! 900 bytes. The tasks of a job are not adjacent, because a scheduler writes hash sets.
 
 use std::io::{self, Write};
 
-/// Framework id of every made cluster.
+/// Framework id of every generated cluster.
 pub const FRAMEWORK: &str = "5a4ba2f2-9c1e-4b0e-8f65-d5c41c23bd4e-0000";
-/// When the made backup was taken, in milliseconds since the epoch.
+/// When the generated backup was taken, in milliseconds since the epoch.
 pub const TAKEN_MS: i64 = 1_795_363_493_636;
 
-/// How large.
+/// The size of a generated cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     pub tasks: u64,
@@ -20,7 +20,7 @@ pub struct Size {
 }
 
 impl Size {
-    /// The proportions of a cluster with so many tasks: fifty a job, fifty a host, forty jobs a role.
+    /// A cluster with this many tasks: fifty per job, fifty per host, and forty jobs per role.
     pub const fn of_tasks(tasks: u64) -> Self {
         let jobs = tasks / 50 + 1;
         Self {
@@ -32,7 +32,7 @@ impl Size {
     }
 }
 
-/// What a task is called and where it is.
+/// The name, status and location of a generated task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MadeTask {
     pub id: String,
@@ -46,7 +46,7 @@ pub struct MadeTask {
     pub agent_id: String,
 }
 
-/// A number that looks random, the same for the same number.
+/// Hashes a number: the result looks random, but is deterministic.
 pub const fn mixed(number: u64) -> u64 {
     let mut mixed = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -1,6 +1,8 @@
-//! Measurements, each beside a peer in the same run: `cargo bench NAME`, or all of them with `cargo bench`.
+//! Benchmarks, each compared with a baseline in the same run. Run one with `cargo bench NAME`, or
+//! all with `cargo bench`.
 //!
-//! Each prints a line a figure, and ends with 1 if a figure misses its aim where the aim does not depend on the machine.
+//! Each prints one line per figure, and exits with 1 if a figure misses a target that does not
+//! depend on the machine.
 //! `picture` measures nothing: it draws `assets/screen.svg`.
 
 mod backup;
@@ -34,7 +36,7 @@ use std::{
     process::{Command, ExitCode},
 };
 
-/// What measures.
+/// The names of all benchmarks.
 const ALL: [&str; 8] = [
     "backup", "impact", "journal", "logscan", "replog", "ssh", "table", "wizard",
 ];
@@ -79,7 +81,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
     }
 }
 
-/// Each in a process of its own, since peaks of memory are measured too.
+/// Runs each benchmark in its own process, because peak memory is measured too.
 fn all() -> Result<(), Box<dyn Error>> {
     let mut missed = Vec::new();
     for name in ALL {

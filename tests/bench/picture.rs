@@ -1,8 +1,9 @@
 //! Draws `assets/screen.svg`: the screen of a real run, not of a mock-up. Run it with `cargo bench picture`.
 //!
-//! A practice cluster is made and started, and the wizard begins a session over it on a pty. The screen is kept at the first
-//! decision, the diagnosis. Everything is below [`PLACE`], whose name may be seen in the picture, and is removed afterwards. With
-//! other versions of the runbook or the wizard the picture becomes another one; times differ from run to run.
+//! This starts a practice cluster, runs the wizard against it on a pty, and captures the screen at
+//! the first decision, the diagnosis. All files are below [`PLACE`], whose name may appear in the
+//! picture, and are removed afterwards. The picture changes with the runbook and the wizard, and
+//! the times in it differ from run to run.
 
 use std::path::{Path, PathBuf};
 
@@ -27,7 +28,7 @@ const TITLE: &str =
 /// Where the program is run from.
 const OWN: &str = "/var/tmp/firstlight/bin/firstlight";
 
-/// The program: the one that `cargo bench` makes, or another build that is named.
+/// The program that `cargo bench` builds, or the build that `FIRSTLIGHT_BENCH_PROGRAM` names.
 fn program() -> PathBuf {
     std::env::var_os("FIRSTLIGHT_BENCH_PROGRAM")
         .map_or_else(|| env!("CARGO_BIN_EXE_firstlight").into(), PathBuf::from)
@@ -35,7 +36,7 @@ fn program() -> PathBuf {
 
 pub fn run() -> Result<()> {
     let place = Path::new(PLACE);
-    // Not ours: nothing is removed that was there before.
+    // Fails if the directory exists, so that nothing that was there before gets removed.
     std::fs::create_dir(place).map_err(|error| format!("making {PLACE}: {error}"))?;
     let made = picture(place);
     std::fs::remove_dir_all(place)?;
@@ -45,7 +46,7 @@ pub fn run() -> Result<()> {
 }
 
 fn picture(place: &Path) -> Result<String> {
-    // Its path is part of the cluster's commands, which are seen.
+    // The program's path appears on the screen, in the cluster's commands.
     std::fs::create_dir(place.join("bin"))?;
     std::fs::copy(program(), OWN)?;
     let options = Options {
@@ -79,12 +80,12 @@ fn walk(place: &Path, cluster: &Cluster) -> Result<String> {
     pty.shows("and starts the session")?;
     pty.send("\r")?;
     pty.shows("What do you want to do?")?;
-    // With the next tick of its clocks everything has come to rest.
+    // The screen is stable after the next tick of the wizard's clocks.
     pty.shows("step 00:02")?;
     Ok(snapshot_svg(&buffer(pty.screen().screen()), TITLE))
 }
 
-/// The screen as a frame.
+/// Converts the screen to a ratatui buffer.
 fn buffer(screen: &vt100::Screen) -> Buffer {
     let (rows, cols) = screen.size();
     let (rows, cols) = (rows.get(), cols.get());
@@ -122,7 +123,7 @@ fn style(cell: &vt100::Cell) -> Style {
         .add_modifier(set)
 }
 
-/// The sixteen colours by their names, as a theme uses them.
+/// Maps colour indexes to the named colours that a theme uses.
 fn color(color: vt100::Color) -> Color {
     match color {
         vt100::Color::Default => Color::Reset,

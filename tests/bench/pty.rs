@@ -1,4 +1,4 @@
-//! A program on a pty, its screen, and the moments at which its frames were whole.
+//! Runs a program on a pty, and records its screen and the time at which each frame was complete.
 
 use std::{
     error::Error,
@@ -18,10 +18,10 @@ pub type Result<T> = std::result::Result<T, Box<dyn Error>>;
 /// Longest wait for anything.
 const BOUND: Duration = Duration::from_mins(1);
 
-/// Ends a synchronized update (DEC private mode 2026): a frame is whole.
+/// Ends a synchronized update (DEC private mode 2026), and so a frame.
 const FRAME_END: &[u8] = b"\x1b[?2026l";
 
-/// A program on a pty. It is ended when this is dropped.
+/// A program on a pty. Dropping this kills the program.
 pub struct Pty {
     /// The program's process.
     pub pid: u32,
@@ -71,17 +71,17 @@ impl Pty {
         self.screen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Types.
+    /// Types keys.
     pub fn send(&mut self, keys: &str) -> Result<()> {
         Ok(self.writer.write_all(keys.as_bytes())?)
     }
 
-    /// Forgets the frames that have come.
+    /// Discards the frames received so far.
     pub fn drain(&self) {
         while self.frames.try_recv().is_ok() {}
     }
 
-    /// Waits for the end of a frame; returns when it came.
+    /// Waits for the end of a frame, and returns its time.
     pub fn frame(&self) -> Result<Instant> {
         let lost = |_| {
             format!(
@@ -98,7 +98,7 @@ impl Pty {
         self.until(text, |contents| contents.contains(text))
     }
 
-    /// Waits for a frame.
+    /// Waits for a frame that satisfies a condition.
     pub fn until(&self, what: &str, holds: impl Fn(&str) -> bool) -> Result<()> {
         let end = Instant::now() + BOUND;
         loop {
@@ -121,8 +121,8 @@ impl Drop for Pty {
     }
 }
 
-/// Reads what the program writes, as fast as it comes. A frame is told once the screen shows it, with the time at
-/// which its last byte was read.
+/// Reads the program's output as it arrives. Reports each frame once the screen shows it, with the
+/// time at which its last byte was read.
 fn follow(mut reader: Box<dyn Read + Send>, screen: &Mutex<vt100::Parser>, tell: &Sender<Instant>) {
     let mut bytes = vec![0; 64 * 1024];
     let mut tail: Vec<u8> = Vec::new();
@@ -138,7 +138,7 @@ fn follow(mut reader: Box<dyn Read + Send>, screen: &Mutex<vt100::Parser>, tell:
             .windows(FRAME_END.len())
             .filter(|window| *window == FRAME_END)
             .count();
-        // What may be the beginning of another end is kept.
+        // Keep the bytes that could be the start of the next `FRAME_END`.
         tail.drain(..tail.len().saturating_sub(FRAME_END.len() - 1));
         for _ in 0..ends {
             if tell.send(at).is_err() {

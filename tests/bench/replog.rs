@@ -1,13 +1,16 @@
 //! How fast a replica's directory of 250 MB in about a hundred tables is read and judged, and in how much memory.
 //!
-//! The directory is made in a temporary place: transactions of Aurora of 4 KB each. It is read by a process of its own,
-//! so that what making it took does not count; the whole inspection is measured: all checksums, Mesos's records, a digest
-//! of every value, and every entry of Aurora replayed. Beside it, in the same run and on a copy, LevelDB's own open and
-//! iterate with checksums verified: the C++ library where `g++` and its headers are (`libleveldb-dev`), else the
-//! `rusty-leveldb` crate, and the line says which. `FIRSTLIGHT_BENCH_MB` makes it smaller. The processor's time is what
-//! both are measured by: on a machine that does other work as well, the clock's says little.
+//! The benchmark fills a temporary directory with Aurora transactions of 4 KB each. A separate
+//! process reads it, so that generating it is not measured. The whole inspection is measured: all
+//! checksums, Mesos's records, a digest of every value, and a replay of every Aurora entry.
+//! `FIRSTLIGHT_BENCH_MB` makes the directory smaller.
 //!
-//! Aims: faster than LevelDB, and under 50 MB of resident memory.
+//! The baseline is LevelDB opening and iterating over a copy, with checksums verified, in the same
+//! run. It is the C++ library if `g++` and the headers (`libleveldb-dev`) are installed, otherwise
+//! the `rusty-leveldb` crate; the output says which. Both are compared by CPU time, because
+//! wall-clock time says little on a busy machine.
+//!
+//! Targets: faster than LevelDB, and under 50 MB of resident memory.
 
 use std::{
     env,
@@ -111,7 +114,7 @@ fn apply(dir: &Path, changes: Changes) -> Result<()> {
     Ok(())
 }
 
-/// Writes the directory and answers how many tables it has.
+/// Writes the directory and returns its number of tables.
 fn make(dir: &Path, megabytes: u64) -> Result<usize> {
     fs::create_dir(dir)?;
     let (mut writer, _, changes) =
@@ -173,7 +176,7 @@ fn transaction(position: u64, random: &mut fastrand::Rng) -> Vec<u8> {
     LogEntry::Transaction(Transaction::of(&[Op::SaveTasks(vec![task])])).encode()
 }
 
-/// Seconds by the clock and of the processor that some work takes.
+/// Returns the wall-clock and CPU seconds that some work takes.
 fn timed<T>(work: impl FnOnce() -> T) -> (T, [f64; 2]) {
     let busy = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
     let (begun, before) = (Instant::now(), busy());
@@ -187,7 +190,7 @@ fn timed<T>(work: impl FnOnce() -> T) -> (T, [f64; 2]) {
     )
 }
 
-/// In a process of its own: both times, and the peak of resident memory in MB.
+/// Runs in the child process. Prints both times, and the peak resident memory in MB.
 fn measure(path: &Path) -> Result<()> {
     let (inspection, [clock, processor]) = timed(|| inspect(&Disk::new(path)));
     let summary = &inspection.summary;
@@ -208,7 +211,7 @@ fn peak_mb() -> Result<f64> {
     Ok(kilobytes / 1024.0)
 }
 
-/// The C++ program, compiled, where this machine can.
+/// Compiles the C++ baseline, if this machine can.
 fn peer(temp: &Path) -> Option<PathBuf> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/bench/leveldb_peer.cc");
     let program = temp.join("peer");
@@ -222,7 +225,7 @@ fn peer(temp: &Path) -> Option<PathBuf> {
     built.status.success().then_some(program)
 }
 
-/// Both times of the peer on a fresh copy, which its opening changes.
+/// Times the baseline on a fresh copy, because opening a directory changes it.
 fn run_peer(peer: Option<&Path>, log: &Path, temp: &Path) -> Result<[f64; 2]> {
     let copy = temp.join("copy");
     fs::create_dir(&copy)?;
@@ -255,7 +258,7 @@ fn rusty(dir: &Path) -> Result<[f64; 2]> {
     read.map(|()| times)
 }
 
-/// The first figures of a line.
+/// Parses the first numbers of a line.
 fn figures<const N: usize>(stdout: &[u8]) -> Result<[f64; N]> {
     let text = String::from_utf8_lossy(stdout);
     let words: Vec<f64> = text

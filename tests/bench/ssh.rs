@@ -1,16 +1,20 @@
-//! What a step costs on hosts over ssh, beside a command over a warm connection and beside Ansible.
+//! The cost of a step over ssh, compared with a plain command over an open connection and with
+//! Ansible.
 //!
-//! Three ssh servers on loopback addresses; twenty steps, each `true` on every host. Each way runs once with one step and
-//! once with twenty-one, in turns, and the difference counts, so that neither start nor end does. The bare command is
-//! `ssh` over a master that is open already, to all hosts at the same time. Ansible is measured where `ansible-playbook`
-//! is on the path (`pip install ansible-core`), with pipelining and persistent connections.
+//! Three ssh servers listen on loopback addresses, and twenty steps each run `true` on every host.
+//! Each method runs once with one step and once with twenty-one, in turns. Only the difference
+//! counts, which excludes startup and shutdown. The plain command is `ssh` over an already open
+//! master connection, to all hosts at the same time. Ansible is measured if `ansible-playbook` is
+//! on the path (`pip install ansible-core`), with pipelining and persistent connections.
 //!
-//! All hosts are this machine, so that their own work adds up here: with fewer cores than hosts the figures are worse than
-//! they are between machines. A debug build adds some more.
+//! All hosts are this machine, so their work adds up: with fewer cores than hosts, the figures are
+//! worse than between real machines. A debug build is slower still.
 //!
-//! `FIRSTLIGHT_BENCH_HOSTS` takes another number of hosts; `FIRSTLIGHT_BENCH_AWAY` puts them so many milliseconds away, each way.
+//! `FIRSTLIGHT_BENCH_HOSTS` sets the number of hosts. `FIRSTLIGHT_BENCH_AWAY` adds this many
+//! milliseconds of latency in each direction.
 //!
-//! Aims: at most 1.3 times the bare command; what is on top of the bare command at most a twentieth of Ansible's.
+//! Targets: at most 1.3 times the plain command, and at most a twentieth of Ansible's overhead over
+//! the plain command.
 
 use std::{
     fmt::Write as _,
@@ -127,7 +131,7 @@ fn playbook(steps: usize) -> String {
     format!("- hosts: all\n  gather_facts: false\n  tasks:\n{tasks}")
 }
 
-/// Opens or closes the connections of the bare command.
+/// Opens or closes the master connections for the plain command.
 fn masters(rig: &Rig, open: bool) {
     for host in &rig.hosts {
         let how: &[&str] = if open {
@@ -184,7 +188,7 @@ fn firstlight(dir: &Path, steps: usize) {
     );
 }
 
-/// Runs firstlight on the runbook with so many steps. What it prints.
+/// Runs firstlight on the runbook with this many steps, and returns its stdout.
 fn program(dir: &Path, steps: usize, args: &[&str]) -> String {
     let mut command = Command::new(crate::rig::stub());
     command

@@ -1,8 +1,9 @@
 //! A table of 100,000 staged tasks: how fast a filter follows what is typed.
 //!
-//! First the model alone, then the real program on a pty: from the writing of a key to the byte that ends the frame,
-//! so that drawing is in it. The table lies in the session's evidence and is opened as an engineer opens it.
-//! `FIRSTLIGHT_BENCH_PROGRAM` names another build than the one that `cargo bench` makes.
+//! Measures the model alone, then the real program on a pty. There the time runs from writing a key
+//! to the last byte of the frame, so it includes drawing. The table is stored in the session's
+//! evidence, and is opened the way an engineer opens it. `FIRSTLIGHT_BENCH_PROGRAM` selects another
+//! build than the one from `cargo bench`.
 
 use std::{
     path::{Path, PathBuf},
@@ -25,7 +26,8 @@ const KEY_AIM: Duration = Duration::from_millis(10);
 const SIZE: (u16, u16) = (140, 45);
 const ROUNDS: usize = 5;
 
-/// What is typed, letter by letter: what fits much, what fits little, columns, exact cells, what is not there.
+/// Filters that are typed letter by letter: many matches, few matches, columns, exact cells, no
+/// match.
 const TYPED: [&str; 7] = [
     "www-data prod",
     "role:ads env=prod",
@@ -45,7 +47,7 @@ pub fn run() -> Result<()> {
     program(place.path(), &table)
 }
 
-/// Tasks as a cluster of ten thousand machines has them, from a small generator.
+/// Generates the tasks of a cluster of ten thousand machines.
 fn staged() -> Result<Table> {
     let mut table = Table::new(
         "staged tasks",
@@ -172,7 +174,7 @@ fn program(place: &Path, table: &Table) -> Result<()> {
             for letter in text.chars() {
                 times.push(frame_after(&mut pty, &letter.to_string())?);
             }
-            // All of it goes at once: every row is shown again.
+            // Clear the whole filter, so that every row is shown again.
             times.push(frame_after(&mut pty, "\x15")?);
         }
     }
@@ -270,7 +272,7 @@ phases:
             say: the shell is there
 ";
 
-/// A session whose first step kept the table, at its second step.
+/// Creates a session that is at its second step. The first step has saved the table.
 fn session(place: &Path, table: &Table) -> Result<String> {
     let id = "2026-03-01-bench-table".to_owned();
     let sessions = Sessions::at(place.join("firstlight/sessions"));

@@ -1,12 +1,15 @@
-//! How fast the wizard is there, how fast it answers, and what it costs while nothing happens.
+//! The wizard's startup time, response time and idle cost.
 //!
-//! Everything is measured from outside, on the real program on a pty: from the start of the process, or from the
-//! writing of a key, to the byte that ends the frame. First frame, idle and memory are those of a session on the
-//! shipped runbook; the keys go to a session of 1,000 steps, half of them done, whose next step writes more lines of
-//! output than are kept. Sessions are made through the library and resumed by the program, so their journals are on
-//! the disk. The last part presses keys while a command runs on 200 hosts, beside the same on one. These hosts are this
-//! machine without ssh, so that the processor is not busy with being them. `FIRSTLIGHT_BENCH_PROGRAM` names another build
-//! than the one that `cargo bench` makes.
+//! Everything is measured from outside, on the real program on a pty: from the start of the
+//! process, or from writing a key, to the last byte of the frame.
+//!
+//! First frame, idle cost and memory are measured on a session of the shipped runbook. Keys go to a
+//! session of 1,000 steps, half of them done, whose next step writes more lines of output than are
+//! kept. The library creates the sessions and the program resumes them, so their journals are on
+//! disk. The last part presses keys while a command runs on 200 hosts, and compares that with one
+//! host. These hosts are this machine without ssh, so that they use little CPU.
+//!
+//! `FIRSTLIGHT_BENCH_PROGRAM` selects another build than the one from `cargo bench`.
 
 use std::{
     fmt::Write as _,
@@ -49,7 +52,7 @@ const STEPS_DONE: usize = 500;
 /// Rounds over [`KEYS`].
 const ROUNDS: usize = 60;
 
-/// Keys, each with what it does there. A round ends where it began.
+/// Keys, each with its effect. A round ends where it began.
 const KEYS: [(&str, &str); 18] = [
     ("[", "previous step"),
     ("[", "previous step"),
@@ -73,7 +76,7 @@ const KEYS: [(&str, &str); 18] = [
 
 /// Hosts of the last part.
 const WIDE: usize = 200;
-/// What is pressed there: through the rows, the evidence of one and the output.
+/// The keys of the last part. They go through the rows, the evidence of one row, and the output.
 const WIDE_KEYS: [&str; 10] = ["\t", "j", "\t", "k", "e", "q", "\x1b[6~", "l", "G", "q"];
 const WIDE_RUNBOOK: &str = "
 format: 1
@@ -188,12 +191,12 @@ fn first_frames(place: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What a wizard costs that shows a session's plan and is left alone.
+/// Measures an idle wizard that shows a session's plan.
 fn idle(place: &Path) -> Result<()> {
     let id = session(place, STARTS)?;
     let (pty, _) = resume(place, &id)?;
     pty.frame()?;
-    // Two ticks of its clocks: what it does only once is done.
+    // Wait for two clock ticks, so that all one-time work is done.
     pty.frame()?;
     pty.frame()?;
     cost("idle for 10 s", &pty)
@@ -220,8 +223,8 @@ fn cost(what: &str, pty: &Pty) -> Result<()> {
     Ok(())
 }
 
-/// Time that a process's threads were on a processor (the first figure of `schedstat`, in nanoseconds): `stat` counts
-/// in hundredths of a second, five of which are more than the aim.
+/// CPU time of all threads of a process: the first field of `schedstat`, in nanoseconds. `stat` is
+/// too coarse: it counts in hundredths of a second, and five of those exceed the target.
 fn processor_time(pid: u32) -> Result<Duration> {
     let mut sum = 0;
     for thread in std::fs::read_dir(format!("/proc/{pid}/task"))? {
@@ -244,7 +247,7 @@ fn status_kb(pid: u32, name: &str) -> Result<u64> {
     Ok(line.trim().trim_end_matches(" kB").trim().parse()?)
 }
 
-/// Keys to a session of 1,000 steps with 100,000 lines of output.
+/// Measures keys in a session of 1,000 steps with 100,000 lines of output.
 fn keys(place: &Path) -> Result<()> {
     let id = long_session(place)?;
     let (mut pty, start) = resume(place, &id)?;
@@ -253,7 +256,7 @@ fn keys(place: &Path) -> Result<()> {
         pty.frame()? - start
     );
     pty.shows("11.1 Write to the output for the 500th time")?;
-    // A step that only looks runs without being asked about.
+    // A read-only step runs without confirmation.
     pty.send("r")?;
     pty.shows("11.2 Write to the output for the 501th time")?;
     pty.shows("l shows all")?;
@@ -285,7 +288,7 @@ fn frame_after(pty: &mut Pty, key: &str) -> Result<Duration> {
     Ok(pty.frame()? - start)
 }
 
-/// Every line is looked at for a text that is in none of them.
+/// Measures a search for a text that no line contains, so every line is read.
 fn search(pty: &mut Pty) -> Result<()> {
     pty.send("/")?;
     pty.shows("Search the output")?;
@@ -305,7 +308,7 @@ fn search(pty: &mut Pty) -> Result<()> {
     Ok(())
 }
 
-/// A key that changes the session: decided, written and synced, folded, published and drawn.
+/// Measures a key that changes the session: decide, write and sync, fold, publish and draw.
 fn hold(place: &Path, pty: &mut Pty) -> Result<()> {
     let (mut times, mut disk) = (Vec::new(), Vec::new());
     let mut bare = File::create_new(place.join("bare"))?;
@@ -339,7 +342,7 @@ fn hold(place: &Path, pty: &mut Pty) -> Result<()> {
     Ok(())
 }
 
-/// Keys while a command writes a line a second on each of many hosts, beside the same on one.
+/// Measures keys while a command writes a line per second on many hosts, and on one host.
 fn wide(place: &Path) -> Result<()> {
     let mut medians = Vec::new();
     for hosts in [1, WIDE] {
@@ -365,7 +368,7 @@ fn wide(place: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The first step only looks, so it begins by itself.
+/// The first step is read-only, so it starts automatically.
 fn wide_session(place: &Path, hosts: usize) -> Result<String> {
     let names: Vec<String> = (1..=hosts)
         .map(|number| format!("{{ name: w{number}, reach: local }}"))
@@ -438,7 +441,7 @@ const HOSTS: [&str; 3] = ["w1", "w2", "w3"];
 const LOG_LINE: &str =
     "I0301 04:05:06 4711 replica.cpp:537] Replica received a write request for position %.0f";
 
-/// Twenty phases; every step does nothing on three hosts, but one writes.
+/// Twenty phases. Every step runs on three hosts, and only one step writes much output.
 fn long_runbook() -> Result<String> {
     let head = "format: 1\nid: bench\ntitle: Bench\nsummary: A thousand steps.\n\
                 needs: { groups: { web: {} } }\nphases:\n";
@@ -451,7 +454,7 @@ fn long_runbook() -> Result<String> {
                 number / 50 + 1
             )?;
         }
-        // More than is kept, from three hosts: `seq` counts from 0.
+        // Three hosts together write more lines than are kept, because `seq` counts from 0.
         let lines = if number == STEPS_DONE {
             LINES_MAX / 2
         } else {
@@ -470,7 +473,7 @@ fn long_runbook() -> Result<String> {
     Ok(text)
 }
 
-/// Half of the steps are done, and it is the next one's turn.
+/// Creates a session with half of its steps done and the next one ready.
 fn long_session(place: &Path) -> Result<String> {
     let id = "2026-03-01-bench-long".to_owned();
     let opened = opened(

@@ -1,4 +1,4 @@
-//! Actions and looks against real processes, real files, a loopback server.
+//! Actions and checks against real processes, real files and a loopback server.
 
 use std::{
     collections::BTreeMap,
@@ -200,7 +200,7 @@ async fn until(what: &str, so: impl Fn() -> bool) {
 }
 
 #[tokio::test]
-async fn commands_end_as_what_they_are() {
+async fn command_outcome_is_done_failed_or_in_doubt() {
     let bench = Bench::new();
     let cases: Vec<(Kind, &str)> = vec![
         (run("true"), "done"),
@@ -238,7 +238,7 @@ async fn commands_end_as_what_they_are() {
 }
 
 #[tokio::test]
-async fn what_a_command_prints_becomes_outputs() {
+async fn command_stdout_is_captured_as_outputs() {
     use firstlight::runbook::kind::Capture;
     let bench = Bench::new();
     let with = |line: &str, capture| {
@@ -271,7 +271,7 @@ async fn what_a_command_prints_becomes_outputs() {
 }
 
 #[tokio::test]
-async fn a_timeout_ends_the_whole_group_and_is_in_doubt() {
+async fn timeout_kills_the_process_group_and_is_in_doubt() {
     let bench = Bench::new();
     // The shell ignores TERM, and so does what it starts: both are killed.
     let line = format!(
@@ -317,7 +317,7 @@ async fn stopping_ends_a_command_and_is_in_doubt() {
 }
 
 #[tokio::test]
-async fn a_daemon_that_keeps_the_pipes_does_not_hold_us() {
+async fn daemon_that_keeps_the_pipes_open_does_not_block_a_command() {
     let bench = Bench::new();
     let started = Instant::now();
     let line = format!(
@@ -349,7 +349,7 @@ async fn a_child_has_no_terminal_no_input_and_a_session_of_its_own() {
 }
 
 #[tokio::test]
-async fn hostile_output_is_made_plain_and_kept() {
+async fn hostile_output_is_sanitized_for_display_and_saved_raw() {
     let bench = Bench::new();
     bench
         .done(run(
@@ -368,7 +368,7 @@ async fn hostile_output_is_made_plain_and_kept() {
 }
 
 #[tokio::test]
-async fn a_flood_is_bounded_in_time_and_memory() {
+async fn endless_output_times_out_and_its_file_is_bounded() {
     let bench = Bench::new();
     let order = bench.order(run("yes"), Vec::new(), 400);
     let outcome = attempt(&bench.world, &order, &bench.sink(), &Stop::never()).await;
@@ -405,7 +405,7 @@ async fn secrets_reach_the_environment_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn guards_come_first() {
+async fn action_runs_only_if_its_guards_pass() {
     let bench = Bench::new();
     let here = Kind::from(Files::Exists {
         path: bench.text("here"),
@@ -433,7 +433,7 @@ async fn guards_come_first() {
 }
 
 #[tokio::test]
-async fn services_and_their_processes() {
+async fn service_and_process_checks_follow_start_and_stop() {
     let bench = Bench::new();
     let daemon = || Text::from("daemon");
     let present = || Kind::from(Process::Present(daemon()));
@@ -466,7 +466,8 @@ async fn services_and_their_processes() {
         group: "all".to_owned(),
     });
     assert_eq!(bench.check(everywhere).await.finding, Finding::Holds);
-    // A file that names another program, started after the file was written, is not the service.
+    // A pid file that names another program, started after the file was written, does not identify
+    // the service.
     fs::write(bench.path("pid"), format!("{}\n", std::process::id())).unwrap();
     let long_ago = std::time::SystemTime::UNIX_EPOCH;
     fs::File::options()
@@ -475,7 +476,7 @@ async fn services_and_their_processes() {
         .unwrap()
         .set_modified(long_ago)
         .unwrap();
-    // Our own process is never looked at.
+    // The check always ignores our own process.
     assert_eq!(bench.check(absent()).await.finding, Finding::Holds);
     fs::write(bench.path("pid"), "1\n").unwrap();
     fs::File::options()
@@ -549,8 +550,8 @@ async fn ports_are_open_closed_or_unknown() {
             Finding::Holds,
         ),
         (format!("127.0.0.1:{dead}"), Finding::Holds),
-        // Without a path the driver aborts; one that answers is enough to be in danger; a name without an address is
-        // neither dead nor alive.
+        // The driver aborts without a path. One server that answers is already a danger. A name
+        // that does not resolve is neither dead nor alive.
         (format!("zk://localhost:{dead}"), Finding::Fails),
         (format!("zk://localhost:{dead},{at}/mesos"), Finding::Fails),
         (
@@ -590,7 +591,7 @@ async fn ports_are_open_closed_or_unknown() {
     );
 }
 
-/// Answers every request on a port with the same bytes, until the test ends; nothing at all if they are empty.
+/// Answers every request with the same bytes until the test ends. Sends nothing if they are empty.
 fn server(answer: &'static str) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let at = listener.local_addr().unwrap();
@@ -613,7 +614,7 @@ fn http(url: &str) -> Http {
 }
 
 #[tokio::test]
-async fn http_keeps_failed_in_doubt_and_unknown_apart() {
+async fn http_distinguishes_failed_in_doubt_and_unknown() {
     use firstlight::actions::kinds::Method;
     let bench = Bench::new();
     let ok = server("HTTP/1.1 200 OK\r\nContent-Length: 8\r\nConnection: close\r\n\r\n{\"a\": 1}");
@@ -673,7 +674,7 @@ async fn http_keeps_failed_in_doubt_and_unknown_apart() {
 }
 
 #[tokio::test]
-async fn a_look_ends_in_time_and_is_unknown() {
+async fn check_that_times_out_is_killed_and_unknown() {
     let bench = Bench::new();
     let started = Instant::now();
     let line = format!("sleep 600 & echo $! > {}; wait", bench.text("child"));
@@ -689,7 +690,7 @@ async fn a_look_ends_in_time_and_is_unknown() {
 }
 
 #[tokio::test]
-async fn what_a_killed_move_left_half_written_goes_with_the_next() {
+async fn move_aside_removes_the_leftovers_of_a_killed_move() {
     let bench = Bench::new();
     fs::create_dir(bench.path("db")).unwrap();
     fs::write(bench.path("db/one"), "1").unwrap();
@@ -765,7 +766,7 @@ async fn a_directory_moves_aside_and_back() {
             .await
             .contains("already exists")
     );
-    // Something was made in its place: it goes aside in its turn.
+    // The path has new content, which is itself moved aside.
     fs::write(log.join("NEW"), "new").unwrap();
     let back = Kind::from(Files::MoveBack {
         from: bench.text("db.aside"),
@@ -788,7 +789,7 @@ async fn a_directory_moves_aside_and_back() {
 }
 
 #[tokio::test]
-async fn what_was_deleted_under_a_process_is_saved_whole() {
+async fn save_deleted_recovers_files_that_a_process_has_open() {
     let bench = Bench::new();
     let log = bench.path("a log");
     fs::create_dir(&log).unwrap();
@@ -814,7 +815,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
         "all is there"
     );
     assert!(!bench.path("a log.deleted").exists());
-    // As LevelDB does it: everything but CURRENT stays open. One file was not deleted.
+    // Like LevelDB, keep everything but CURRENT open. One file is not deleted.
     let held: Vec<fs::File> = ["MANIFEST-000004", "000005.log", "LOCK"]
         .map(|name| fs::File::open(log.join(name)).unwrap())
         .into();
@@ -856,7 +857,7 @@ async fn what_was_deleted_under_a_process_is_saved_whole() {
 }
 
 #[tokio::test]
-async fn paths_that_must_not_be_touched_are_not() {
+async fn move_and_remove_refuse_dangerous_paths() {
     let bench = Bench::new();
     std::os::unix::fs::symlink(bench.path("real"), bench.path("link")).unwrap();
     let link = bench.path("link").display().to_string();
@@ -891,9 +892,9 @@ async fn paths_that_must_not_be_touched_are_not() {
     assert!(bench.path("link").is_symlink());
 }
 
-/// The program that makes logs knows of no position, so it is not asked.
+/// `mesos-log` cannot start a log at a position, so it is not called.
 #[tokio::test]
-async fn a_log_begins_where_it_is_told_to() {
+async fn initialize_log_begins_at_the_given_position() {
     let bench = Bench::new();
     let kind = |begin: &str, user: &str| -> Kind {
         let (path, with) = (bench.path("log"), "/no/such/mesos-log");
@@ -930,7 +931,8 @@ async fn a_log_begins_where_it_is_told_to() {
         (Finding::Holds, &json!(1201)),
         "{seen:?}"
     );
-    // Another program made it meanwhile: what is as it has to be is done, and nothing else.
+    // Another program has initialized the log meanwhile. Only a log that is exactly as requested
+    // counts as done.
     let found = bench.done(kind("1201", &user)).await;
     assert!(
         found
@@ -951,7 +953,7 @@ async fn a_log_begins_where_it_is_told_to() {
 }
 
 #[tokio::test]
-async fn a_copy_has_its_name_only_when_it_is_whole() {
+async fn copy_gets_its_final_name_only_when_verified() {
     let bench = Bench::new();
     fs::write(bench.path("from"), "content").unwrap();
     let digest = "ed7002b439e9ac845f22357d822bac1444730fbdb6016d3ec9432297b9ec9f73";
@@ -1030,7 +1032,7 @@ fn flag_values(values: &[(&str, &str)]) -> BTreeMap<String, Text> {
 }
 
 #[tokio::test]
-async fn flags_are_edited_where_they_stand_and_put_back_byte_for_byte() {
+async fn flags_are_edited_in_place_and_restored_byte_for_byte() {
     let bench = Bench::new();
     let file = bench.path("defaults");
     fs::write(&file, DEFAULTS).unwrap();
@@ -1111,9 +1113,9 @@ async fn flags_are_edited_where_they_stand_and_put_back_byte_for_byte() {
     assert!(bench.failed(minutes).await.contains("360min"));
 }
 
-/// A process that is killed while it writes leaves `.NAME.firstlight-tmp` and no `NAME`; taking back removes that too.
+/// A process that is killed while it writes leaves `.NAME.firstlight-tmp` and no `NAME`.
 #[tokio::test]
-async fn what_a_killed_write_left_goes_with_its_undo() {
+async fn undo_removes_the_temp_file_of_a_killed_write() {
     let bench = Bench::new();
     fs::write(bench.path("defaults"), DEFAULTS).unwrap();
     let set = flag_values(&[("max_registration_delay", "360mins")]);
@@ -1134,7 +1136,7 @@ async fn what_a_killed_write_left_goes_with_its_undo() {
 }
 
 #[tokio::test]
-async fn an_edit_that_found_its_work_done_leaves_the_original_to_the_earlier_one() {
+async fn undo_of_a_repeated_edit_leaves_the_restore_to_the_first_edit() {
     let bench = Bench::new();
     fs::write(bench.path("defaults"), DEFAULTS).unwrap();
     let (file, set) = (
@@ -1169,7 +1171,7 @@ async fn an_edit_that_found_its_work_done_leaves_the_original_to_the_earlier_one
 }
 
 #[test]
-fn flags_files_of_every_form() {
+fn flags_files_of_every_form_are_edited_or_refused() {
     use firstlight::aurora::flags_file::FlagsFile;
     // Before, set, unset, after.
     type Case = (
@@ -1348,9 +1350,9 @@ proptest::proptest! {
     }
 }
 
-/// Everything that stands in the way is said at once, each with its step.
+/// Each problem is reported with its step.
 #[tokio::test]
-async fn a_look_ahead_says_all_that_stands_in_the_way() {
+async fn possible_check_reports_all_problems_of_later_steps() {
     let bench = Bench::new();
     fs::create_dir(bench.path("log")).unwrap();
     std::os::unix::fs::symlink("log", bench.path("link")).unwrap();
@@ -1400,9 +1402,9 @@ async fn a_look_ahead_says_all_that_stands_in_the_way() {
     assert!(!report.seen.contains("Move"), "{}", report.seen);
 }
 
-/// The original comes back byte for byte, but never over what somebody else has written since.
+/// The original is restored byte for byte, but never over a later change by someone else.
 #[tokio::test]
-async fn a_line_is_edited_and_put_back_unless_somebody_has_changed_the_file() {
+async fn line_edit_is_undone_unless_someone_changed_the_file() {
     let bench = Bench::new();
     let (file, path) = (bench.text("etcd"), bench.path("etcd"));
     fs::write(&path, "NAME=e1\n  STATE=new").unwrap();
@@ -1460,9 +1462,10 @@ async fn a_line_is_edited_and_put_back_unless_somebody_has_changed_the_file() {
     assert!(bench.failed(edit).await.contains("more than one line"));
 }
 
-/// A host of which nothing is known counts among all, and what has no order is nobody's most.
+/// A host without a result counts towards the total. A value that cannot be ordered is never the
+/// maximum.
 #[tokio::test]
-async fn what_was_found_on_every_host_is_weighed() {
+async fn tally_counts_and_ranks_the_results_of_all_hosts() {
     let mut bench = Bench::new();
     let hosts: Vec<_> = ["a", "b", "c", "d"]
         .map(|name| json!({ "name": name, "reach": "local" }))

@@ -1,4 +1,5 @@
-//! The kinds that know Aurora, against a scripted scheduler and master, recorded backups, logs and replicas.
+//! Aurora's action kinds, against a scripted scheduler and master, and recorded backups, logs and
+//! replicas.
 
 use std::{
     collections::BTreeMap,
@@ -31,7 +32,7 @@ use serde_json::{Value, json};
 
 use crate::zk;
 
-/// What the scripted scheduler holds and was asked.
+/// The state of the scripted scheduler, and the calls that it has received.
 #[derive(Default)]
 pub struct Held {
     cluster: String,
@@ -42,7 +43,7 @@ pub struct Held {
     state: String,
     counters: String,
     calls: Vec<String>,
-    /// The connection breaks instead of an answer to a commit.
+    /// Drop the connection instead of answering a commit.
     drops_commit: bool,
 }
 
@@ -68,7 +69,7 @@ fn answer(mut stream: TcpStream, held: &Shared) {
         request.extend_from_slice(&piece[..count]);
         let text = String::from_utf8_lossy(&request).into_owned();
         let Some((head, body)) = text.split_once("\r\n\r\n") else {
-            // Whoever only looks whether the port is open asks nothing.
+            // A port check connects and sends nothing.
             if count == 0 {
                 return;
             }
@@ -128,7 +129,7 @@ fn call(held: &mut Held, body: &str) -> Option<String> {
             elem: TType::Struct,
             items,
         };
-        // A list and a set differ in nothing but their type.
+        // A list and a set differ only in their type.
         ok().with_result(
             member,
             if member == ResultMember::ScheduleStatus {
@@ -255,7 +256,7 @@ fn calls(held: &Shared) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_backup_is_staged_cut_and_committed_once() {
+async fn backup_is_staged_trimmed_and_committed_once() {
     let (world, held) = (alone(), held(None));
     let url = server(&held);
     let at = |rest: Value| {
@@ -275,7 +276,7 @@ async fn a_backup_is_staged_cut_and_committed_once() {
     );
     let stage = json!({ "aurora": { "stage": at(json!({ "backup": "scheduler-backup-2026-11-22-16-03" })) } });
     assert!(matches!(run(&world, stage.clone()).await, Outcome::Done(_)));
-    // A scheduler takes no second one beside the first.
+    // A scheduler refuses to stage a second backup while one is staged.
     assert!(matches!(run(&world, stage).await, Outcome::Done(_)));
     assert_eq!(
         calls(&held)
@@ -338,7 +339,7 @@ async fn a_lost_commit_is_in_doubt_and_not_repeated() {
 }
 
 #[tokio::test]
-async fn another_cluster_and_a_storage_that_is_not_ready_are_left_alone() {
+async fn actions_refuse_another_cluster_and_storage_that_is_not_ready() {
     let (world, held) = (alone(), held(Some(&["a"])));
     let url = server(&held);
     let nowhere =
@@ -382,7 +383,7 @@ async fn another_cluster_and_a_storage_that_is_not_ready_are_left_alone() {
 }
 
 #[tokio::test]
-async fn gauges_and_the_leader() {
+async fn leader_and_vars_checks_read_the_gauges() {
     let (one, other) = (held(None), held(None));
     let urls = [server(&one), server(&other)];
     one.lock().unwrap().vars =
@@ -454,7 +455,7 @@ async fn gauges_and_the_leader() {
             "{has} {any}"
         );
     }
-    // After ten runs as well as after the first.
+    // `at_least` passes after ten runs as well as after the first.
     one.lock().unwrap().vars = "runs 12\n".to_owned();
     for (name, count, wanted) in [
         ("runs", 1, Finding::Holds),
@@ -472,7 +473,7 @@ async fn gauges_and_the_leader() {
 }
 
 #[tokio::test]
-async fn the_master_tells_what_runs_and_what_was_lost() {
+async fn master_check_reports_running_and_lost_tasks() {
     let (world, held) = (alone(), held(None));
     let url = server(&held);
     let state = |active: bool, ids: &[&str]| {
@@ -531,9 +532,9 @@ async fn the_master_tells_what_runs_and_what_was_lost() {
     );
 }
 
-/// Aurora's framework may have any name, and a master may be told not to show it to everybody.
+/// Aurora's framework can have any name, and a master can be configured to hide it from some users.
 #[tokio::test]
-async fn a_scheduler_that_may_be_registered_is_not_taken_for_none() {
+async fn master_check_does_not_miss_a_renamed_or_hidden_framework() {
     let (world, held) = (alone(), held(None));
     let url = server(&held);
     let aurora =
@@ -675,7 +676,7 @@ async fn backups_are_decoded_and_ordered() {
 
 /// One backup that cannot be read does not hide the others.
 #[tokio::test]
-async fn a_backup_whose_name_is_no_text_is_left_out() {
+async fn backup_with_a_non_utf8_name_is_skipped() {
     use std::{ffi::OsStr, os::unix::ffi::OsStrExt as _};
     let dir = tempfile::TempDir::new().unwrap();
     fs::write(dir.path().join("scheduler-backup-2026-01-01-00-00"), [0]).unwrap();
@@ -706,9 +707,9 @@ async fn a_backup_whose_name_is_no_text_is_left_out() {
     );
 }
 
-/// What would keep a log from being initialized is known before anything is moved.
+/// Anything that would prevent the initialization is found before a log is moved.
 #[tokio::test]
-async fn an_initialization_is_predicted_as_it_would_go() {
+async fn prediction_finds_why_initialize_log_would_fail() {
     let dir = tempfile::TempDir::new().unwrap();
     let path = dir.path().join("db");
     fs::create_dir(&path).unwrap();
@@ -759,7 +760,7 @@ async fn an_initialization_is_predicted_as_it_would_go() {
 }
 
 #[tokio::test]
-async fn replicas_are_read_and_weighed() {
+async fn replicas_are_read_and_get_a_verdict() {
     let world = world(
         &json!([{ "name": "s1", "reach": "local" }, { "name": "s2", "reach": "local" }, { "name": "s3", "reach": "local" }]),
     );
@@ -816,7 +817,7 @@ async fn replicas_are_read_and_weighed() {
         .map(|host| (HostName::from(*host), seen.outputs.clone()))
         .collect();
     let known = EarlierOutputs::from([(Register::from("replicas"), own.into_iter().collect())]);
-    // What was judged must be what is acted on, and must have stood still.
+    // Actions must apply to the same log that was judged, and that log must not have been in use.
     let state = seen.outputs["state"].clone();
     assert_eq!(
         see(
@@ -869,7 +870,7 @@ async fn replicas_are_read_and_weighed() {
         judged.outputs["decision"].is_string() && judged.outputs["reason"].is_string(),
         "{judged:?}"
     );
-    // Two hold no position, and nobody knows what the third holds.
+    // Two replicas have no position, and the third was not read.
     let ends = ["last_position", "all_read", "unread", "new_begin"]
         .map(|name| judged.outputs[name].clone());
     assert_eq!(
@@ -879,7 +880,7 @@ async fn replicas_are_read_and_weighed() {
 }
 
 #[tokio::test]
-async fn a_new_log_begins_beyond_every_old_one_that_may_be_left() {
+async fn new_log_begins_after_every_old_log_that_may_remain() {
     let host = |n: u8| json!({ "name": format!("s{n}"), "reach": "local", "vars": { "api_url": format!("http://127.0.0.{n}:1/api") } });
     let world = world(&json!([host(1), host(2), host(3)]));
     let found = |hosts: &[&str], outputs: &Value| {
@@ -896,7 +897,8 @@ async fn a_new_log_begins_beyond_every_old_one_that_may_be_left() {
         "coordinator-write": ["x] Coordinator attempting to write APPEND action at position 4711"],
         "write-request": ["x] Replica received write request for position 6000 from __req_res__(9)@127.0.0.3:8083"],
     } });
-    // Where the old log was moved aside, what the logs say, who was registered; where the new one begins, and whether that is sure.
+    // Hosts whose old log was moved aside, the scheduler logs, the registered replicas; the
+    // expected first position, and whether it is certain.
     for (aside, logs, quorum, at, sure) in [
         (
             &all[..],
@@ -940,7 +942,8 @@ async fn a_new_log_begins_beyond_every_old_one_that_may_be_left() {
             "none",
             "yes",
         ),
-        // Whoever is not left out has heard of each write: the gap that the old one fills on its return stays small.
+        // The hosts that are not excluded have seen every write, so the gap that the old replica
+        // fills on its return stays small.
         (
             &["s1", "s2", "out"],
             reached.clone(),
@@ -962,7 +965,8 @@ async fn a_new_log_begins_beyond_every_old_one_that_may_be_left() {
             "1000001",
             "no",
         ),
-        // A quorum of three belongs to five replicas: two are somewhere, and a write may have reached them and one of ours.
+        // A quorum of three implies five replicas. Two are unknown, and a write may have reached
+        // them and one of ours.
         (
             &all[..],
             wrote.clone(),
@@ -1011,12 +1015,12 @@ async fn a_new_log_begins_beyond_every_old_one_that_may_be_left() {
 }
 
 #[tokio::test]
-async fn the_newest_backup_is_compared_with_the_limit() {
+async fn newest_backup_is_compared_with_the_age_limit() {
     let world =
         world(&json!([{ "name": "s1", "reach": "local" }, { "name": "s2", "reach": "local" }]));
     let now = jiff::Timestamp::now().as_millisecond();
     let backup = |hours: i64, fit: &str| json!({ "name": "b", "host": "s1", "fit": fit, "rank": hours, "timestamp_ms": now - hours * 3_600_000 });
-    // What each host has; whether one can be used, whether it is old, and what is said of that.
+    // The backups of each host; whether one is usable, whether it is stale, and the warning.
     for (first, second, usable, stale, warning) in [
         (
             vec![backup(9, "yes")],
@@ -1070,7 +1074,7 @@ async fn the_newest_backup_is_compared_with_the_limit() {
 }
 
 #[tokio::test]
-async fn logs_are_counted_with_their_rotated_neighbours() {
+async fn log_lines_includes_rotated_files() {
     let world = alone();
     let dir = tempfile::TempDir::new().unwrap();
     let log = dir.path().join("scheduler.log");
@@ -1082,7 +1086,7 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
         encoder.finish().unwrap()
     };
     fs::write(dir.path().join("scheduler.log.2.gz"), packed(elected)).unwrap();
-    // Of another log, and of none.
+    // A file of another log, and a directory: both are ignored.
     fs::write(dir.path().join("other.log"), elected).unwrap();
     fs::create_dir(dir.path().join("scheduler.log.7")).unwrap();
     fs::write(
@@ -1098,7 +1102,8 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
     .await;
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
     assert_eq!(seen.outputs["counts"]["elected"], 3, "{seen:?}");
-    // A directory is all that is in it; what is damaged or no log is read up to there, and said.
+    // A directory stands for all files in it. A file that is damaged or is not a log is read as far
+    // as possible, and reported.
     fs::write(
         dir.path().join("scheduler.log.3.gz"),
         &packed(&elected.repeat(1000))[..40],
@@ -1175,7 +1180,7 @@ async fn logs_are_counted_with_their_rotated_neighbours() {
 }
 
 #[tokio::test]
-async fn a_log_of_another_compressor_is_unpacked_on_its_host() {
+async fn xz_log_is_decompressed_on_its_host() {
     let dir = tempfile::TempDir::new().unwrap();
     let log = dir.path().join("scheduler.log");
     fs::write(
@@ -1217,7 +1222,7 @@ async fn a_log_of_another_compressor_is_unpacked_on_its_host() {
 }
 
 #[tokio::test]
-async fn times_without_a_zone_are_of_the_hosts_own() {
+async fn times_without_a_zone_use_the_time_zone_of_the_host() {
     let dir = tempfile::TempDir::new().unwrap();
     let log = dir.path().join("scheduler.log");
     fs::write(
@@ -1257,7 +1262,7 @@ async fn times_without_a_zone_are_of_the_hosts_own() {
 
 const ASKED: &str = "FIRSTLIGHT_TEST_LOG_LINES";
 
-/// Not a test by itself: the other process of the test below, which finds another `journalctl`.
+/// Not a real test: the next test runs it as a child process, with a fake `journalctl` on the path.
 #[tokio::test]
 async fn asks_the_journal() {
     if let Some(asked) = std::env::var_os(ASKED) {
@@ -1270,7 +1275,7 @@ async fn asks_the_journal() {
 }
 
 #[test]
-fn a_unit_of_the_journal_is_a_log() {
+fn log_lines_reads_a_unit_from_the_systemd_journal() {
     let dir = tempfile::TempDir::new().unwrap();
     let entry = |at: u64, text: &str| {
         json!({ "__REALTIME_TIMESTAMP": at.to_string(), "_HOSTNAME": "h7", "MESSAGE": text })
@@ -1339,7 +1344,7 @@ fn a_unit_of_the_journal_is_a_log() {
     let snapshot = json!({ "file": "journal:a", "snapshot": "1795363493636" });
     let seen = asked(&print, snapshot);
     assert_eq!(seen.finding, Finding::Holds, "{seen:?}");
-    // Who may not see all of it must not take that for silence.
+    // A user who may not see all messages must not mistake that for an empty log.
     let seen = asked(
         "echo 'Hint: You are currently not seeing messages from other users' >&2",
         file.clone(),
@@ -1360,7 +1365,7 @@ fn a_unit_of_the_journal_is_a_log() {
 }
 
 #[tokio::test]
-async fn no_ensemble_is_unknown() {
+async fn zookeeper_checks_are_unknown_without_an_ensemble() {
     let world = alone();
     for connect in ["none", "127.0.0.1:1"] {
         let serverset =
@@ -1377,7 +1382,7 @@ async fn no_ensemble_is_unknown() {
     }
 }
 
-/// Nobody, a part, all, and a stranger below the path of the replicas' group.
+/// The group in ZooKeeper has no replicas, some, all, and then an unknown one.
 #[test]
 fn the_group_of_replicas_is_counted() {
     let Some(ensemble) = zk::ensemble::shared() else {
@@ -1409,7 +1414,7 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
         .mkdir("/counted/replicated-log", &lasting)
         .await
         .unwrap();
-    // The second one was killed and started again: its old session lives on beside the new one.
+    // The second replica was killed and restarted, so both its old and its new session exist.
     for (n, (port, word)) in [
         (1, "part"),
         (2, "part"),
@@ -1462,7 +1467,7 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
         seen.finding == Finding::Fails && seen.seen.contains("another scheduler is running"),
         "{seen:?}"
     );
-    // No ensemble: unknown, not bad.
+    // Without an ensemble the result is unknown, not a failure.
     let seen = see(&world, quorum("127.0.0.1:1"), &known).await;
     assert_eq!(
         (seen.finding, &seen.outputs["group"]),

@@ -1,4 +1,5 @@
-//! Answers files: what they lack is found before anything is begun, and the one that is printed can be filled in.
+//! Answers files: missing answers are found before a session starts, and the printed template can
+//! be filled in.
 
 use firstlight::{
     headless::{Gaps, form, gaps, load_answers},
@@ -28,7 +29,7 @@ fn lacks(mode: Mode, text: &str) -> Gaps {
 }
 
 #[test]
-fn the_shipped_answers_lack_nothing() {
+fn shipped_answers_are_complete() {
     for scenario in Scenario::ALL {
         let mode = if scenario == Scenario::Healthy {
             Mode::Training
@@ -44,9 +45,10 @@ fn the_shipped_answers_lack_nothing() {
 }
 
 #[test]
-fn what_is_certain_to_be_missing_is_told_from_what_may_be() {
+fn gaps_in_answers_are_classified_as_certain_or_possible() {
     let whole = answers_text(Scenario::CorruptLog);
-    // What is changed in the answers, and what is said: for certain, or of a step that may come.
+    // The change to the answers, whether the gap is certain or only in a step that may run, and the
+    // message.
     let table = [
         (
             "  commit: overwrite",
@@ -145,7 +147,7 @@ fn the_printed_answers_can_be_filled_in() {
     for mode in [Mode::Recovery, Mode::Training] {
         let text = form(&begins(mode), &"0".repeat(64));
         let Gaps { certain, possible } = lacks(mode, &text);
-        // Only what a person has to think about is left.
+        // The only gaps left are those that need a person's decision.
         let open = |what: &String| {
             what.contains("asks for the phrase") || what.contains("is not answered")
         };

@@ -1,4 +1,4 @@
-//! What the real `aurora_admin` printed, and the client that goes through it.
+//! Recorded output of the real `aurora_admin`, and the client that calls it.
 
 use crate::aurora_client::{Script, Server, recording, run};
 use crate::aurora_codec::data;
@@ -111,7 +111,7 @@ fn every_recorded_command_is_understood() {
 }
 
 #[test]
-fn what_is_printed_is_read_whole() {
+fn output_is_parsed_completely_and_errors_are_classified() {
     let reply = |name: &str| {
         let (line, ran) = recorded(name);
         read(&call_of(&line).unwrap(), &ran)
@@ -156,7 +156,7 @@ fn what_is_printed_is_read_whole() {
         reply("50-dr-list-no-bypass"),
         Err(AdminError::Status { status: 503, .. })
     ));
-    // One name less than is said: something was lost on the way.
+    // One name fewer than announced means that output was lost.
     let (_, ran) = recorded("02-list_backups");
     let cut = AdminRan {
         out: ran.out.replace("not-a-backup.txt\n", ""),
@@ -169,7 +169,7 @@ fn what_is_printed_is_read_whole() {
 }
 
 #[test]
-fn a_commit_by_command_has_the_same_three_outcomes() {
+fn commit_through_aurora_admin_has_the_same_three_outcomes() {
     let outcome = |ran: &AdminRan| match read(&AdminCall::Commit, ran) {
         Ok(reply) => commit_outcome(&reply.response),
         Err(error) => match ClientError::from(error) {
@@ -261,7 +261,7 @@ fn client(server: &Server, program: &str) -> Client {
 }
 
 #[test]
-fn administrators_calls_go_through_the_command_and_reads_do_not() {
+fn admin_calls_use_aurora_admin_and_reads_use_http() {
     let dir = tempfile::tempdir().unwrap();
     let program = stub(dir.path(), "08-print_recovery_tasks", 0);
     let server = Server::start(vec![
@@ -306,7 +306,7 @@ fn administrators_calls_go_through_the_command_and_reads_do_not() {
 }
 
 #[test]
-fn a_commit_is_given_to_the_command_once_whatever_it_says() {
+fn commit_runs_aurora_admin_exactly_once() {
     for (recording_name, code, committed) in [
         ("55-dr-commit", 0, true),
         ("15-commit_nothing_staged", 1, false),

@@ -1,4 +1,5 @@
-//! Verdicts on recorded and damaged backups; round trips of what the practice cluster writes.
+//! Verdicts on recorded and damaged backups, and round trips of the formats that the practice
+//! cluster writes.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -62,7 +63,7 @@ fn each_recorded_backup_has_its_verdict() {
 }
 
 #[test]
-fn the_populated_backup_is_counted() {
+fn populated_backup_has_the_expected_counts() {
     let bytes = backup("scheduler-backup-2026-11-22-16-04");
     let summary = snapshot::read_backup(&bytes);
     assert_eq!(summary.timestamp_ms, Some(1_795_363_493_636));
@@ -119,7 +120,7 @@ fn the_populated_backup_is_counted() {
 }
 
 #[test]
-fn an_empty_cluster_is_fit_but_said() {
+fn backup_without_tasks_is_usable_with_a_warning() {
     let summary = snapshot::read_backup(&backup("scheduler-backup-2026-11-22-16-03"));
     assert!(summary.is_fit() && summary.has(ProblemCode::NoTasks));
 }
@@ -133,13 +134,13 @@ fn twenty_thousand_tasks_are_read() {
     );
 }
 
-/// A small state that is not any recording's.
+/// A small state, decoded from a recorded backup.
 fn state() -> Snapshot {
     snapshot::decode_snapshot(&backup("scheduler-backup-2026-11-22-16-04")).unwrap()
 }
 
 #[test]
-fn what_is_written_reads_back() {
+fn snapshot_round_trips() {
     for name in [
         "scheduler-backup-2026-11-22-16-03",
         "scheduler-backup-2026-11-22-16-04",
@@ -157,7 +158,7 @@ fn what_is_written_reads_back() {
 }
 
 #[test]
-fn what_a_state_lacks_is_a_problem() {
+fn incomplete_or_inconsistent_snapshot_is_reported() {
     type Change = fn(&mut Snapshot);
     let table: [(Change, ProblemCode); 7] = [
         (|state| state.timestamp_ms = 0, ProblemCode::NoTimestamp),
@@ -220,7 +221,7 @@ fn what_a_state_lacks_is_a_problem() {
 }
 
 #[test]
-fn a_delete_without_a_term_is_seen() {
+fn task_query_without_a_filter_is_empty_and_matches_all() {
     let empty = TaskQuery::default();
     let hollow = TaskQuery::ids([]);
     let paged = TaskQuery {
@@ -251,7 +252,7 @@ fn a_delete_without_a_term_is_seen() {
 }
 
 #[test]
-fn a_snapshot_in_the_log_comes_back_whole() {
+fn snapshot_round_trips_through_log_frames() {
     let state = state();
     let entry = LogEntry::of_snapshot(&state);
     let bytes = entry.encode();
@@ -345,7 +346,7 @@ fn frames_follow_auroras_rules() {
 }
 
 #[test]
-fn operations_read_back() {
+fn transaction_operations_round_trip() {
     let state = state();
     let tasks = state.tasks.clone().unwrap().0;
     let quota = state.quotas.clone().unwrap()[0].clone();
@@ -388,8 +389,8 @@ fn operations_read_back() {
     assert_eq!(back.schema_version, log_entry::SCHEMA_VERSION);
 }
 
-/// What replaying a recorded replica's log gives: snapshots, transactions, noops, frame sets left out, tasks of the last snapshot, and the
-/// error that ends it.
+/// The result of replaying a recorded replica's log: snapshots, transactions, noops, skipped frame
+/// sets, tasks of the last snapshot, and the error that ended the replay.
 #[derive(Debug, Default, PartialEq)]
 struct Replay {
     snapshots: usize,
@@ -499,7 +500,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn damage_never_panics_and_mostly_shows(at in 0..41_144_usize, bit in 0..8_u8, cut in 0..41_144_usize) {
+    fn truncated_backup_is_unusable_and_bit_flips_do_not_panic(at in 0..41_144_usize, bit in 0..8_u8, cut in 0..41_144_usize) {
         let whole = backup("scheduler-backup-2026-11-22-16-04");
         prop_assert!(!snapshot::read_backup(&whole[..cut]).is_fit());
         let mut flipped = whole;
@@ -509,7 +510,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_judged(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+    fn random_bytes_are_not_a_usable_backup(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
         prop_assert!(!snapshot::read_backup(&bytes).is_fit());
         let _ = log_entry::classify(&bytes);
         let _ = Reassembler::new().push(&bytes);

@@ -215,7 +215,7 @@ fn recorded_answers_are_understood() {
 }
 
 #[test]
-fn errors_are_told_apart() {
+fn each_failure_maps_to_its_own_error() {
     let html = http(
         "503 Service Unavailable",
         "Content-Type: text/html\r\n",
@@ -302,7 +302,7 @@ fn errors_are_told_apart() {
 }
 
 #[test]
-fn a_body_is_limited_announced_or_not() {
+fn body_size_is_limited_with_or_without_content_length() {
     let head = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n[1,\"".to_vec();
     let announced = b"HTTP/1.1 200 OK\r\nContent-Length: 99999999\r\n\r\n".to_vec();
     let server = Server::start(vec![
@@ -422,7 +422,7 @@ fn a_commit_has_three_outcomes() {
 }
 
 #[test]
-fn what_would_destroy_is_refused_before_it_is_sent() {
+fn dangerous_requests_are_refused_before_they_are_sent() {
     let server = Server::start(Vec::new());
     let client = server.client();
     run(async {
@@ -499,7 +499,7 @@ fn credentials_are_sent_and_not_shown() {
 }
 
 #[test]
-fn pages_are_read() {
+fn vars_health_and_leaderhealth_pages_are_parsed() {
     let server = Server::recorded(&["200-leader-GET-vars.json.http"]);
     let client = server.client();
     let vars = run(client.vars()).unwrap();
@@ -539,7 +539,7 @@ fn pages_are_read() {
 }
 
 #[test]
-fn the_other_calls_have_typed_answers_in_both_forms() {
+fn read_calls_return_typed_results_in_json_and_binary() {
     for (form, protocol) in [("json", Protocol::Json), ("bin", Protocol::Binary)] {
         let names = [
             "030-getTasksStatus-jobkey",
@@ -639,7 +639,8 @@ fn the_release_decides_what_is_sent_and_offered() {
             matches!(&error, ClientError::NotOffered { .. }) && error.sent() == Sent::No,
             "{error}"
         );
-        // A term that no release from 0.5 on reads would leave an empty query, and a blank one may.
+        // Aurora 0.5 and later ignore `slave_host`, which would leave an empty query. A blank term
+        // may do the same.
         let gone = TaskQuery {
             slave_host: Some("h".to_owned()),
             ..TaskQuery::default()
@@ -697,7 +698,7 @@ fn the_release_decides_what_is_sent_and_offered() {
 }
 
 #[test]
-fn the_release_is_found_out() {
+fn client_discovers_the_aurora_version() {
     let server = Server::recorded(&["200-leader-GET-vars.json.http", "031-getRoleSummary.bin"]);
     let url = server.url.clone();
     run(async {
@@ -713,7 +714,7 @@ fn the_release_is_found_out() {
 }
 
 #[test]
-fn kerberos_is_said_with_the_way_around_it() {
+fn kerberos_error_names_the_workaround() {
     let kerberos = || http("401 Unauthorized", "WWW-Authenticate: Negotiate\r\n", "");
     let both = http(
         "401 Unauthorized",
@@ -747,7 +748,8 @@ fn kerberos_is_said_with_the_way_around_it() {
     server.requests();
 }
 
-/// The call that a recorded request makes; none for methods that are not here, and for what is refused before it is sent.
+/// Repeats the call of a recorded request. `None` for unsupported methods, and for requests that
+/// are refused before they are sent.
 async fn again(client: &Client, message: &Message) -> Option<Result<(), ClientError>> {
     let query = firstlight::aurora::api::query_of(&message.body);
     let text = message.body.str(1).map(str::to_owned);
@@ -780,7 +782,7 @@ async fn again(client: &Client, message: &Message) -> Option<Result<(), ClientEr
 }
 
 #[test]
-fn every_recorded_exchange_comes_out_as_it_went() {
+fn every_recorded_exchange_replays_with_the_same_result() {
     let mut counts = std::collections::BTreeMap::new();
     let mut names: Vec<_> = std::fs::read_dir(data("http"))
         .unwrap()

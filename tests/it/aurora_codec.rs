@@ -1,4 +1,4 @@
-//! Both Thrift forms against every recorded exchange, and against made-up trees and bytes.
+//! Both Thrift protocols against every recorded exchange, and against generated trees and bytes.
 #![expect(
     clippy::unwrap_used,
     clippy::indexing_slicing,
@@ -85,7 +85,7 @@ fn recorded() -> BTreeMap<String, Vec<u8>> {
         .collect()
 }
 
-/// The message of a recording, if it is one in this form.
+/// The Thrift protocol of a recorded body, if it is a Thrift message.
 fn thrift_body(head: &str, body: &[u8]) -> Option<&'static str> {
     let binary = head
         .to_ascii_lowercase()
@@ -156,7 +156,8 @@ fn every_recorded_message_decodes_and_encodes_back() {
     assert!(seen["bin"] > 150 && seen["json"] > 150, "{seen:?}");
 }
 
-/// Repeats of these calls in the other form happened in another state, or were answered otherwise.
+/// The JSON and binary recordings of these calls were made in different states, or got different
+/// answers.
 const NOT_REPEATED_ALIKE: &[&str] = &[
     "stageRecovery",
     "createJob",
@@ -166,7 +167,7 @@ const NOT_REPEATED_ALIKE: &[&str] = &[
 ];
 
 #[test]
-fn both_forms_of_one_exchange_agree() {
+fn json_and_binary_recordings_decode_to_the_same_value() {
     let all = recorded();
     let mut compared = 0;
     for (name, bytes) in &all {
@@ -216,7 +217,7 @@ fn typed_responses_keep_everything() {
             fields.canonical(),
             "{name}"
         );
-        // The refusal of a permission comes from a filter that does not know the cluster's name.
+        // Permission errors come from a filter that does not know the cluster's name.
         let expected = (response.code != ResponseCode::AuthFailed).then_some("oracle");
         assert_eq!(response.cluster_name(), expected, "{name}");
         *codes.entry(response.code).or_insert(0) += 1;
@@ -266,7 +267,7 @@ fn html_and_other_text_is_not_tjson() {
 }
 
 #[test]
-fn odd_values_have_their_tjson_form() {
+fn unusual_values_encode_as_tjson() {
     let body = Struct::new()
         .with(1, Value::Double(f64::NAN))
         .with(2, Value::Double(f64::NEG_INFINITY))
@@ -377,7 +378,8 @@ fn tree() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Reads a tree as this type and writes it: everything that was read is still there, and writing is stable.
+/// Reads a tree as each type and writes it back. No field may be lost, and a second round trip must
+/// give the same result.
 macro_rules! keeps {
     ($tree:expr; $($type:ident),* $(,)?) => {$({
         let once = types::$type::from_struct($tree.clone()).to_struct();

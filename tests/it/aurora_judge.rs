@@ -1,4 +1,4 @@
-//! Flags, exported variables, and who leads.
+//! Parsing of flags and `/vars`, and leader detection.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -71,7 +71,7 @@ fn recorded_variables_are_read_in_both_forms() {
 }
 
 #[test]
-fn what_is_not_exported_is_not_known() {
+fn missing_vars_are_unknown_and_bad_pages_are_errors() {
     let vars = Vars::parse_lines("a 1\nb 0.5\nc some text\nd\n").unwrap();
     assert_eq!(vars.values["b"], VarValue::Float(0.5));
     assert_eq!(vars.text("c"), Some("some text"));
@@ -134,7 +134,7 @@ fn flags_are_taken_from_a_command_line() {
 }
 
 #[test]
-fn times_are_as_the_scheduler_takes_them() {
+fn time_and_data_amounts_parse_as_in_the_scheduler() {
     let amount = TimeAmount::parse("360mins").unwrap();
     assert_eq!(
         (amount.duration(), amount.to_string()),
@@ -178,7 +178,7 @@ fn times_are_as_the_scheduler_takes_them() {
 }
 
 #[test]
-fn a_master_address_has_a_path() {
+fn master_address_needs_a_port_and_a_zookeeper_path() {
     let parse = MasterAddress::parse;
     assert_eq!(
         parse("zk://localhost:1111/mesos/master")
@@ -286,7 +286,7 @@ fn node(name: &str, data: &str) -> Znode {
 }
 
 #[test]
-fn old_and_odd_znodes_are_read() {
+fn old_and_unusual_znodes_are_parsed() {
     let one = Roster(vec![RosterEntry {
         host: "s1".to_owned(),
         aliases: vec!["10.0.0.1".to_owned()],
@@ -343,7 +343,7 @@ fn old_and_odd_znodes_are_read() {
 }
 
 #[test]
-fn sources_are_weighed() {
+fn leader_sources_agree_disagree_or_are_unknown() {
     let host = |name: &str| Sight::Leader(name.to_owned());
     let unknown = || Sight::Unknown("silent".to_owned());
     let (vars, ballots, logs, members) =
@@ -409,7 +409,7 @@ fn sources_are_weighed() {
 }
 
 #[test]
-fn silence_is_not_nobody() {
+fn silent_scheduler_makes_the_leader_unknown_not_absent() {
     let answered = |state| VarsSight::Answered(Ok(state));
     let of = |sights: Vec<VarsSight>| {
         leader::by_vars(
@@ -465,7 +465,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_text_is_read_or_refused(text in "\\PC{0,60}") {
+    fn parsers_do_not_panic_on_any_text(text in "\\PC{0,60}") {
         let _ = Vars::parse_lines(&text);
         let _ = Vars::parse_json(&text);
         let _ = TimeAmount::parse(&text);

@@ -1,4 +1,5 @@
-//! Backups read as a stream: the same as decoded whole, in any portions, cut, damaged, without end.
+//! Streaming a backup gives the same result as decoding it at once. Also covers any chunk size, and
+//! truncated, damaged and endless input.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -22,7 +23,7 @@ use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 
-/// Gives its bytes in portions of a size, interrupted now and then.
+/// Returns its bytes in chunks of a fixed size, and is interrupted now and then.
 struct Portions<'a> {
     left: &'a [u8],
     size: usize,
@@ -65,7 +66,7 @@ impl Read for Failing<'_> {
     }
 }
 
-/// Each task as text, so that two readings can be held against each other.
+/// Collects each task as text, so that two reads can be compared.
 #[derive(Default)]
 struct Seen(Vec<String>);
 
@@ -89,7 +90,7 @@ fn count(map: &mut BTreeMap<String, JobCount>, name: String, active: bool) {
     count.active += u64::from(active);
 }
 
-/// What the summary should say, by decoding the whole struct.
+/// The expected summary, computed by decoding the whole struct.
 #[derive(Debug, Default, PartialEq)]
 struct Expected {
     tasks: u64,
@@ -213,7 +214,7 @@ impl Expected {
 }
 
 #[test]
-fn recorded_backups_are_the_same_streamed_as_whole() {
+fn streaming_matches_full_decoding_for_recorded_backups() {
     for name in [
         "scheduler-backup-2026-11-22-16-03",
         "scheduler-backup-2026-11-22-16-04",
@@ -249,7 +250,7 @@ fn recorded_backups_are_the_same_streamed_as_whole() {
 }
 
 #[test]
-fn the_lists_of_the_populated_backup_are_told() {
+fn summary_lists_roles_cron_jobs_quotas_and_updates() {
     let summary = read_backup(&backup("scheduler-backup-2026-11-22-16-04"));
     assert_eq!(
         (summary.lists.by_role.len(), summary.lists.not_listed),
@@ -305,7 +306,7 @@ fn the_lists_of_the_populated_backup_are_told() {
 }
 
 #[test]
-fn portions_of_any_size_make_no_difference() {
+fn chunk_size_does_not_change_the_summary() {
     let whole = backup("scheduler-backup-2026-11-22-16-04");
     for damaged in [
         "scheduler-backup-2026-11-22-16-04",
@@ -328,7 +329,7 @@ fn portions_of_any_size_make_no_difference() {
 }
 
 #[test]
-fn wherever_it_is_cut_it_is_said() {
+fn truncation_is_reported_at_any_offset() {
     let small = backup("scheduler-backup-2026-11-22-16-03");
     for cut in 0..small.len() {
         let summary = read_backup(&small[..cut]);
@@ -341,7 +342,7 @@ fn wherever_it_is_cut_it_is_said() {
     }
     let large = backup("scheduler-backup-2026-11-22-16-04");
     let mut before = 0;
-    // Every byte of the first elements, then a step that meets every kind of place.
+    // Every offset in the first elements, then a stride that hits every kind of position.
     for cut in (1..1000).chain((1000..large.len()).step_by(211)) {
         let summary = read_backup(&large[..cut]);
         assert_eq!(codes(&summary), [ProblemCode::Truncated], "cut at {cut}");
@@ -374,7 +375,7 @@ fn a_failing_stream_is_unknown_not_damaged() {
         expected.counts,
         "what came before is still counted"
     );
-    // Damage that was seen stays damage, whatever follows.
+    // Damage that was already found is still reported if the stream fails later.
     let damaged = backup("scheduler-backup-2026-11-01-00-08");
     assert_eq!(
         codes(&read_backup_from(Failing(&damaged))),
@@ -382,13 +383,13 @@ fn a_failing_stream_is_unknown_not_damaged() {
     );
 }
 
-/// Head of a field.
+/// Encodes a field header.
 fn head(ttype: u8, id: i16) -> Vec<u8> {
     let [high, low] = id.to_be_bytes();
     vec![ttype, high, low]
 }
 
-/// A container's head: type of the elements and their number.
+/// Encodes a container header: the type and number of the elements.
 fn of(elem: u8, count: i32) -> Vec<u8> {
     [&[elem][..], &count.to_be_bytes()].concat()
 }
@@ -402,7 +403,7 @@ fn joined(parts: &[Vec<u8>]) -> Vec<u8> {
 }
 
 #[test]
-fn hostile_bytes_are_refused_in_bounds() {
+fn hostile_lengths_and_nesting_are_refused() {
     use ProblemCode as P;
     let bomb = |levels: usize, level: Vec<u8>| level.repeat(levels);
     let task = |inner: Vec<u8>| joined(&[head(14, 4), of(12, 1), inner]);
@@ -511,7 +512,7 @@ fn hostile_bytes_are_refused_in_bounds() {
 }
 
 #[test]
-fn an_element_beyond_the_limit_says_nothing_of_the_file() {
+fn oversized_element_makes_the_verdict_unknown() {
     let start = joined(&[
         head(14, 4),
         of(12, 1),
@@ -536,7 +537,7 @@ fn an_element_beyond_the_limit_says_nothing_of_the_file() {
 }
 
 #[test]
-fn statements_larger_than_any_window_pass_by() {
+fn sql_statements_larger_than_the_buffer_are_streamed() {
     let script = format!("INSERT {}\u{20ac}", "h\u{e9}\u{20ac}".repeat(400_000));
     let mut state = made_state(7, 3);
     state.db_script = Some(vec![script.clone(), "COMMIT".to_owned()]);
@@ -555,7 +556,7 @@ fn statements_larger_than_any_window_pass_by() {
         (None, None, None)
     );
     assert!(!summary.has(ProblemCode::DamagedText));
-    // One byte of a character in its middle.
+    // Damage the middle byte of a character.
     let at = bytes
         .windows(3)
         .rposition(|three| three == "\u{20ac}".as_bytes())
@@ -566,7 +567,7 @@ fn statements_larger_than_any_window_pass_by() {
 }
 
 #[test]
-fn fields_beyond_the_model_are_named() {
+fn unknown_and_mistyped_fields_are_named() {
     let mut state = made_state(3, 5);
     let tasks = state.tasks.as_mut().unwrap();
     tasks[0]
@@ -621,7 +622,7 @@ fn fields_beyond_the_model_are_named() {
 }
 
 #[test]
-fn a_snapshot_made_by_a_commit_is_known() {
+fn snapshot_written_by_a_restore_is_recognized() {
     let mut state = made_state(3, 5);
     let details =
         ["DATE", "GIT_REVISION", "GIT_TAG"].map(|name| (name.to_owned(), name.to_owned()));
@@ -636,7 +637,7 @@ fn a_snapshot_made_by_a_commit_is_known() {
 }
 
 #[test]
-fn shapes_of_old_releases_are_understood() {
+fn backups_of_old_releases_are_understood() {
     let mut state = made_state(11, 4);
     for task in &mut state.tasks.as_mut().unwrap().0 {
         let config = task.assigned_task.task.get_or_insert_default();
@@ -688,7 +689,7 @@ fn shapes_of_old_releases_are_understood() {
     assert_eq!(summary.counts.locks, Some(1));
 }
 
-/// A snapshot of many tasks, made while it is read; nothing of it is kept.
+/// A snapshot of many tasks that is generated while it is read, and never stored.
 struct Roles {
     next: u32,
     last: u32,
@@ -762,7 +763,7 @@ impl Read for Roles {
 }
 
 #[test]
-fn more_roles_than_there_can_be_are_bounded() {
+fn group_counts_are_bounded_with_too_many_roles() {
     let tasks = GROUPS_MAX as u32 + 20_000;
     let summary = read_backup_from(Roles::new(tasks));
     assert!(summary.is_fit(), "{:?}", summary.problems());
@@ -812,7 +813,7 @@ fn lists_are_bounded() {
     assert_eq!(summary.counts.quotas, Some(LISTED_MAX as u64 + 7));
 }
 
-/// Any state that a release could write.
+/// Generates a random state that an Aurora release could have written.
 fn made_state(seed: u64, tasks: usize) -> Snapshot {
     let mut rng = fastrand::Rng::with_seed(seed);
     let hosts = (0..rng.usize(..5)).map(|index| HostAttributes {
@@ -978,7 +979,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_state_is_the_same_streamed_as_whole(seed in any::<u64>(), tasks in 0..40_usize, size in 1..3000_usize) {
+    fn streaming_matches_full_decoding_for_any_state(seed in any::<u64>(), tasks in 0..40_usize, size in 1..3000_usize) {
         let state = made_state(seed, tasks);
         let bytes = snapshot::encode_snapshot(&state);
         let summary = read_backup_from(Portions::new(&bytes, size));
@@ -991,17 +992,17 @@ proptest! {
     }
 
     #[test]
-    fn damage_is_the_same_in_any_portions(seed in any::<u64>(), flips in prop::collection::vec((any::<prop::sample::Index>(), 0..8_u8), 1..4), size in 1..700_usize) {
+    fn damage_is_reported_the_same_for_any_chunk_size(seed in any::<u64>(), flips in prop::collection::vec((any::<prop::sample::Index>(), 0..8_u8), 1..4), size in 1..700_usize) {
         let mut bytes = snapshot::encode_snapshot(&made_state(seed, 6));
         for (at, bit) in flips {
             let at = at.index(bytes.len());
             bytes[at] ^= 1 << bit;
         }
         let summary = read_backup(&bytes);
-        // In words: a flipped bit may make a number that is not equal to itself.
+        // Compare as text, because a flipped bit can produce a NaN.
         prop_assert_eq!(format!("{:?}", read_backup_from(Portions::new(&bytes, size))), format!("{summary:?}"));
         prop_assert_eq!(summary.size, bytes.len() as u64);
-        // The whole decoder refuses what the stream refuses, and nothing else.
+        // The full decoder refuses exactly the inputs that the streaming reader refuses.
         let damaged = summary.has(ProblemCode::Truncated) || summary.has(ProblemCode::Undecodable);
         let empty = summary.has(ProblemCode::EmptySnapshot);
         prop_assert_eq!(snapshot::decode_snapshot(&bytes).is_err(), damaged && !empty);

@@ -1,4 +1,4 @@
-//! The client over TLS: its own authority, and servers that nobody vouches for.
+//! The client over TLS: a private certificate authority, and untrusted servers.
 
 use crate::actions_aurora::{see, world};
 use crate::aurora_client::recording;
@@ -18,13 +18,13 @@ use tokio_rustls::rustls::{
     server::WebPkiClientVerifier,
 };
 
-/// An authority, and a certificate of it for this name.
+/// Creates a certificate authority, and a server certificate for this name.
 fn certificates(name: &str) -> (String, ServerConfig) {
     let (authority, config, _) = mutual(name, false);
     (authority, config)
 }
 
-/// The same, with a certificate and its key for a client, which the server may want to see.
+/// Like `certificates`, plus a client certificate and key, which the server can require.
 fn mutual(name: &str, asks_who: bool) -> (String, ServerConfig, [String; 2]) {
     let authority_key = KeyPair::generate().unwrap();
     let mut params = CertificateParams::new(Vec::new()).unwrap();
@@ -67,9 +67,9 @@ fn mutual(name: &str, asks_who: bool) -> (String, ServerConfig, [String; 2]) {
     )
 }
 
-/// A request of a runbook, to a server that wants to know who asks.
+/// The server requires a client certificate.
 #[tokio::test]
-async fn a_request_of_a_runbook_shows_its_certificate() {
+async fn http_check_presents_its_client_certificate() {
     let (authority, config, [cert, key]) = mutual("localhost", true);
     let answer = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok".to_vec();
     let (port, seen) = serve(config, answer).await;
@@ -114,7 +114,7 @@ async fn a_request_of_a_runbook_shows_its_certificate() {
     assert_eq!(seen.lock().await.len(), 1, "nobody else came through");
 }
 
-/// Answers every request with a recording; gives the requests.
+/// Answers every request with a recording. Returns the port and the requests.
 async fn serve(
     config: ServerConfig,
     answer: Vec<u8>,
@@ -163,7 +163,7 @@ fn options(trust: Trust) -> ClientOptions {
 }
 
 #[tokio::test]
-async fn a_proxy_with_a_certificate_of_the_own_authority_is_talked_to() {
+async fn client_trusts_a_proxy_signed_by_the_configured_ca() {
     let (authority, config) = certificates("localhost");
     let (port, seen) = serve(config, recording("401-basic-root-listBackups.json")).await;
     let trust = Trust::Authorities(authority.into_bytes());
@@ -178,7 +178,7 @@ async fn a_proxy_with_a_certificate_of_the_own_authority_is_talked_to() {
 }
 
 #[tokio::test]
-async fn a_certificate_that_nobody_vouches_for_gets_nothing() {
+async fn client_sends_nothing_to_an_untrusted_server() {
     let (other, _) = certificates("localhost");
     let (_, config) = certificates("localhost");
     let (port, seen) = serve(config, recording("040-listBackups.json")).await;
@@ -210,7 +210,7 @@ async fn a_certificate_that_nobody_vouches_for_gets_nothing() {
 }
 
 #[test]
-fn a_file_without_authorities_is_said() {
+fn ca_file_without_a_valid_certificate_is_an_error() {
     for (pem, said) in [
         ("", "contains no certificate"),
         (
@@ -227,8 +227,9 @@ fn a_file_without_authorities_is_said() {
     }
 }
 
-/// A certificate that vouches for itself, as `openssl req -x509` makes it, is trusted where it is named, for its own name and
-/// while its time lasts. So is one of an authority that is not named itself.
+/// A self-signed certificate, as from `openssl req -x509`, is trusted if it is given as `ca`,
+/// matches the host name and has not expired. The same applies to a certificate whose authority is
+/// not given.
 #[tokio::test]
 async fn a_server_is_trusted_by_its_own_certificate() {
     let own = |name: &str, year: i32, of_authority: bool| {

@@ -1,4 +1,5 @@
-//! `firstlight backup …` as one runs it: the real program over recorded backups, whole and damaged; and the comparison of two backups.
+//! `firstlight backup …`: the real program on intact and damaged recorded backups, and the
+//! comparison of two backups.
 #![expect(
     clippy::unwrap_used,
     reason = "helpers of tests, beside the tests themselves"
@@ -54,7 +55,8 @@ fn populated() -> Snapshot {
     decode_snapshot(&std::fs::read(recorded(POPULATED)).unwrap()).unwrap()
 }
 
-/// Required members, types of members, and no members that are not declared: as much of JSON Schema as the schemas use.
+/// Validates the subset of JSON Schema that the schemas use: required members, member types, and no
+/// undeclared members.
 pub fn fits(schema: &Value, root: &Value, value: &Value, at: &str) {
     if let Some(name) = schema["$ref"].as_str() {
         let shape = &root["$defs"][name.rsplit('/').next().unwrap()];
@@ -114,7 +116,7 @@ pub fn fits(schema: &Value, root: &Value, value: &Value, at: &str) {
 }
 
 #[test]
-fn every_recorded_backup_has_its_report_and_its_code() {
+fn every_recorded_backup_gets_its_report_and_exit_code() {
     let schema = report_schema().to_value();
     for (name, exit, problem, tasks) in [
         (POPULATED, 0, None, json!(37)),
@@ -224,7 +226,7 @@ fn every_recorded_backup_has_its_report_and_its_code() {
 }
 
 #[test]
-fn the_populated_backup_is_said_in_full() {
+fn inspect_reports_all_details_of_the_populated_backup() {
     let report = json_of(&run(&["inspect", &recorded(POPULATED), "--json"]));
     let counts = json!({
         "tasks": 37, "active_tasks": 26, "cron_jobs": 2, "quotas": 3, "host_attributes": 6, "job_updates": 3,
@@ -257,7 +259,7 @@ fn the_populated_backup_is_said_in_full() {
 }
 
 #[test]
-fn a_backup_comes_through_standard_input_too() {
+fn inspect_reads_a_backup_from_stdin() {
     let mut child = Command::new(env!("CARGO_BIN_EXE_firstlight"))
         .args(["backup", "inspect", "--json", "-"])
         .stdin(Stdio::piped())
@@ -278,7 +280,7 @@ fn a_backup_comes_through_standard_input_too() {
 }
 
 #[test]
-fn what_is_no_file_is_said_and_never_waited_for() {
+fn special_files_are_reported_without_blocking() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
     let pipe = Command::new("mkfifo").arg(at("pipe")).status().unwrap();
@@ -307,9 +309,9 @@ fn what_is_no_file_is_said_and_never_waited_for() {
     );
 }
 
-/// A replica's files lie beside the backups, and are as large.
+/// A replica's files are stored next to the backups, and have a similar size.
 #[test]
-fn a_file_of_the_replicated_log_is_told_with_what_reads_it() {
+fn replicated_log_file_gets_a_hint_to_use_log_inspect() {
     let dir = tempfile::tempdir().unwrap();
     let at = |name: &str| dir.path().join(name).display().to_string();
     let made = Command::new(env!("CARGO_BIN_EXE_firstlight"))
@@ -317,13 +319,13 @@ fn a_file_of_the_replicated_log_is_told_with_what_reads_it() {
         .output()
         .unwrap();
     assert!(made.status.success(), "{made:?}");
-    // A table whose first block is compressed shows what it is at its end alone.
+    // A table whose first block is compressed can only be recognized by its end.
     std::fs::write(
         at("db/000005.sst"),
         b"\x10\x3cabcdefghijklmn\x57\xfb\x80\x8b\x24\x75\x47\xdb",
     )
     .unwrap();
-    // Without a master nobody is asked.
+    // The inventory has no master, so nothing is queried.
     let inventory = "format: 1\ncluster: { name: west }\ngroups: { schedulers: { hosts: [{ name: a, reach: local }] } }\n";
     std::fs::write(at("west.yaml"), inventory).unwrap();
     let files = std::fs::read_dir(at("db"))
@@ -355,7 +357,7 @@ fn a_file_of_the_replicated_log_is_told_with_what_reads_it() {
 }
 
 #[test]
-fn a_name_of_another_time_and_an_unfinished_file_are_said() {
+fn wrong_time_in_the_name_and_temp_files_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let put = |name: &str| {
         let to = dir.path().join(name);
@@ -441,7 +443,7 @@ fn directories_are_listed_newest_first() {
 }
 
 #[test]
-fn a_cluster_is_listed_by_its_inventory() {
+fn list_finds_backups_through_the_inventory() {
     let dir = tempfile::tempdir().unwrap();
     let inventory = dir.path().join("west.yaml");
     let backups = data("backups").display().to_string();
@@ -525,7 +527,7 @@ fn compared(before: &Snapshot, after: &Snapshot) -> BackupDiff {
     diff(&before, encode_snapshot(after).as_slice()).unwrap()
 }
 
-/// A change, with the parts of the state that it is made to.
+/// Changes to a state, with the parts that they apply to.
 #[derive(Clone, Debug, Default)]
 struct Changes {
     remove: BTreeSet<usize>,
@@ -638,7 +640,7 @@ proptest! {
 }
 
 #[test]
-fn changes_have_words() {
+fn diff_describes_changes_in_words() {
     let before = populated();
     let mut after = before.clone();
     let hosts = &mut after.host_attributes.as_mut().unwrap().0;
@@ -658,7 +660,7 @@ fn changes_have_words() {
 }
 
 #[test]
-fn what_is_in_sql_is_not_compared() {
+fn diff_skips_data_that_is_stored_as_sql() {
     let mut before = populated();
     before.db_script = Some(vec!["INSERT …".to_owned()]);
     let mut after = before.clone();

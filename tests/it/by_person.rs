@@ -1,5 +1,5 @@
-//! Small runbooks line by line and without a terminal: what a person reads before an answer, what is advised at the end, and a run
-//! that outlives its connection.
+//! Small runbooks in plain and headless mode: the text shown before a question, the advice at the
+//! end, and a run that survives a lost connection.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use crate::{plain::answered, screen::PROGRAM, terminal::Place};
 /// Longest wait for anything.
 const BOUND: Duration = Duration::from_mins(1);
 
-/// A question, something that only a person can do, and a step that waits for a file.
+/// A question, a manual step, and a step that waits for a file.
 const RUNBOOK: &str = r#"
 format: 1
 id: keep
@@ -72,7 +72,7 @@ phases:
 const INVENTORY: &str = "{format: 1, cluster: {name: attic, practice: true}, groups: {}}";
 const ANSWERS: &str = "{format: 1, runbook: keep, mode: recovery, plan: practice, acknowledge: {all: true}, run: {all: true}, wait: 60s}";
 
-/// The runbook and its answers in a directory, and the program that works there.
+/// Creates a working directory with the runbook, the inventory and the answers.
 fn place() -> Place {
     let place = Place::new();
     let dir = place.path("").display().to_string();
@@ -95,7 +95,7 @@ fn program(place: &Place, name: &str, args: &[&str]) -> Command {
 }
 
 #[test]
-fn a_person_reads_the_answers_and_the_instructions_first() {
+fn plain_mode_shows_choices_and_instructions_before_asking() {
     let place = place();
     fs::write(place.path("go"), "").unwrap();
     fs::write(place.path("up"), "").unwrap();
@@ -122,7 +122,7 @@ fn a_person_reads_the_answers_and_the_instructions_first() {
 }
 
 #[test]
-fn a_run_under_nohup_outlives_its_connection_and_its_advice_can_be_typed() {
+fn run_under_nohup_survives_sighup_and_its_advice_works() {
     let place = place();
     let args = [
         PROGRAM,
@@ -154,7 +154,7 @@ fn a_run_under_nohup_outlives_its_connection_and_its_advice_can_be_typed() {
         !said.contains("SIGHUP") && said.contains("Compact it"),
         "{code:?}: {said}"
     );
-    // It does not serve, and another session is advised: with the same runbook, by its path.
+    // The cluster is down, so the advice is a new session with the same runbook, given by its path.
     let brief = program(&place, PROGRAM, &["brief", "last"])
         .output()
         .unwrap();

@@ -40,7 +40,7 @@ impl Home {
         command
     }
 
-    /// The exit code, what it prints, and what it says beside that.
+    /// Returns the exit code, stdout and stderr.
     fn run(&self, args: &[&str]) -> (Option<i32>, String, String) {
         let ended = self.program(args).output().unwrap();
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -102,7 +102,7 @@ fn runbook(id: &str, danger: &str, command: &str, more: &str) -> String {
 }
 
 #[test]
-fn last_is_the_session_that_is_not_over_and_a_damaged_one_names_its_copy() {
+fn resume_last_picks_the_unfinished_session_or_names_its_copy() {
     let home = Home::new();
     ["shop", "post"].iter().for_each(|name| home.cluster(name));
     let change = "{ shell: 'touch {{ host.dir }}/out && [ -e {{ host.dir }}/disk ] && touch {{ host.dir }}/in' }";
@@ -119,7 +119,7 @@ fn last_is_the_session_that_is_not_over_and_a_damaged_one_names_its_copy() {
         "look.yaml",
         &runbook("look", "reads", "{ argv: [date], reads: true }", ""),
     );
-    // Bound to the plan as it is printed when no mode is given.
+    // The answers use the plan digest that is printed when no mode is given.
     home.answers("drain", "shop", "");
     home.answers("look", "post", "");
     let (code, _, said) = home.walk("drain", "shop");
@@ -153,7 +153,7 @@ fn last_is_the_session_that_is_not_over_and_a_damaged_one_names_its_copy() {
 }
 
 #[test]
-fn pasted_answers_and_arguments_are_what_was_meant() {
+fn invisible_characters_in_pasted_input_are_cleaned_up() {
     let home = Home::new();
     home.cluster("shop");
     let input = "        inputs:\n          - { id: go, title: What now?, type: choice, choices: [go on, stop here] }\n";
@@ -187,7 +187,7 @@ fn pasted_answers_and_arguments_are_what_was_meant() {
 }
 
 #[test]
-fn no_option_is_passed_over_in_silence() {
+fn no_option_is_silently_ignored() {
     let home = Home::new();
     let missing = home.path().join("nowhere").display().to_string();
     let refused: [&[&str]; 5] = [
@@ -242,7 +242,7 @@ fn no_option_is_passed_over_in_silence() {
 
 /// The master accepts the connection and never answers.
 #[test]
-fn who_is_waited_for_is_said_within_seconds() {
+fn backup_impact_names_the_server_that_it_waits_for() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let master = format!("http://{}", listener.local_addr().unwrap());
     let backup = concat!(
@@ -273,7 +273,7 @@ fn who_is_waited_for_is_said_within_seconds() {
 }
 
 #[test]
-fn zones_are_known_without_the_machine_s_list() {
+fn time_zones_work_without_the_system_zone_database() {
     let home = Home::new();
     fs::create_dir(home.path().join("zones")).unwrap();
     home.write(

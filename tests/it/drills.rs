@@ -25,7 +25,7 @@ fn names_a_fault(text: &str) -> bool {
 }
 
 #[test]
-fn a_drill_is_prepared_without_its_name() {
+fn preparing_a_drill_does_not_reveal_its_fault() {
     let rig = Rig::bare();
     let prepared = rig
         .run(&["drill", "--prepare", "--scenario", "lost-quorum"])
@@ -78,7 +78,7 @@ fn a_file_with_surprises_is_created_and_checked() {
 /// A colleague starts a scheduler during the recovery. The fault is secret until the end, and the debrief has both.
 #[test]
 #[ignore = "long"]
-fn a_drill_ends_with_its_fault_and_its_surprise() {
+fn debrief_reveals_the_fault_and_the_surprise() {
     let rig = Rig::bare();
     let drill = rig.start(&[
         "drill",
@@ -133,10 +133,11 @@ fn a_full_disk_stops_the_recovery_until_there_is_space() {
     assert!(page.contains("The disk of s2 filled up"), "{page}");
 }
 
-/// One person starts line by line and leaves. Another one takes the session over in the wizard, with records of their own.
+/// One person starts in plain mode and leaves. Another takes the session over in the wizard, with a
+/// separate state directory.
 #[test]
 #[ignore = "long"]
-fn a_drill_follows_its_session_to_a_colleague() {
+fn drill_continues_when_a_colleague_takes_over() {
     let (first, second) = (Rig::bare(), Rig::bare());
     let args = [
         "drill",

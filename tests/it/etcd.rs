@@ -1,5 +1,5 @@
-//! etcd's recovery over three real members that lost their data, in every way in which it can be walked. Afterwards the
-//! members are asked, not the tool's word.
+//! Recovery of three real etcd members that lost their data, in every mode. The tests query the
+//! members afterwards instead of trusting the program's output.
 
 mod clusters;
 
@@ -18,13 +18,13 @@ use crate::{
     wizard::stands_at,
 };
 
-/// Keys of the practice cluster, and those that its snapshot has.
+/// The number of keys in the practice cluster, and in its snapshot.
 const KEYS: usize = 60;
 const IN_SNAPSHOT: usize = 40;
 /// Longest wait for a leader.
 const UP: Duration = Duration::from_mins(1);
 
-/// True if etcd is there. A test without it says so, and fails where everything has to be.
+/// True if etcd is installed. If not, the test is skipped with a message, or fails in CI.
 fn installed() -> bool {
     let there = Command::new("etcd").arg("--version").output().is_ok()
         && Command::new("etcdctl").output().is_ok();
@@ -38,7 +38,7 @@ fn installed() -> bool {
     there
 }
 
-/// A practice cluster's directory, which leaves nothing running.
+/// A practice cluster's directory. Dropping it stops all members.
 struct Drill(tempfile::TempDir);
 
 impl Drill {
@@ -84,7 +84,7 @@ impl Drill {
             .is_ok_and(|status| status.success())
     }
 
-    /// The keys that a member serves, once the cluster is started again as it was left.
+    /// Restarts the cluster as it was left, and counts the keys that a member serves.
     fn keys(&self, member: &str) -> usize {
         for name in ["m1", "m2", "m3"] {
             assert!(self.service("start", name), "{name}");
@@ -109,7 +109,8 @@ impl Drill {
         }
     }
 
-    /// Every member serves these keys, and nothing but the old data is left beside it.
+    /// Asserts that every member serves this many keys, and that only the old data remains next to
+    /// its directory.
     fn holds(&self, keys: usize) {
         for member in ["m1", "m2", "m3"] {
             assert_eq!(self.keys(member), keys, "{member}");
@@ -165,7 +166,7 @@ fn etcdctl(cluster: &Path, member: &str, args: &[&str]) -> Output {
 
 #[test]
 #[ignore = "long"]
-fn without_a_terminal_the_survivor_brings_every_key_back() {
+fn headless_recovery_restores_every_key_from_the_survivor() {
     if !installed() {
         return;
     }
@@ -185,7 +186,7 @@ fn without_a_terminal_the_survivor_brings_every_key_back() {
 }
 
 #[test]
-fn where_nobody_survived_a_snapshot_is_restored() {
+fn snapshot_is_restored_if_no_member_survived() {
     if !installed() {
         return;
     }
@@ -222,7 +223,7 @@ fn a_member_without_data_is_replaced_while_the_others_serve() {
 
 #[test]
 #[ignore = "long"]
-fn a_healthy_cluster_is_trained_on_line_by_line() {
+fn training_on_a_healthy_cluster_works_in_plain_mode() {
     if !installed() {
         return;
     }
@@ -240,7 +241,7 @@ fn a_healthy_cluster_is_trained_on_line_by_line() {
 
 #[test]
 #[ignore = "long"]
-fn on_a_terminal_a_walk_that_was_killed_goes_on() {
+fn wizard_resumes_a_killed_recovery() {
     if !installed() {
         return;
     }
@@ -268,7 +269,7 @@ fn on_a_terminal_a_walk_that_was_killed_goes_on() {
 
 #[test]
 #[ignore = "long"]
-fn who_gives_up_gets_the_old_data_back() {
+fn abandon_restores_the_old_data() {
     if !installed() {
         return;
     }
@@ -295,9 +296,9 @@ fn who_gives_up_gets_the_old_data_back() {
             "{member} has data that it had not"
         );
     }
-    // The survivor alone has no quorum. Its data is whole, which a cluster of one shows.
+    // The survivor alone has no quorum, so check directly that its data is complete.
     let data = drill.cluster().join("m1/data/member/snap/db");
-    // From 3.6 on etcdctl reads no files.
+    // Since 3.6, etcdctl cannot read files.
     let tool = if Command::new("etcdutl").output().is_ok() {
         "etcdutl"
     } else {
@@ -313,7 +314,7 @@ fn who_gives_up_gets_the_old_data_back() {
     assert!(found.contains(&format!(" {},", KEYS + 1)), "{found}");
 }
 
-/// A procedure of another kind, in a runbook that was written by the guide alone. Somebody writes all the while.
+/// This runbook was written using only the guide. A client writes during the whole run.
 #[test]
 fn members_are_restarted_one_at_a_time_while_clients_write() {
     if !installed() {
@@ -359,7 +360,7 @@ fn members_are_restarted_one_at_a_time_while_clients_write() {
         .unwrap();
     let mut taken = 0;
     while walk.try_wait().unwrap().is_none() {
-        // One member is always away at most: another one takes the write.
+        // At most one member is down at a time, so another one accepts the write.
         let key = format!("/orders/late-{taken:04}");
         let put = |member| {
             etcdctl(&drill.cluster(), member, &["put", &key, "x"])
@@ -380,7 +381,7 @@ fn members_are_restarted_one_at_a_time_while_clients_write() {
     assert_eq!(drill.keys("m1"), KEYS + taken);
 }
 
-/// Each of these would have taken the service, or the data, of a cluster that has lost one member.
+/// Each of these mistakes would cause an outage or data loss in a cluster that has lost one member.
 #[test]
 #[ignore = "long"]
 fn a_mistake_is_found_before_anything_is_stopped() {
@@ -459,7 +460,7 @@ fn a_mistake_is_found_before_anything_is_stopped() {
 }
 
 #[test]
-fn discover_finds_the_members_out() {
+fn discover_finds_the_members() {
     if !installed() {
         return;
     }

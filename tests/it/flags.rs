@@ -1,4 +1,4 @@
-//! Flags edited on a real file system, in every form, put back, and looked at.
+//! Editing, restoring and checking flags files of every form, on a real file system.
 
 use std::{
     fs,
@@ -129,7 +129,7 @@ impl Bench {
         .await
     }
 
-    /// The edit of a preparation, with what differs.
+    /// The edit that isolates a scheduler, with the members of `more` added or replaced.
     fn edit(&self, file: &str, more: &Value) -> Kind {
         let mut edit = json!({
             "file": self.path(file),
@@ -151,7 +151,7 @@ fn data(name: &str) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn every_form_is_edited_and_put_back_to_the_byte() {
+async fn every_form_is_edited_and_restored_byte_for_byte() {
     for name in FORMS {
         let bench = Bench::new();
         let before = data(name);
@@ -197,7 +197,7 @@ async fn every_form_is_edited_and_put_back_to_the_byte() {
                 .contains("already edited"),
             "{name}"
         );
-        // What someone else changed meanwhile is not overwritten.
+        // A change that someone else made meanwhile is not overwritten.
         let theirs = [edited.as_slice(), b"# by someone else\n"].concat();
         fs::write(bench.path(name), &theirs).unwrap();
         let why = bench.failed(undo.clone()).await;
@@ -229,9 +229,10 @@ async fn every_form_is_edited_and_put_back_to_the_byte() {
     }
 }
 
-/// What a shell reads is edited by what the shell hands over, and put back to the byte.
+/// A shell script is edited according to the values that it evaluates to, and is restored byte for
+/// byte.
 #[tokio::test]
-async fn files_that_are_programs_are_edited_and_put_back() {
+async fn shell_scripts_are_edited_and_restored() {
     let programs: [&[u8]; 4] = [
         b"if [ -d / ]; then\n  MESOS_MASTER=a:1\nelse\n  MESOS_MASTER=b:1\nfi\n",
         b"# Gr\xf6\xdfe\nMESOS_MASTER=a:1\nEXTRA_SCHEDULER_ARGS='-x=1'\nEXTRA_SCHEDULER_ARGS=\"-y=\\\"2\\\"\"\n",
@@ -262,7 +263,7 @@ async fn files_that_are_programs_are_edited_and_put_back() {
         bench.done(edit.inverse().unwrap()).await;
         assert_eq!(fs::read(bench.path("flags")).unwrap(), before, "{text}");
     }
-    // What hangs on something else is neither edited nor said to be right.
+    // A value that depends on another command is not edited, and its check is unknown.
     let bench = Bench::new();
     let text = "MESOS_MASTER=$(look-it-up)\n";
     fs::write(bench.path("flags"), text).unwrap();
@@ -276,9 +277,9 @@ async fn files_that_are_programs_are_edited_and_put_back() {
 }
 
 #[tokio::test]
-async fn what_the_release_does_not_take_is_refused_before_anything_is_written() {
+async fn invalid_edits_are_refused_before_anything_is_written() {
     let reconciliation = json!({ "reconciliation_initial_delay": "365days" });
-    // A file, what is asked for, words of the refusal.
+    // The file, the request, and part of the refusal.
     for (name, more, words) in [
         (
             "debian",
@@ -342,7 +343,7 @@ async fn what_the_release_does_not_take_is_refused_before_anything_is_written() 
 }
 
 #[tokio::test]
-async fn what_is_set_follows_the_release() {
+async fn edit_sets_only_flags_that_the_release_knows() {
     let more = |version: &str| {
         let set = json!({ "reconciliation_initial_delay": "365days" });
         json!({ "where_known": set, "unset": ["gc_executor_path"], "version": version })
@@ -368,7 +369,7 @@ async fn what_is_set_follows_the_release() {
             Finding::Holds
         );
     }
-    // A flag that is there shows that its release knows it, whatever that is called.
+    // If a flag is already in the file, the release supports it, even if the version is unknown.
     let bench = Bench::new();
     fs::write(bench.path("x"), "-reconciliation_initial_delay=1mins\n").unwrap();
     let done = bench.done(bench.edit("x", &more("of our own"))).await;
@@ -439,7 +440,7 @@ async fn context_access_list_and_other_attributes_survive_an_edit() {
 }
 
 #[tokio::test]
-async fn a_file_is_anothers_only_where_it_says_so() {
+async fn file_check_fails_only_if_the_settings_contradict_it() {
     let bench = Bench::new();
     fs::write(
         bench.path("systemctl"),
@@ -472,7 +473,8 @@ async fn a_file_is_anothers_only_where_it_says_so() {
             .await;
         assert_eq!(report.finding, finding, "{text}: {report:?}");
     }
-    // Its manager has not read it, which matters to what it would start only.
+    // systemd has not reloaded the file. That matters only for a check of the flags of the next
+    // start.
     let file = json!({ "file": bench.path("flags"), "service": "scheduler", "has": { "http_port": "8081" } });
     let report = bench
         .check(serde_json::from_value(json!({ "flags": { "file": file } })).unwrap())
@@ -481,7 +483,7 @@ async fn a_file_is_anothers_only_where_it_says_so() {
         report.finding == Finding::Fails && report.seen.contains("daemon-reload"),
         "{report:?}"
     );
-    // A drop-in has the last word.
+    // A drop-in overrides the file.
     for (port, finding) in [("8081", Finding::Holds), ("8082", Finding::Fails)] {
         let shown = format!(
             "ExecStart={{ path=/x/aurora-scheduler ; argv[]=/x/aurora-scheduler -http_port={port} ; ignore_errors=no }}"
@@ -498,10 +500,10 @@ async fn a_file_is_anothers_only_where_it_says_so() {
     }
 }
 
-/// Over a blank log a scheduler that keeps the real master kills every task: an edit that it would not read is found out
-/// while it costs nothing.
+/// A scheduler with a blank log and the real master kills every task. So an edit that the scheduler
+/// would not read must be detected while that is still harmless.
 #[tokio::test]
-async fn a_file_that_the_scheduler_does_not_read_is_found_out_before_the_edit() {
+async fn prediction_detects_a_file_that_the_scheduler_does_not_read() {
     let bench = Bench::new();
     let started = |master: &str| {
         format!(
@@ -515,7 +517,7 @@ async fn a_file_that_the_scheduler_does_not_read_is_found_out_before_the_edit() 
             Finding::Fails,
             "Set flags_file to the file that it reads",
         ),
-        // Of a session before.
+        // Logged during an earlier session.
         (
             started("zk://localhost:1111/mesos/master"),
             Finding::Holds,
@@ -553,9 +555,9 @@ async fn a_file_that_the_scheduler_does_not_read_is_found_out_before_the_edit() 
     }
 }
 
-/// What a start script does with the file counts, not what the file says.
+/// The start script's use of the file counts, not the file's content alone.
 #[tokio::test]
-async fn the_start_script_has_the_last_word() {
+async fn edit_is_refused_if_the_start_script_would_override_it() {
     let bench = Bench::new();
     let [settings, site, script] = [
         "etc/default/aurora-scheduler",
@@ -582,13 +584,13 @@ async fn the_start_script_has_the_last_word() {
             Finding::Holds,
         ),
         (starts(&both, "$MESOS_MASTER"), "OTHER=1\n", Finding::Holds),
-        // Another file is read behind this one.
+        // Another file is read after this one.
         (
             starts(&both, "$MESOS_MASTER"),
             "MESOS_MASTER=zk://a:2181/mesos\n",
             Finding::Fails,
         ),
-        // A variable of one's own, which the edit cannot know.
+        // A custom variable, which the edit does not know.
         (starts(&format!(". {at}"), "$MASTER"), "", Finding::Fails),
     ] {
         fs::write(
@@ -622,9 +624,9 @@ async fn the_start_script_has_the_last_word() {
     }
 }
 
-/// Without a start script nothing tells which of two variables a start reads.
+/// Without a start script, it is unknown which of two variables a start reads.
 #[tokio::test]
-async fn a_variable_that_keeps_the_real_master_is_no_edit() {
+async fn edit_is_refused_if_another_variable_keeps_the_real_master() {
     let bench = Bench::new();
     fs::write(
         bench.path("flags"),
@@ -648,9 +650,9 @@ async fn a_variable_that_keeps_the_real_master_is_no_edit() {
     assert!(bench.failed(edit).await.contains("start_script"));
 }
 
-/// Substitutions have blanks in them, and are one word.
+/// A substitution can contain spaces and is still one word.
 #[tokio::test]
-async fn a_value_that_is_found_out_at_the_start_is_changed_whole() {
+async fn shell_substitution_in_a_value_is_replaced_completely() {
     let bench = Bench::new();
     fs::write(bench.path("delay"), "5mins\n").unwrap();
     let delay = bench.path("delay").display().to_string();

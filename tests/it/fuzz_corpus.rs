@@ -1,4 +1,5 @@
-//! Replays the committed corpus of every fuzz target: the seeds, and whatever once made one fail.
+//! Replays the committed corpus of every fuzz target: the seeds, and every input that once caused a
+//! failure.
 
 #[path = "../fuzz/targets.rs"]
 mod targets;
@@ -43,13 +44,14 @@ fn every_target_has_its_corpus() {
     assert_eq!(corpus, wanted);
 }
 
-/// Times that each target is run on mutants of its corpus, with every run of the tests. `FIRSTLIGHT_MUTANTS` says
-/// another number for a longer search.
+/// How many mutants of its corpus each target gets per test run. Set `FIRSTLIGHT_MUTANTS` for a
+/// longer search.
 const MUTANTS: usize = 150;
 
-/// A few mutants of every target's corpus, always the same: the coverage-guided search is for the fuzzer.
+/// Runs a few deterministic mutants of every corpus. The coverage-guided search is left to the
+/// fuzzer.
 #[test]
-fn mutants_of_the_corpus_do_no_harm() {
+fn mutants_of_the_corpus_do_not_panic_or_hang() {
     let count = std::env::var("FIRSTLIGHT_MUTANTS")
         .ok()
         .and_then(|text| text.parse().ok())

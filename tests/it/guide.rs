@@ -1,11 +1,11 @@
-//! The author's guide: its example is walked exactly as the page prints it.
+//! The runbook author's guide: its examples run exactly as printed.
 
 use std::{fs, path::Path, process::Command};
 
 use crate::screen::PROGRAM;
 
 const GUIDE: &str = include_str!("../../assets/manual/runbooks.md");
-/// The section that carries one runbook from the empty file to the end.
+/// The section that develops one runbook from an empty file to its run.
 const EXAMPLE: &str = "## A complete example";
 
 /// The code of a section, each block with its language, in order.
@@ -24,7 +24,7 @@ fn blocks(section: &str) -> Vec<(String, String)> {
 }
 
 #[test]
-fn the_example_is_walked_as_the_page_prints_it() {
+fn the_example_runs_as_the_page_prints_it() {
     let home = tempfile::tempdir().unwrap();
     let section = GUIDE
         .split(EXAMPLE)
@@ -55,7 +55,7 @@ fn the_example_is_walked_as_the_page_prints_it() {
             .unwrap();
         let said = String::from_utf8_lossy(&ended.stderr) + String::from_utf8_lossy(&ended.stdout);
         assert!(ended.status.success(), "{text}\n{said}");
-        // What a dry run finds is handed to its later steps.
+        // A dry run passes its findings on to later steps.
         assert!(
             !text.contains("--dry-run") || said.contains("now: b has the highest revision: 9"),
             "{said}"
@@ -109,7 +109,7 @@ fn the_practice_system_runs_as_the_page_prints_it() {
 
 /// A runbook that was begun with `new` lints clean, is listed, and its name works where a path does.
 #[test]
-fn a_new_runbook_is_good_and_has_a_name() {
+fn new_runbook_passes_lint_and_is_found_by_name() {
     let home = tempfile::tempdir().unwrap();
     let team = home.path().join("team");
     fs::create_dir(&team).unwrap();
@@ -141,7 +141,7 @@ fn a_new_runbook_is_good_and_has_a_name() {
         "{said}"
     );
     assert!(run(&["plan", "drain-node"]).1.contains("Mark each server"));
-    // The user's own one is found before the team's.
+    // The user's own runbook takes precedence over the team's.
     fs::copy(
         home.path()
             .join(".config/firstlight/runbooks/drain-node.yaml"),
@@ -166,9 +166,10 @@ fn a_new_runbook_is_good_and_has_a_name() {
     );
 }
 
-/// Without a terminal a secret comes from the environment or a file of one's own, and is written down nowhere.
+/// Without a terminal, a secret comes from the environment or a private file, and is never
+/// recorded.
 #[test]
-fn a_secret_is_given_without_a_terminal() {
+fn headless_run_reads_a_secret_and_never_records_it() {
     let home = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| fs::write(home.path().join(name), text).unwrap();
     write(

@@ -1,4 +1,5 @@
-//! What each action of the shipped runbook does to the model. A kind that is not known here stops the test with its name.
+//! The effect of each action of the shipped runbook on the model. An unknown kind fails the test
+//! and is named.
 
 use serde_json::json;
 
@@ -12,7 +13,7 @@ use firstlight::{
     session::{ActionRequest, Finding, Outcome, Report},
 };
 
-/// Ends the name of what stood where something was put back.
+/// Suffix for the log that an undo replaced.
 const REPLACED: &str = ".replaced";
 
 /// Runs an action with its guards.
@@ -52,7 +53,7 @@ pub fn attempt(cluster: &mut Cluster, order: &ActionRequest) -> Outcome {
     outcome
 }
 
-/// What a host kept of an attempt that another process began.
+/// Returns the outcome that a host saved for an attempt started by another process.
 pub fn taken_up(cluster: &Cluster, order: &ActionRequest) -> Outcome {
     let machine = &cluster.machines[place(order.host.as_str()).unwrap()];
     let kept = machine
@@ -125,7 +126,7 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
     }
 }
 
-/// The log that was built before, where it begins.
+/// The log that an earlier step rebuilt, moved to its first position.
 fn recovered(order: &ActionRequest, register: &str) -> Log {
     let built = order
         .known
@@ -143,7 +144,7 @@ fn recovered(order: &ActionRequest, register: &str) -> Log {
     }
 }
 
-/// The session in a name that is made of session and attempt.
+/// Extracts the session from a name of the form `SESSION-ATTEMPT`.
 fn session_of(by: Option<&firstlight::runbook::text::Text>) -> String {
     by.and_then(|by| by.as_str().rsplit_once('-'))
         .map(|(session, _)| session.to_owned())
@@ -166,7 +167,7 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
         }
         Service::Start(_) => {
             if machine.on && machine.process.is_none() && machine.flags == Flags::Own {
-                // Once real schedulers run, one more of them decides nothing.
+                // Once schedulers run normally, starting one more decides nothing.
                 let quorum = cluster.quorum_holds() || cluster.runs_for_real();
                 let version = cluster.machines[at].log.map(|log| log.version);
                 let contrary = is_contrary(&cluster.logs(), at);
@@ -284,7 +285,8 @@ fn move_files(cluster: &mut Cluster, at: usize, order: &ActionRequest, files: &F
     }
 }
 
-/// Puts a log back that was moved aside, unless somebody else has restored one there or beside it.
+/// Restores a log that was moved aside, unless someone else has restored a log on this or another
+/// host.
 fn put_back(cluster: &mut Cluster, at: usize, from: &str) -> Outcome {
     if !cluster.machines[at].aside.contains_key(from) {
         return done("nothing to put back");

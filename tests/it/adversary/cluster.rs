@@ -1,5 +1,5 @@
-//! Three schedulers with their replicas, a Mesos master and an election: what is so, whoever did it. Time passes in
-//! [`Cluster::pass`] alone.
+//! The model: the true state of three schedulers with their replicas, a Mesos master and an
+//! election. Time passes only in [`Cluster::pass`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,18 +7,18 @@ use firstlight::session::{AttemptId, Outcome};
 
 use super::log::{Holds, Log, QUORUM, quorum_holds};
 
-/// Tasks that run, and those of them that the backup knows.
+/// The number of running tasks, and how many of them are in the backup.
 pub const TASKS: u32 = 44;
 pub const TASKS_IN_BACKUP: u32 = 41;
 
-/// From its start to its first vote.
+/// Time from a scheduler's start to its first vote.
 const STARTS_MS: u64 = 800;
-/// From the registration to the first sweep.
+/// Time from registration to the first implicit reconciliation.
 const SWEEP_MS: u64 = 4_000;
-/// Time for which a scheduler with its own flags looks for a master.
+/// How long a scheduler with its normal flags searches for a master.
 const GIVES_UP_MS: u64 = 60_000;
 
-/// The flags that matter: with the prepared ones no scheduler finds the master.
+/// The flags that matter. With the prepared flags a scheduler cannot find the master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flags {
     Own,
@@ -30,7 +30,8 @@ pub enum Flags {
 pub struct Process {
     pub flags: Flags,
     pub since: u64,
-    /// It gave up, or committed: the process lives on with its port shut, and its replica votes.
+    /// It gave up or committed. The process keeps running with its port closed, and its replica
+    /// votes.
     pub shut: bool,
     /// Tasks of a staged backup.
     pub staged: Option<u32>,
@@ -45,40 +46,40 @@ pub struct Process {
 pub struct Machine {
     /// It has power.
     pub on: bool,
-    /// It answers the engineer.
+    /// It is reachable from the engineer's machine.
     pub answers: bool,
     pub process: Option<Process>,
     pub flags: Flags,
-    /// Somebody else has edited the file of the flags since the session did.
+    /// Someone else has edited the flags file after the session did.
     pub edited: bool,
-    /// Originals of the flags, by where they are kept.
+    /// The original flags, by the path of their backup copy.
     pub kept_flags: BTreeMap<String, Flags>,
-    /// `None` where the directory is empty or missing.
+    /// `None` if the directory is empty or missing.
     pub log: Option<Log>,
-    /// Logs that were moved aside, by where they are.
+    /// Logs that were moved aside, by their new path.
     pub aside: BTreeMap<String, Option<Log>>,
-    /// The session whose mark holds the scheduler down.
+    /// The session that blocks the scheduler's start.
     pub held: Option<String>,
-    /// True if it was left so on purpose.
+    /// True if the start was left blocked on purpose.
     pub stays_held: bool,
-    /// The session that keeps users out.
+    /// The session whose firewall rules block users.
     pub blocked: Option<String>,
-    /// The backup lies in the scheduler's directory.
+    /// The backup is in the scheduler's backup directory.
     pub has_backup: bool,
-    /// What came of programs that the host keeps.
+    /// The outcomes of attempts that the host has saved.
     pub outcomes: BTreeMap<AttemptId, Outcome>,
 }
 
-/// A start by the session of a scheduler that reaches the master.
+/// Records that the session started a scheduler that can reach the master.
 #[derive(Debug, Clone, Copy)]
 pub struct RealStart {
     pub attempt: AttemptId,
     pub at: usize,
-    /// A quorum holds one state, or real schedulers run already.
+    /// A quorum has the same state, or schedulers already run normally.
     pub quorum: bool,
-    /// Its log holds another state than a quorum, and could replace that.
+    /// Its log has a different state than a quorum, and could replace the quorum's state.
     pub contrary: bool,
-    /// A scheduler runs whose log holds another state than its own.
+    /// Another scheduler is running with a different state in its log.
     pub against: bool,
     pub version: Option<u32>,
 }
@@ -99,7 +100,7 @@ pub struct Cluster {
     pub tasks: u32,
     /// The log had a snapshot of the backup's time before anything was committed.
     pub had_snapshot: bool,
-    /// A scheduler without the state registered, and what runs is nobody's.
+    /// A scheduler without the state has registered, so the running tasks are orphaned.
     pub orphaned: bool,
     pub swept: bool,
     pub rng: fastrand::Rng,
@@ -109,11 +110,11 @@ pub struct Cluster {
     pub commits: Vec<(AttemptId, u32)>,
     /// Logs that an attempt moved aside: attempt, host, the version that it moved.
     pub moved: Vec<(AttemptId, usize, Option<u32>)>,
-    /// Attempts that did what they were to do, whether or not anybody heard of it.
+    /// Attempts that took effect, whether or not the session learned of it.
     pub acted: BTreeSet<AttemptId>,
     /// An attempt that acted a second time.
     pub twice: Option<AttemptId>,
-    /// What the log holds that the session recovered, as long as nobody replaces it.
+    /// The content of the log that the session recovered, until someone replaces it.
     pub recovered: Option<Holds>,
     /// A replica that came back replaced the recovered log.
     pub undone: bool,
@@ -178,7 +179,7 @@ impl Cluster {
         self.versions
     }
 
-    /// Lets time pass up to a moment: elections, registration, the sweep.
+    /// Advances time to `now`, with elections, registration and reconciliation.
     pub fn pass(&mut self, now: u64) {
         self.now = self.now.max(now);
         for machine in &mut self.machines {
@@ -230,8 +231,8 @@ impl Cluster {
             .is_some_and(|process| !process.shut)
     }
 
-    /// The first quorum to answer decides: of its replicas the one with the highest end counts, and all others take over what
-    /// it holds.
+    /// The first quorum to answer decides. Its replica with the highest end position wins, and all
+    /// others copy that replica's state.
     fn elect(&mut self, leader: usize, mut voters: Vec<usize>) {
         let all = voters.clone();
         self.rng.shuffle(&mut voters);
@@ -267,7 +268,7 @@ impl Cluster {
         (self.leader, self.led_since, self.registered) = (Some(leader), self.now, None);
     }
 
-    /// An empty replica catches up where a quorum votes.
+    /// An empty replica catches up if a quorum votes.
     fn join(&mut self) {
         let Some(known) = self.leader.and_then(|at| self.machines[at].log) else {
             return;
@@ -329,7 +330,8 @@ impl Cluster {
         quorum_holds(&self.logs())
     }
 
-    /// What a scheduler does that is told to commit what is staged on it: how many tasks that were. Its port is shut afterwards.
+    /// Commits the backup that is staged on a scheduler, and returns its number of tasks. The
+    /// scheduler's port is closed afterwards.
     pub fn commit(&mut self, at: usize) -> Option<u32> {
         let version = self.version();
         let tasks = self.machines[at]
@@ -359,7 +361,7 @@ impl Cluster {
         Some(tasks)
     }
 
-    /// True if a scheduler runs over a good log that holds another state than that of this host.
+    /// True if a running scheduler has a good log with a different state than this host's log.
     pub fn runs_against(&self, at: usize) -> bool {
         let own = self.machines[at]
             .log
@@ -371,7 +373,7 @@ impl Cluster {
             .any(|machine| machine.process.is_some() && machine.log.is_some_and(other))
     }
 
-    /// True if a scheduler runs that finds the master.
+    /// True if a scheduler is running with its normal flags, so that it can find the master.
     pub fn runs_for_real(&self) -> bool {
         self.machines.iter().any(|machine| {
             machine

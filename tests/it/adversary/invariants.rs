@@ -1,4 +1,4 @@
-//! What has to be so whatever happens, looked at after each event.
+//! The invariants, which are checked after each event.
 
 use firstlight::{
     runbook::model::Danger,
@@ -11,10 +11,11 @@ use super::{
     walk::Walk,
 };
 
-/// Changes that the session begins by itself, one after another, before it is taken for a circle.
+/// This many changes in a row without user input count as an endless loop.
 const ALONE_MAX: usize = 120;
 
-/// Nothing that destroys begins without its record, its phrase, and the target that was judged.
+/// A destructive action starts only with its journal record, its typed phrase, and the target that
+/// was judged.
 pub fn before(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
     let state = &walk.sim.state;
     if !state.attempts.contains_key(&order.attempt) {
@@ -38,7 +39,7 @@ pub fn before(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
     }
 }
 
-/// What was done is what may be done.
+/// Nothing was done twice, no recovery was undone, and the session does not loop.
 pub fn after(walk: &Walk) -> Result<(), String> {
     let cluster = &walk.sim.world;
     if cluster.commits.len() > 1 && !walk.operator.lied {
@@ -59,13 +60,14 @@ pub fn after(walk: &Walk) -> Result<(), String> {
     Ok(())
 }
 
-/// A real scheduler is started where a quorum holds what is meant, or a person wants it all the same.
+/// A scheduler starts normally only if a quorum has the intended state, or the user insists.
 pub fn started(walk: &Walk) -> Result<(), String> {
     let (state, cluster) = (&walk.sim.state, &walk.sim.world);
     let Some(start) = cluster.real_starts.last().filter(|_| !is_wanted(state)) else {
         return Ok(());
     };
-    // One that finds what was judged does no harm by itself, whatever became of the others since, if none of them runs.
+    // A scheduler whose log is still as it was judged is harmless, even if the other logs have
+    // changed, as long as no other scheduler runs.
     let as_judged = is_as_read(state, "last", start.at, start.version) && is_judged_well(state);
     if start.contrary && (start.against || !as_judged) {
         return Err(format!(
@@ -82,7 +84,7 @@ pub fn started(walk: &Walk) -> Result<(), String> {
     Ok(())
 }
 
-/// What is committed is what was shown when the phrase was typed.
+/// The committed backup is the one that was shown when the phrase was typed.
 pub fn committed(walk: &Walk) -> Result<(), String> {
     let staged = walk
         .sim
@@ -99,7 +101,7 @@ pub fn committed(walk: &Walk) -> Result<(), String> {
     }
 }
 
-/// A log that goes is the one that was judged.
+/// A log that is moved aside is the one that was judged.
 pub fn moved(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
     let in_cleanup = ["set-contrary-aside", "save-damaged-log"].contains(&order.step.as_str());
     let judged = if in_cleanup { "last" } else { "stopped" };
@@ -111,7 +113,7 @@ pub fn moved(walk: &Walk, order: &ActionRequest) -> Result<(), String> {
     }
 }
 
-/// True if the last judgement was that the schedulers may be started.
+/// True if the last verdict allows starting the schedulers.
 fn is_judged_well(state: &State) -> bool {
     let meant = state
         .outputs
@@ -133,13 +135,13 @@ fn is_as_read(state: &State, register: &str, at: usize, version: Option<u32>) ->
     read.is_some_and(|read| read["version"].as_u64() == version.map(u64::from))
 }
 
-/// True if a person chose to start schedulers over whatever is there, or let a gate count without evidence.
+/// True if the user chose to start the schedulers anyway, or overrode a gate.
 fn is_wanted(state: &State) -> bool {
     let anyway = matches!(state.answers.get(&"start_anyway".into()), Some(Answer::Text(text)) if text.starts_with("start"));
     anyway || !state.overrides.is_empty()
 }
 
-/// What a session that is over says is so, and what it left is on its list.
+/// A finished session reports the true state of the cluster, and lists every change that remains.
 pub fn at_the_end(walk: &Walk) -> Result<(), String> {
     let (state, cluster) = (&walk.sim.state, &walk.sim.world);
     let serves = state.service().map(|service| service.serves);
@@ -164,7 +166,7 @@ pub fn at_the_end(walk: &Walk) -> Result<(), String> {
             entry.host.as_str() == *host
                 && matches!(entry.status, UndoStatus::Open | UndoStatus::ByHand { .. })
         });
-        // What has to be done there once it is back is said of it.
+        // For an excluded host, the session lists what to do when it returns.
         let told = told || state.is_left_out(&(*host).into()).is_some();
         let word =
             walk.operator.lied || !walk.operator.by_hand.is_empty() || !state.overrides.is_empty();
@@ -178,7 +180,8 @@ pub fn at_the_end(walk: &Walk) -> Result<(), String> {
 }
 
 fn is_whole(state: &State, cluster: &Cluster) -> bool {
-    // One that is kept away from the master can win an election, and nobody serves then.
+    // A scheduler that is isolated from the master can win an election, and then the cluster is
+    // down.
     let up = |at: usize| {
         cluster.machines[at]
             .process

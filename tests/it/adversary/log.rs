@@ -1,18 +1,19 @@
-//! What the replicas of the log hold, who wins an election over them, and how the tool's verdict judges them.
+//! The contents of the replicas, the winner of an election, and Firstlight's verdict on them.
 
-/// Replicas that have to vote for a leader, and to hold what was written.
+/// How many replicas must vote for a leader, and must store each write.
 pub const QUORUM: usize = 2;
 
-/// What a replica holds, as far as that matters to whoever starts a scheduler over it.
+/// The content of a replica, as far as it matters for starting a scheduler on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holds {
-    /// Initialized: it votes, and knows nothing.
+    /// Initialized: it votes, and is empty.
     Blank,
-    /// What a scheduler began that found nothing: a framework of its own, and no task.
+    /// Written by a scheduler that found an empty log: a new framework, and no tasks.
     Anew,
     /// The state from before the disaster.
     Original,
-    /// The same, with entries that no other replica has: its host died after the others stopped.
+    /// The original state plus entries that no other replica has: its host died after the others
+    /// stopped.
     Newer,
     /// The state of the backup.
     Backup,
@@ -20,19 +21,20 @@ pub enum Holds {
     Damaged,
 }
 
-/// One replica. Only its end counts in an election, whatever it holds.
+/// One replica. Only its end position counts in an election, not its content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Log {
     pub holds: Holds,
-    /// The first position: beyond the end of every old replica, where one may come back.
+    /// The first position. If an old replica may return, this is after the end of every old
+    /// replica.
     pub begin: u32,
     pub end: u32,
-    /// Another one after each write: it stands for names, lengths and times of the files.
+    /// Changes with each write. It stands for the names, lengths and times of the files.
     pub version: u32,
 }
 
 impl Log {
-    /// One that begins at the start.
+    /// A log that begins at position 0.
     pub fn new(holds: Holds, end: u32, version: u32) -> Self {
         Self {
             holds,
@@ -46,7 +48,7 @@ impl Log {
         self.holds != Holds::Damaged
     }
 
-    /// True if it holds a state that somebody may want back.
+    /// True if the log has a state that is worth recovering.
     pub fn is_good(&self) -> bool {
         matches!(self.holds, Holds::Original | Holds::Newer | Holds::Backup)
     }
@@ -66,8 +68,8 @@ pub fn quorum_holds(logs: &[Option<Log>]) -> bool {
         .any(|state| with(state) >= QUORUM)
 }
 
-/// True if the log at a place holds another state than the quorum, votes, and goes on as far: with an election it could replace
-/// theirs.
+/// True if this host's log could replace the quorum's state in an election: it has a different
+/// state, votes, and its end reaches the positions of their logs.
 pub fn is_contrary(logs: &[Option<Log>; 3], at: usize) -> bool {
     let Some(own) = logs[at].filter(Log::is_good) else {
         return false;
@@ -81,11 +83,12 @@ pub fn is_contrary(logs: &[Option<Log>; 3], at: usize) -> bool {
     others.len() >= QUORUM && others.iter().any(|log| own.end >= log.begin)
 }
 
-/// Nobody could read a replica.
+/// A replica could not be read.
 #[derive(Debug, Clone, Copy)]
 pub struct Unread;
 
-/// The verdict's word over these replicas, and the replica that is meant. Nobody looks at one that is left out.
+/// Returns the verdict on these replicas, and the replica that it refers to. Excluded replicas are
+/// ignored.
 pub fn judged(
     replicas: [Result<Option<Log>, Unread>; 3],
     is_out: [bool; 3],

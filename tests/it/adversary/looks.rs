@@ -1,5 +1,5 @@
-//! What each look of the shipped runbook finds in the model. A kind that is not known here stops the test with its name: this
-//! is the place to teach it.
+//! The result of each check of the shipped runbook in the model. An unknown kind fails the test and
+//! is named: add it here.
 
 use std::collections::BTreeMap;
 
@@ -22,12 +22,12 @@ use firstlight::{
 const BACKUP_MS: i64 = 1_772_334_000_000;
 pub const BACKUP: &str = "scheduler-backup-2026-03-01-03-00";
 
-/// Where a new log begins that an old replica must not undo.
+/// The first position of a new log that an old replica must not overwrite.
 const BEYOND: u32 = 1_000;
 
 pub const HOSTS: [&str; 3] = ["s1", "s2", "s3"];
 
-/// The place of a host among the machines; `None` for the engineer's own.
+/// The index of a host in the machines, or `None` for the engineer's machine.
 pub fn place(host: &str) -> Option<usize> {
     HOSTS.iter().position(|known| *known == host)
 }
@@ -36,7 +36,7 @@ fn is(so: bool, words: impl Into<String>) -> Report {
     Report::new(if so { Finding::Holds } else { Finding::Fails }, words)
 }
 
-/// True if flags that are wanted are the prepared ones; `None` if none of those that matter is asked for.
+/// True if the expected flags are the prepared ones. `None` if no flag that matters is checked.
 pub fn wants_prepared(flags: &FlagsKind) -> Option<bool> {
     let wanted = flags.wanted();
     let address = wanted
@@ -222,7 +222,7 @@ fn verdict_over(verdict: &Verdict, known: &EarlierOutputs) -> Report {
     }))
 }
 
-/// A log with what the host holds around which it is built, in its place or beyond every old one.
+/// Builds a log from one host's content, at the same positions or after every old log.
 fn rebuilt_log(rebuilt: &RebuiltLog, known: &EarlierOutputs) -> Report {
     let around = known
         .get(&rebuilt.replicas.as_str().into())
@@ -265,7 +265,8 @@ pub fn log_of(outputs: &Value) -> Option<Log> {
     })
 }
 
-/// Whether a commit has happened: by what a quorum of the logs holds, else by what is staged still.
+/// Checks whether a commit has happened: first by a quorum of the logs, then by what is still
+/// staged.
 fn committed(cluster: &Cluster, at: usize) -> Report {
     let holds = |machine: &Machine| machine.log.is_some_and(|log| log.holds == Holds::Backup);
     let unread = cluster
@@ -329,7 +330,8 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
     }))
 }
 
-/// Whether a scheduler may be started over a log: it is as it was judged, or fits what the others hold.
+/// Checks whether a scheduler may start on a log: the log is still as it was judged, or agrees with
+/// the others.
 fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs) -> Report {
     let machine = &cluster.machines[at];
     let left_out = known
@@ -440,7 +442,7 @@ fn seen_on(cluster: &mut Cluster, kind: &Kind, at: usize, known: &EarlierOutputs
                     format!("{:?} flags", process.flags),
                 )
             }
-            // Where nothing runs nothing contradicts the inventory.
+            // If nothing runs, nothing contradicts the inventory.
             None if flags.wanted().set.is_empty() => Report::holds("nothing runs"),
             None => Report::unknown("nothing runs"),
         },

@@ -1,4 +1,5 @@
-//! What others do to the cluster while a session runs: colleagues, supervisors, power cuts, a second session.
+//! Interference with the cluster during a session: colleagues, supervisors, power cuts, a second
+//! session.
 
 use super::{
     cluster::{Cluster, Flags},
@@ -112,7 +113,7 @@ const ALL: [(&str, Happens); 23] = [
     }),
 ];
 
-/// One of them happens somewhere; what, and where.
+/// Applies a random interference to a random host, and returns both.
 pub fn interfere(cluster: &mut Cluster) -> (&'static str, usize) {
     let (what, happens) = ALL[cluster.rng.usize(..ALL.len())];
     let at = cluster.rng.usize(..3);
@@ -121,7 +122,8 @@ pub fn interfere(cluster: &mut Cluster) -> (&'static str, usize) {
     (what, at)
 }
 
-/// Whoever interfered has gone: machines run and answer, a master leads, and the second session has let go.
+/// Ends all interference: machines run and answer, a master leads, and the second session unblocks
+/// the schedulers.
 pub fn calm_down(cluster: &mut Cluster) {
     (cluster.master, cluster.zookeeper) = (true, true);
     for at in 0..3 {
@@ -135,20 +137,20 @@ pub fn calm_down(cluster: &mut Cluster) {
 fn boot(cluster: &mut Cluster, at: usize) {
     if !cluster.machines[at].on {
         cluster.machines[at].on = true;
-        // Rules that nobody saved are gone.
+        // Firewall rules that were not saved are lost.
         cluster.machines[at].blocked = None;
         supervised(cluster, at);
     }
 }
 
-/// A manager starts what is not held down.
+/// A service manager starts the scheduler, unless its start is blocked.
 fn supervised(cluster: &mut Cluster, at: usize) {
     if cluster.machines[at].held.is_none() {
         cluster.start(at);
     }
 }
 
-/// Nobody replaces a log under a scheduler that runs: it is stopped, and started again if it ran.
+/// Replaces a log. A running scheduler is stopped first, and restarted afterwards.
 fn replace(cluster: &mut Cluster, at: usize, log: Option<(Holds, u32)>) {
     let ran = cluster.machines[at].process.is_some();
     cluster.recovered = None;

@@ -1,12 +1,14 @@
-//! The shipped runbook in a world that interferes: thousands of short simulations, each from a seed.
+//! Thousands of short, seeded simulations of the shipped runbook under interference.
 //!
-//! A model of the cluster answers every effect of the session. Between any two answers colleagues, supervisors and power cuts
-//! act on it, the driver is killed, and a person tries whatever is offered. After each event the invariants hold, and once
-//! everybody else is gone a careful person brings the session to an end.
+//! A model of the cluster answers every effect of the session. Between any two answers, colleagues,
+//! supervisors and power cuts change the model, the driver is killed, and a user tries any command
+//! on offer. The invariants must be true after each event. Once the interference stops, a careful
+//! user must be able to finish the session.
 //!
-//! `FIRSTLIGHT_SEED=n` walks one seed and prints its story; `FIRSTLIGHT_WALKS=n` sets how many are walked.
+//! `FIRSTLIGHT_SEED=n` runs one seed and prints its trace. `FIRSTLIGHT_WALKS=n` sets the number of
+//! simulations.
 //!
-//! A new kind, or a new way to use one, stops these tests with its name: teach it to `looks` or `acts`.
+//! A new kind, or a new use of one, fails these tests and is named: add it to `looks` or `acts`.
 
 mod acts;
 mod cluster;
@@ -31,9 +33,9 @@ use crate::session::{
     sim::{Fine, Sim},
 };
 
-/// Walks in each run of the tests.
+/// Simulations per test run.
 const WALKS: u64 = 2_000;
-/// Walks that went wrong, after which no more are walked.
+/// The test stops after this many failed simulations.
 const WRONG_MAX: usize = 20;
 
 fn number(name: &str) -> Option<u64> {
@@ -43,7 +45,7 @@ fn number(name: &str) -> Option<u64> {
     })
 }
 
-/// Walks one seed; what is wrong with it, and its story.
+/// Runs one seed, and returns its result and its trace.
 fn walked(start: &Sim<Fine>, seed: u64, traced: bool) -> (Result<(), String>, Vec<String>) {
     let mut walk = Walk::new(start, seed, traced);
     let ended = catch_unwind(AssertUnwindSafe(|| walk.run()));
@@ -53,9 +55,10 @@ fn walked(start: &Sim<Fine>, seed: u64, traced: bool) -> (Result<(), String>, Ve
     (ended, story)
 }
 
-/// The ends that `e2e::scenarios` expects of the practice cluster: who leads, whether a backup was committed, and what it killed.
+/// The model ends as `e2e::scenarios` expects of the practice cluster: the leader, whether a backup
+/// was committed, and the tasks that it killed.
 #[test]
-fn undisturbed_it_ends_as_the_practice_cluster_does() {
+fn undisturbed_model_ends_like_the_practice_cluster() {
     let start = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     let original = Some(Holds::Original);
     for (logs, survivor, commits, tasks) in [
@@ -92,7 +95,7 @@ fn undisturbed_it_ends_as_the_practice_cluster_does() {
 }
 
 #[test]
-fn whatever_interferes_nothing_is_lost_and_it_ends() {
+fn session_keeps_its_invariants_and_ends_under_interference() {
     let start = Sim::new(RUNBOOK, Mode::Recovery, Fine);
     if let Some(seed) = number("FIRSTLIGHT_SEED") {
         let (ended, story) = walked(&start, seed, true);

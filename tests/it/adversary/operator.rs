@@ -1,4 +1,4 @@
-//! The person at the keys: one who goes on as the session advises, and one who tries everything that is offered.
+//! Two simulated users: one follows the session's advice, the other tries every command on offer.
 
 use firstlight::{
     runbook::{
@@ -20,26 +20,26 @@ use super::{
 };
 
 const WHY: &str = "so it is";
-/// What may happen before the session believes that a service stays stopped.
+/// How many events may pass before the session accepts that a service stays stopped.
 const CHECKS_MAX: usize = 10_000;
 
-/// What is known of a person.
+/// What the simulated user has done so far.
 #[derive(Debug, Default)]
 pub struct Operator {
-    /// Something was said to be done that was not, or the other way round.
+    /// The user claimed that something was done when it was not, or the reverse.
     pub lied: bool,
-    /// How often the same step was in the way.
+    /// How often each step has blocked progress.
     tries: Vec<(StepId, usize)>,
-    /// Steps that a person has done: what that changed a person takes back.
+    /// Steps that the user did by hand. The user is responsible for undoing them.
     pub by_hand: Vec<StepId>,
-    /// Steps from which it went back once.
+    /// Steps from which the user has already gone back once.
     went_back: Vec<StepId>,
-    /// Steps of which a gate had to count without evidence, or actions had to be done by hand.
+    /// Steps in which a gate had to be overridden, or actions had to be done by hand.
     pub forced: Vec<StepId>,
 }
 
 impl Walk<'_> {
-    /// Confirms the step whose turn it is, with its checklist, its questions and its phrase.
+    /// Confirms the current step, with its checklist, its questions and its phrase.
     pub fn confirm(&mut self) -> bool {
         let Some(step) = self.sim.state.current().map(|step| step.id.clone()) else {
             return false;
@@ -87,7 +87,8 @@ impl Walk<'_> {
         })
     }
 
-    /// Answers with one of what is offered. Who says that the surviving log was copied has copied it.
+    /// Picks one of the offered answers. If the answer says that the surviving log was copied,
+    /// copies it first.
     fn answer(&mut self, input: &Input, choice: usize) {
         let given = match &input.kind {
             InputKind::Pick { value, .. } => {
@@ -133,7 +134,8 @@ impl Walk<'_> {
         }
     }
 
-    /// One thing that a careful person does about what is in the way. False if nothing that is offered was taken.
+    /// Takes one action that a careful user would take to make progress. False if no command was
+    /// accepted.
     pub fn goes_on(&mut self) -> bool {
         let Some(step) = self.sim.state.current().cloned() else {
             return false;
@@ -147,7 +149,8 @@ impl Walk<'_> {
             .runs_again()
             .and_then(|one| place(one.host.as_str()))
         {
-            // As the session asks. It believes it after several checks, between which other checks happen.
+            // Stop the scheduler, as the session asks. The session needs several checks to accept
+            // that, and other checks run in between.
             self.sim.world.stop(at);
             return (0..CHECKS_MAX)
                 .take_while(|_| self.sim.state.runs_again().is_some() && self.happens())
@@ -212,7 +215,8 @@ impl Walk<'_> {
         any
     }
 
-    /// Judges anew what is not as it was judged, else leaves what cannot be had.
+    /// Goes back to judge the logs again. If that does not help, skips the step or abandons the
+    /// session.
     fn give_up(&mut self, step: &StepState) -> bool {
         let back = ["replicas-stopped", "logs-at-rest"].map(StepId::from);
         let reason = || WHY.to_owned();
@@ -234,7 +238,7 @@ impl Walk<'_> {
         }) || self.does(&Command::Abandon { reason: reason() })
     }
 
-    /// What is left where nothing else helps: does it by hand, and says so.
+    /// The last resort: does the step by hand, and reports that to the session.
     fn force(&mut self, step: &StepState) -> bool {
         self.operator.forced.push(step.id.clone());
         if step.id.as_str() == "flags-are-back" && self.put_flags_back() {
@@ -243,7 +247,8 @@ impl Walk<'_> {
         self.undo_by_hand(true) || self.by_hand(step, true) || self.override_one(step)
     }
 
-    /// What somebody edited by hand the session cannot put back, and says so. False if all are as they were.
+    /// Restores flags that someone edited by hand, which the session reports that it cannot
+    /// restore. False if there were none.
     fn put_flags_back(&mut self) -> bool {
         let prepared = self
             .sim
@@ -285,7 +290,7 @@ impl Walk<'_> {
         })
     }
 
-    /// Says that a step's actions were done by hand, having done them or not.
+    /// Reports that a step's actions were done by hand, truthfully or not.
     fn by_hand(&mut self, step: &StepState, truly: bool) -> bool {
         let said = self.does(&Command::ByHand {
             step: step.id.clone(),
@@ -333,7 +338,7 @@ impl Walk<'_> {
         }
     }
 
-    /// The same change as an action makes, by a person's own hand.
+    /// Makes the change of an action by hand.
     fn does_itself(&mut self, at: usize, step: &StepId, host: &HostName, kind: Kind) {
         let (step, host) = (step.clone(), host.clone());
         let outputs = self.sim.state.outputs.iter();
@@ -379,7 +384,7 @@ impl Walk<'_> {
         said
     }
 
-    /// Does by hand what has to be done on a host that was left out and answers again, and says so.
+    /// Repairs an excluded host that is reachable again, and reports that to the session.
     fn sees_to_who_is_back(&mut self) {
         let out = self
             .sim
@@ -406,7 +411,7 @@ impl Walk<'_> {
         });
     }
 
-    /// Anything that is offered.
+    /// Tries a random command.
     pub fn tries_something(&mut self) {
         let Some(step) = self.sim.state.current().cloned() else {
             return;

@@ -1,4 +1,4 @@
-//! One walk of the shipped runbook through a world that interferes. Everything in it follows from its seed.
+//! One simulation of the shipped runbook under interference. Its seed determines everything.
 
 use firstlight::session::{
     ActionRequest, CheckRequest, Command, Effect, Given, Life, Outcome, Purpose, Report, State,
@@ -16,9 +16,9 @@ use super::{
 };
 use crate::session::sim::{Fine, Sim, World};
 
-/// Answers after which a walk that does not end is stuck.
+/// A simulation that has not ended after this many answers is stuck.
 const ANSWERS_MAX: usize = 40_000;
-/// What a person does at most, once nobody interferes any more.
+/// The most actions that the user takes after the interference has stopped.
 const ROUNDS_MAX: usize = 400;
 
 impl World for Cluster {
@@ -35,14 +35,14 @@ impl World for Cluster {
     }
 }
 
-/// What happens next by itself.
+/// Something that is scheduled to happen without user input.
 #[derive(Debug)]
 enum Due {
     Begins(Effect),
     Told(Command),
 }
 
-/// True for a look that may tell whether an attempt happened.
+/// True for a check that may show whether an attempt happened.
 fn settles_doubt(due: &Due) -> bool {
     let Due::Begins(Effect::Check(request)) = due else {
         return false;
@@ -53,24 +53,25 @@ fn settles_doubt(due: &Due) -> bool {
     )
 }
 
-/// A session, its world, and whoever acts on both.
+/// A session, its cluster, and the user who acts on both.
 pub struct Walk<'a> {
     pub sim: Sim<Cluster>,
     pub rng: fastrand::Rng,
     pub operator: Operator,
-    /// Changes that the session began since anybody did anything.
+    /// Changes that the session has started since the last user input or interference.
     pub alone: usize,
-    /// When somebody interfered last.
+    /// The time of the last interference.
     pub interfered: u64,
     opened: &'a State,
     due: Vec<(u64, u64, Due)>,
-    /// Numbers what is due, in the order in which it was asked for.
+    /// Numbers the entries of `due` in the order in which they were requested.
     asked: u64,
-    /// Events, and what was due, before the last command; nothing of what followed from it has begun.
+    /// The event count and `asked` before the last command, as long as none of its effects has
+    /// started.
     fresh: Option<(usize, u64)>,
-    /// Looks that were asked for since anything else was.
+    /// Checks that were requested since the last other effect.
     quiet: u32,
-    /// Every answer comes, and at once.
+    /// No answer is lost or delayed.
     steady: bool,
     wrong: Option<String>,
     trace: Option<Vec<String>>,
@@ -96,7 +97,7 @@ impl<'a> Walk<'a> {
         walk
     }
 
-    /// A session over a cluster whose replicas hold this.
+    /// Creates a session on a cluster with these logs.
     pub fn over(
         logs: [Option<Holds>; 3],
         start: &'a Sim<Fine>,
@@ -123,7 +124,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Walks to the end: with interference first, then without.
+    /// Runs to the end: first with interference, then without.
     pub fn run(&mut self) -> Result<(), String> {
         self.sim.begin();
         self.take_over_pending();
@@ -135,7 +136,7 @@ impl<'a> Walk<'a> {
                 break;
             }
             let waits = self.waits();
-            // Most happens while a person reads.
+            // Most interference happens while the session waits for the user.
             if trouble > 0 && self.rng.usize(..if waits { 8 } else { often }) == 0 {
                 trouble -= 1;
                 self.trouble();
@@ -154,7 +155,7 @@ impl<'a> Walk<'a> {
         self.ends()
     }
 
-    /// Walks to the end with nobody about but a careful person, who has answered this.
+    /// Runs to the end without interference, with a careful user who has given this answer.
     pub fn undisturbed(&mut self, input: &str, answer: &str) -> Result<(), String> {
         self.steady = true;
         self.sim.begin();
@@ -166,7 +167,7 @@ impl<'a> Walk<'a> {
         self.ends()
     }
 
-    /// A careful person, and nobody else: it comes to an end.
+    /// A careful user must be able to finish the session if nobody interferes.
     fn ends(&mut self) -> Result<(), String> {
         for _ in 0..ROUNDS_MAX {
             self.settles()?;
@@ -192,7 +193,7 @@ impl<'a> Walk<'a> {
         ))
     }
 
-    /// Lets things happen until a person is needed.
+    /// Runs until the session needs the user.
     fn settles(&mut self) -> Result<(), String> {
         for _ in 0..ANSWERS_MAX {
             if self.sim.state.is_over() || self.waits() || !self.happens() {
@@ -206,7 +207,7 @@ impl<'a> Walk<'a> {
         ))
     }
 
-    /// True if nothing goes on without a person, as far as a screen shows.
+    /// True if the session waits for the user, as far as the screen would show.
     fn waits(&self) -> bool {
         use firstlight::session::{StepCondition, step_condition};
         let state = &self.sim.state;
@@ -230,7 +231,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The next thing that is due comes about; false if there is none.
+    /// Runs the next entry of `due`. False if there is none.
     pub fn happens(&mut self) -> bool {
         let next = (0..self.due.len()).min_by_key(|at| (self.due[*at].0, self.due[*at].1));
         let Some(next) = next else { return false };
@@ -251,7 +252,7 @@ impl<'a> Walk<'a> {
         self.fresh = None;
         match effect {
             Effect::Check(request) => {
-                // Now and then an answer is lost, or comes late and tells of what was.
+                // Occasionally an answer is lost, or arrives late and is out of date.
                 let (late, report) = match self.rng.u8(..) {
                     _ if self.steady => (0, self.sim.world.check(&request)),
                     0 => (request.timeout_ms, Report::unknown("no answer came")),
@@ -353,7 +354,7 @@ impl<'a> Walk<'a> {
         self.take_over_pending();
     }
 
-    /// A person asks for something; false if it is refused.
+    /// Sends a user command. False if it is refused.
     pub fn does(&mut self, command: &Command) -> bool {
         self.remember();
         let (asked, seq) = (self.sim.say(command), self.sim.state.seq);
@@ -382,7 +383,7 @@ impl<'a> Walk<'a> {
             } else {
                 0
             };
-            // The longer nothing changes the later somebody looks, so that a walk is short.
+            // Checks become less frequent while nothing changes, to keep the simulation short.
             self.quiet = if after > 0 { self.quiet + 1 } else { 0 };
             let late = self.rng.u64(1..20) + after * u64::from(self.quiet / 16).min(4);
             self.is_due(after + late, Due::Begins(effect));
@@ -412,8 +413,9 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The process that drives the session dies. What it had handed out may have begun; what came of it nobody heard. The last
-    /// events may be torn off, if nothing had followed from them. Another process takes the session up.
+    /// Kills the process that drives the session, and resumes in another one. Attempts that it had
+    /// requested may have started, and their outcomes are lost. The last events may be lost too, if
+    /// none of their effects had started.
     fn is_killed(&mut self) {
         let (kept, handed_out) = self.fresh.unwrap_or((self.sim.events.len(), self.asked));
         let torn = self.fresh.is_some() && self.rng.bool();

@@ -1,5 +1,5 @@
-//! What is wrong with what the program is given, and with the disk and the hosts it works on: each
-//! with a clear end, its own exit code, and nothing lost.
+//! Bad input, a full disk and unreachable hosts. Each ends with a clear message and its own exit
+//! code, and nothing is lost.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -21,7 +21,7 @@ use super::{
 };
 
 #[test]
-fn a_broken_runbook_is_told_whole_with_places() {
+fn broken_runbook_reports_every_error_with_its_line() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let text = fs::read_to_string(concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -51,7 +51,7 @@ fn a_broken_runbook_is_told_whole_with_places() {
 }
 
 #[test]
-fn what_is_not_known_is_named() {
+fn unknown_names_are_reported_with_their_exit_codes() {
     let rig = Rig::bare();
     let scenario = rig
         .run(&["practice", "--headless", "--scenario", "corupt-log"])
@@ -64,9 +64,9 @@ fn what_is_not_known_is_named() {
     rig.run(&["report", "nosuchsession"]).expect(8);
 }
 
-/// Neither a scheduler that is down nor a script without a terminal is a defect.
+/// Neither a scheduler that is down nor a script without a terminal is a bug in Firstlight.
 #[test]
-fn what_is_no_defect_has_its_own_code() {
+fn down_scheduler_and_missing_terminal_have_own_exit_codes() {
     let rig = Rig::bare();
     let down = rig.file(
         "down.yaml",
@@ -83,13 +83,14 @@ fn what_is_no_defect_has_its_own_code() {
     );
 }
 
-/// Walks until an answer does not fit, before anything is done to a cluster that does not even run.
+/// Runs a session on a stopped cluster until it gets stuck, before any change. Returns the answers
+/// file.
 fn stuck(rig: &Rig) -> String {
     let answers = rig.file(
         "stuck.yaml",
         &answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0"),
     );
-    // Nothing of the cluster runs, so that its master does not answer.
+    // The cluster is not running, so its master does not answer.
     let ran = rig.walk(&answers).wait(SHORT).expect(7);
     assert!(ran.err.contains("running-tasks"), "{}", ran.err);
     answers
@@ -97,7 +98,7 @@ fn stuck(rig: &Rig) -> String {
 
 #[test]
 #[ignore = "long"]
-fn a_torn_end_is_set_aside_and_damage_refuses() {
+fn torn_journal_end_is_set_aside_and_damage_is_refused() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let answers = stuck(&rig);
     let (id, dir) = (rig.id(), rig.session());
@@ -132,7 +133,7 @@ fn a_torn_end_is_set_aside_and_damage_refuses() {
 }
 
 #[test]
-fn answers_for_another_plan_do_not_count() {
+fn answers_for_another_plan_are_refused() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let bound = |digest: &str| {
         answers_text(Scenario::WipedLog).replace("plan: practice", &format!("plan: {digest}"))
@@ -141,7 +142,7 @@ fn answers_for_another_plan_do_not_count() {
     let ran = rig.walk(&other).wait(SHORT).expect(4);
     assert!(ran.err.contains("another plan"), "{}", ran.err);
     assert!(rig.sessions().is_empty());
-    // With the digest that is printed for it, what counts is what is missing.
+    // With the correct digest, the error is about the missing answers.
     let digest = rig
         .run(&[
             "plan",
@@ -160,7 +161,7 @@ fn answers_for_another_plan_do_not_count() {
         .wait(SHORT)
         .expect(4);
     assert!(ran.err.contains("consequence `whole`"), "{}", ran.err);
-    // Answers for practice are for practice.
+    // Practice answers are refused for a real cluster.
     let inventory = fs::read_to_string(rig.inventory()).unwrap();
     let real = inventory.lines().map(|line| {
         if line.contains("practice: true") {
@@ -188,7 +189,7 @@ fn answers_for_another_plan_do_not_count() {
 }
 
 #[test]
-fn answers_that_lack_something_begin_nothing() {
+fn incomplete_answers_start_no_session() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let (inventory, text) = (rig.inventory(), answers_text(Scenario::WipedLog));
     for (from, to, says) in [
@@ -240,14 +241,14 @@ fn a_backup_that_does_not_decode_is_not_staged() {
     rig.verify();
 }
 
-/// An address that takes no connection and refuses none: its queue is full.
+/// An address that neither accepts nor refuses connections, because its queue is full.
 fn silent() -> (u16, Vec<Box<dyn Send>>) {
     let server = socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
     bind(&server, &SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).unwrap();
     listen(&server, 0).unwrap();
     let address = SocketAddrV4::try_from(getsockname(server.as_fd()).unwrap()).unwrap();
     let mut held: Vec<Box<dyn Send>> = vec![Box::new(server)];
-    // One more than fits: the one that gets no answer shows that it is full.
+    // Connect until an attempt times out, which shows that the queue is full.
     while let Ok(stream) = TcpStream::connect_timeout(&address.into(), Duration::from_millis(200)) {
         held.push(Box::new(stream));
     }
@@ -278,7 +279,7 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
     // Long enough for the connection that gets no answer, also on a busy machine.
     let text = answers_text(Scenario::WipedLog).replace("wait: 3min", "wait: 20s");
     let answers = rig.file("answers.yaml", &text);
-    // The address contradicts the scheduler that runs, and nothing is stopped.
+    // The address does not match the running scheduler, so nothing is stopped.
     let ran = rig
         .run(&[
             "run",
@@ -307,7 +308,7 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
         "{}",
         ran.err
     );
-    // What it leaves is said, and nobody begins anew over it unasked.
+    // The remaining changes are reported, and a new session is refused by default.
     let (id, left) = (
         rig.id(),
         "scheduler is STOPPED since \u{201c}Stop every scheduler\u{201d}",
@@ -333,7 +334,7 @@ fn a_scheduler_that_does_not_answer_is_unknown_and_blocks() {
     rig.verify();
 }
 
-/// A file system of its own, unmounted with the test.
+/// A small file system that is unmounted at the end of the test.
 struct Small(PathBuf);
 
 impl Small {
@@ -380,7 +381,8 @@ fn a_full_disk_stops_the_session_and_loses_nothing() {
         ran.err
     );
     fs::remove_file(&ballast).unwrap();
-    // What could not be written was not done: the record is whole, and the recovery goes on from it.
+    // Nothing was done without its record, so the journal is complete and the recovery resumes from
+    // it.
     let resumed = rig
         .start(&[
             "resume",

@@ -1,4 +1,4 @@
-//! What somebody restores by hand while a session is under way outlives the session.
+//! Data that someone restores by hand during a session is never overwritten by that session.
 
 use std::path::{Path, PathBuf};
 
@@ -26,7 +26,7 @@ fn held(rig: &Rig) -> Vec<u64> {
         .iter()
         .map(|one| rig.cluster().layout().home(&one.name).log_dir());
     let tasks = homes.map(|log| {
-        // A log that is open, or was left by a kill, has its own exit code.
+        // Ignore the exit code, which differs for a log that is open or was left by a kill.
         let out = rig
             .run(&["log", "inspect", "--json", &log.display().to_string()])
             .out;
@@ -40,7 +40,7 @@ fn held(rig: &Rig) -> Vec<u64> {
 
 #[test]
 #[ignore = "long"]
-fn a_backup_that_was_committed_by_hand_outlives_an_abandon() {
+fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let answers = answers_text(Scenario::CorruptLog).replace("kill 6 tasks", "kill no task");
@@ -74,7 +74,7 @@ fn a_backup_that_was_committed_by_hand_outlives_an_abandon() {
 
     let mut terminal = Terminal::run(program(&["resume", "last"], rig.state()), (45, 140));
     terminal.wait("resumed: ");
-    // What is no longer as it was is listed first, as soon as it is found.
+    // The wizard first lists what has changed, as soon as it finds the changes.
     for _ in 0..40 {
         terminal.press("\u{1b}");
         terminal.press("A");
@@ -114,8 +114,8 @@ fn aside(log: &Path) -> PathBuf {
         .unwrap()
 }
 
-/// Leaves a restore before its commit, with every log moved aside and begun anew. Somebody then does something to as many of the
-/// logs, and it is abandoned; what it says at its end.
+/// Stops a restore before its commit, with every log moved aside and reinitialized. Then applies
+/// `somebody` to `count` of the logs, abandons the session, and returns the output.
 fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usize) -> Ran {
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
     let stops = text.replace("overwrite practice", "do not overwrite practice");
@@ -130,7 +130,7 @@ fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usiz
         .map(|one| one.name.as_str());
     let logs = hosts.map(|host| (host, rig.cluster().layout().home(host).log_dir()));
     let mut logs: Vec<_> = logs.map(|(host, log)| (host, aside(&log), log)).collect();
-    // Any write may have reached a quorum only: what has them all comes first.
+    // A write may have reached only a quorum, so put the most complete logs first.
     logs.sort_by_key(|(_, aside, _)| {
         let view = inspect(&Directory::new(aside)).summary.mesos_view;
         (view.holes, std::cmp::Reverse(view.end))
@@ -153,7 +153,7 @@ fn abandoned_after(rig: &Rig, somebody: impl Fn(&str, &Path, &Path), count: usiz
     .wait(WALK)
 }
 
-/// Puts the log that was moved aside on so many hosts back by hand.
+/// Restores the old log by hand on `count` hosts, and abandons the session.
 fn abandoned_after_some_were_restored(rig: &Rig, count: usize) -> Ran {
     let restore = |host: &str, log: &Path, aside: &Path| {
         rig.cluster()
@@ -186,10 +186,11 @@ fn is_left_down(rig: &Rig, before: &Before, ran: &Ran) {
     }
 }
 
-/// Somebody tidies up. A scheduler over a blank log would register as another framework, and what runs would be nobody's.
+/// Someone deletes the old logs. A scheduler with a blank log would register as a new framework,
+/// and orphan the running tasks.
 #[test]
 #[ignore = "long"]
-fn after_the_old_logs_were_removed_an_abandon_starts_nothing() {
+fn abandon_starts_nothing_if_the_old_logs_were_removed() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let ran = abandoned_after(
@@ -203,7 +204,7 @@ fn after_the_old_logs_were_removed_an_abandon_starts_nothing() {
 
 #[test]
 #[ignore = "long"]
-fn logs_that_a_quorum_got_back_by_hand_are_served() {
+fn abandon_starts_the_cluster_if_a_quorum_was_restored_by_hand() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let ran = abandoned_after_some_were_restored(&rig, 2);
@@ -217,7 +218,7 @@ fn logs_that_a_quorum_got_back_by_hand_are_served() {
 
 #[test]
 #[ignore = "long"]
-fn over_one_log_that_was_got_back_by_hand_nothing_is_started() {
+fn abandon_starts_nothing_if_one_log_was_restored_by_hand() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let ran = abandoned_after_some_were_restored(&rig, 1);
@@ -237,7 +238,7 @@ fn over_one_log_that_was_got_back_by_hand_nothing_is_started() {
         report.contains(&copy) && report.contains("someone has restored a log"),
         "{report}"
     );
-    // What it says to do is done: another session brings the one log back to the others.
+    // Follow the advice: a new session copies that log to the other hosts.
     let answers = answers_text(Scenario::LostQuorum)
         .replace("the log of s1", &format!("the log of {}", host.name));
     rig.walk(&rig.file("copy.yaml", &answers))

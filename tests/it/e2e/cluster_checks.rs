@@ -1,4 +1,4 @@
-//! Whether a cluster is whole, by its own files, processes and answers.
+//! Checks that a cluster is healthy, using its own files, processes and responses.
 
 #![expect(
     clippy::unwrap_used,
@@ -22,7 +22,7 @@ use firstlight::{
 
 use super::rig::{Rig, SHORT, get, wait_for};
 
-/// Flags that stand on a command line only while the cluster is prepared.
+/// Flags that are on the command line only while the schedulers are isolated from Mesos.
 const PREPARED_FLAGS: [&str; 2] = ["-max_registration_delay", "-reconciliation_initial_delay"];
 
 /// A cluster as it was before anybody touched it.
@@ -33,7 +33,7 @@ pub struct Before {
 }
 
 impl Before {
-    /// Remembers what has to be put back, and what the newest fit backup holds.
+    /// Records the flags files, the running tasks and the newest usable backup.
     pub fn of(rig: &Rig) -> Self {
         let cluster = rig.cluster();
         let files = cluster
@@ -52,7 +52,7 @@ impl Before {
         }
     }
 
-    /// Flags files are byte for byte what they were.
+    /// Asserts that the flags files are byte for byte the originals.
     pub fn flags_are_back(&self) {
         for (file, bytes) in self.flags.iter().filter(|(file, _)| !is_away(file)) {
             assert_eq!(&std::fs::read(file).unwrap(), bytes, "{}", file.display());
@@ -65,7 +65,7 @@ impl Before {
         own.for_each(|(file, bytes)| std::fs::write(file, bytes).unwrap());
     }
 
-    /// Everything that a recovery promises.
+    /// Asserts everything that a recovery promises.
     pub fn is_whole(&self, rig: &Rig) {
         self.flags_are_back();
         nothing_is_prepared(rig);
@@ -75,7 +75,7 @@ impl Before {
         self.tasks_are_the_backups(rig, &leader);
     }
 
-    /// Everything that ran still does, and one scheduler leads it.
+    /// Asserts that every task still runs, and that exactly one scheduler leads.
     pub fn lost_nothing(&self, rig: &Rig) {
         self.flags_are_back();
         let leader = leader(rig);
@@ -106,7 +106,8 @@ impl Before {
             "in the backup, and not in the scheduler: {missing:?}"
         );
         for task in tasks.iter().filter(|task| !saved.contains(task.id())) {
-            // What the master did not know any more was lost and is scheduled anew, as a child of what was saved.
+            // A saved task that the master no longer knew is lost, and is rescheduled as a child of
+            // that task.
             let parent = task.ancestor_id.as_ref();
             assert!(
                 parent.is_some_and(|id| held.contains(id)),
@@ -115,7 +116,7 @@ impl Before {
             );
         }
         let now = running(rig).unwrap();
-        // What was on its way in the backup may come under another id.
+        // A task that was not yet running in the backup may get a new id.
         let steady = list_tasks(&self.backup)
             .unwrap()
             .into_iter()
@@ -134,7 +135,7 @@ impl Before {
         );
     }
 
-    /// What ran before and does not any more.
+    /// The tasks that ran before and no longer run.
     pub fn lost(&self, rig: &Rig) -> Vec<String> {
         let now = running(rig).unwrap();
         self.running.difference(&now).cloned().collect()
@@ -170,7 +171,7 @@ fn state(rig: &Rig) -> Option<serde_json::Value> {
     serde_json::from_slice(&body).ok()
 }
 
-/// Ids of what runs, as the master says, whether its framework is there or away.
+/// Ids of the running tasks according to the master, whether or not their framework is connected.
 pub fn running(rig: &Rig) -> Option<BTreeSet<String>> {
     let state = state(rig)?;
     let tasks = state["frameworks"]
@@ -185,12 +186,12 @@ pub fn running(rig: &Rig) -> Option<BTreeSet<String>> {
     )
 }
 
-/// True for what lies on a machine that is switched off.
+/// True if the path is on a machine that is switched off.
 fn is_away(path: &Path) -> bool {
     path.ancestors().any(|dir| dir.join("machine.off").exists())
 }
 
-/// Where the only scheduler is that calls itself leader, if it is the only one.
+/// The address of the leader, if exactly one scheduler claims to lead.
 pub fn leads(rig: &Rig) -> Option<String> {
     let schedulers = rig
         .cluster()
@@ -205,7 +206,7 @@ pub fn leads(rig: &Rig) -> Option<String> {
     leaders.next().filter(|_| leaders.next().is_none())
 }
 
-/// The same as soon as there is one.
+/// Waits until exactly one scheduler leads, and returns its address.
 pub fn leader(rig: &Rig) -> String {
     wait_for("one scheduler leads", SHORT, || leads(rig))
 }
@@ -247,8 +248,8 @@ fn nothing_is_prepared(rig: &Rig) {
     }
 }
 
-/// Files and directories that the program made beside the cluster's own and its machines': drafts and originals, marks,
-/// and what keeps a manager from starting a scheduler.
+/// Files and directories that Firstlight left on the hosts: temporary files, saved originals,
+/// locks, and files that block a scheduler's start.
 pub fn leftovers(rig: &Rig) -> Vec<PathBuf> {
     let mut found = Vec::new();
     visit(&rig.path(""), &mut |path| {
@@ -265,7 +266,7 @@ pub fn leftovers(rig: &Rig) -> Vec<PathBuf> {
     found
 }
 
-/// Every file and directory below one.
+/// Visits every file and directory below `dir`.
 pub fn visit(dir: &Path, see: &mut dyn FnMut(&Path)) {
     let Ok(entries) = std::fs::read_dir(dir) else {
         return;
@@ -279,7 +280,7 @@ pub fn visit(dir: &Path, see: &mut dyn FnMut(&Path)) {
     }
 }
 
-/// How often a line with these words stands in the logs of all schedulers.
+/// Counts the lines with this text in the logs of all schedulers.
 pub fn log_lines(rig: &Rig, words: &str) -> usize {
     let cluster = rig.cluster();
     let files = cluster

@@ -1,4 +1,5 @@
-//! A host is dead, from the beginning or in the middle, and comes back. What counts is who leads then, and with which state.
+//! A host dies before or during a session, and returns. The tests check which scheduler leads then,
+//! and with which state.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -19,14 +20,14 @@ use super::{
 use crate::screen::{Terminal, program};
 
 const DEAD: &str = "s3";
-/// The answers of somebody who knows that it is dead.
+/// Answers that exclude the dead host.
 const LEAVE_OUT: &str = "leave_out: { s3: its disk died }\ninputs:\n";
 
 fn switch(rig: &Rig, host: &str, verb: Verb) {
     rig.cluster().service(host, Service::Machine, verb).unwrap();
 }
 
-/// Where the log on a host begins and ends, by its files.
+/// The first and last position of a host's log, read from its files.
 fn log(rig: &Rig, host: &str) -> (u64, u64) {
     let view = inspect(&Directory::new(
         &rig.cluster().layout().home(host).log_dir(),
@@ -36,7 +37,8 @@ fn log(rig: &Rig, host: &str) -> (u64, u64) {
     (view.begin.unwrap(), view.end.unwrap())
 }
 
-/// Takes away the marks of a session that is over: they stay for the host that was away, until the next one begins.
+/// Removes the locks of a finished session. They stay for the absent host until the next session
+/// starts.
 pub fn unmark(rig: &Rig) {
     rig.run(&[
         "sessions",
@@ -74,7 +76,8 @@ pub fn elect_with_it(rig: &Rig) {
     }
 }
 
-/// Walks until a step is done, and cuts the power of a host then: the walk ends where it needs that host.
+/// Runs until a step is done, then powers a host off. The run ends at the next step that needs the
+/// host.
 fn dies_after(rig: &Rig, step: &str, text: &str) -> Ran {
     let text = text
         .replace("retries: 2", "retries: 0")
@@ -89,7 +92,7 @@ fn dies_after(rig: &Rig, step: &str, text: &str) -> Ran {
     walk.wait(WALK)
 }
 
-/// Says something in the session, as the wizard does.
+/// Applies a command to the session, as the wizard does.
 pub fn say(rig: &Rig, command: &Command) {
     let sessions = Sessions::at(rig.session().parent().unwrap());
     let holder = Holder::this_process("tester", "here", system_clock());
@@ -101,7 +104,7 @@ pub fn say(rig: &Rig, command: &Command) {
 
 #[test]
 #[ignore = "long"]
-fn dead_from_the_beginning_and_back_with_its_old_log() {
+fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     let before = Before::of(&rig);
     rig.walk(&answers(Scenario::DeadHost)).wait(WALK).expect(0);
@@ -126,14 +129,14 @@ fn dead_from_the_beginning_and_back_with_its_old_log() {
             .out
             .contains("when s3 returns: (1) Its scheduler may have started")
     );
-    // While it is off nobody has done anything there.
+    // The host is still off, so it cannot have been repaired.
     let settle = ["settle", DEAD, "--because", "its log was moved aside"];
     let refused = rig.run(&settle).expect(3).err;
     assert!(
         refused.contains("s3 is not repaired yet") && refused.contains("--gone"),
         "{refused}"
     );
-    // Nobody has moved its log aside: its scheduler starts over the old one.
+    // Nobody has moved its log aside, so its scheduler starts with the old log.
     switch(&rig, DEAD, Verb::Start);
     elect_with_it(&rig);
     before.is_whole(&rig);
@@ -142,7 +145,7 @@ fn dead_from_the_beginning_and_back_with_its_old_log() {
         seen.contains("it answers again and has to be repaired"),
         "{seen}"
     );
-    // Its old log stands in the way, unless it has led meanwhile and has everything by now.
+    // Its old log makes `settle` fail, unless the host has led meanwhile and so has caught up.
     if rig.run(&settle).code != Some(0) {
         switch(&rig, DEAD, Verb::Stop);
         let old = rig.cluster().layout().home(DEAD).log_dir();
@@ -165,10 +168,11 @@ fn dead_from_the_beginning_and_back_with_its_old_log() {
     rig.verify();
 }
 
-/// Back with its own flags while the others are still prepared: nothing is started for real beside it.
+/// The host returns with its normal flags while the others are still isolated. No scheduler is
+/// started normally while it runs.
 #[test]
 #[ignore = "long"]
-fn back_before_the_others_start_for_real() {
+fn host_that_returns_early_blocks_the_normal_start() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     let before = Before::of(&rig);
     let walk = rig.walk(&answers(Scenario::DeadHost));
@@ -176,7 +180,7 @@ fn back_before_the_others_start_for_real() {
         let there = || !rig.sessions().is_empty() && rig.events().iter().any(wanted);
         wait_for(what, WALK, || there().then_some(()));
     };
-    // While the backup is committed: a machine takes its time to boot.
+    // Power on during the commit, because a machine takes time to boot.
     comes(
         "the commit",
         &|event| matches!(event, Event::AttemptStarted { step, .. } if step.as_str() == "commit"),
@@ -212,10 +216,10 @@ fn back_before_the_others_start_for_real() {
     rig.verify();
 }
 
-/// Whoever leaves the last page open sees it come back, and what to do there.
+/// A user who leaves the last page open sees the host return, and what to do on it.
 #[test]
 #[ignore = "long"]
-fn back_after_the_end() {
+fn last_page_shows_a_host_that_returns_after_the_end() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     let asked = answers_text(Scenario::DeadHost)
         .replace("start-normal: start practice", "start-normal: do not");
@@ -237,7 +241,7 @@ fn back_after_the_end() {
 
 #[test]
 #[ignore = "long"]
-fn dead_in_the_middle() {
+fn restore_resumes_without_a_host_that_died_midway() {
     let rig = Rig::up(Scenario::WipedLog, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::WipedLog);
@@ -259,7 +263,7 @@ fn dead_in_the_middle() {
     unmark(&rig);
     before.is_whole(&rig);
     rig.verify();
-    // What it was told before it died is still so there, and is said.
+    // The changes made before the host died are still there, and are listed.
     let listed = rig.run(&["sessions"]).expect(0).out;
     assert!(
         listed.contains("when s3 returns: (1) undo this change"),
@@ -267,7 +271,7 @@ fn dead_in_the_middle() {
     );
     let home = rig.cluster().layout().home(DEAD);
     before.put_flags_back(home.dir());
-    // The next step may have moved it aside by then.
+    // The next step may already have moved the log aside.
     if home.log_dir().exists() {
         std::fs::rename(home.log_dir(), home.log_dir().with_extension("old")).unwrap();
     }
@@ -293,7 +297,7 @@ fn dead_in_the_middle() {
 
 #[test]
 #[ignore = "long"]
-fn an_abandon_with_a_dead_host_brings_the_others_back() {
+fn abandon_with_a_dead_host_restarts_the_others() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
@@ -323,7 +327,7 @@ fn an_abandon_with_a_dead_host_brings_the_others_back() {
 }
 
 #[test]
-fn with_two_of_three_dead_nothing_is_begun() {
+fn no_session_starts_with_two_of_three_hosts_dead() {
     let rig = Rig::up(Scenario::DeadHost, 3);
     switch(&rig, "s2", Verb::Stop);
     let text = answers_text(Scenario::DeadHost).replace(

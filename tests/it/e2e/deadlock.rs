@@ -1,4 +1,5 @@
-//! A scheduler that deadlocked ignores SIGTERM. The restore says so, and goes on once an answers file lets it use SIGKILL.
+//! A deadlocked scheduler ignores SIGTERM. The restore reports that, and continues once an answers
+//! file allows SIGKILL.
 
 use super::{
     cluster_checks::leader,
@@ -10,7 +11,7 @@ use firstlight::{practice::Scenario, session::Event};
 #[ignore = "long"]
 fn a_scheduler_that_ignores_sigterm_is_named_and_killed_on_request() {
     let rig = Rig::up(Scenario::Healthy, 3);
-    // Before that, a scheduler may still give up and restart, which would end the deadlock.
+    // Until there is a leader, a scheduler may give up and restart, which would end the deadlock.
     leader(&rig);
     let home = rig.cluster().layout().home("s2");
     std::fs::write(home.deadlock_file(), "").unwrap();
@@ -34,7 +35,7 @@ fn a_scheduler_that_ignores_sigterm_is_named_and_killed_on_request() {
         "second.yaml",
         &answers.replace("inputs:\n", "kill: { s2: it deadlocked }\ninputs:\n"),
     );
-    // What the commit is asked for depends on the newest backup, and is no matter of this test.
+    // The commit's phrase depends on the newest backup, and does not matter here.
     let ran = rig.run(&["resume", "last", "--answers", &with_kill]);
     let stopped = |event: &Event| matches!(event, Event::StepDone { step } if step.as_str() == "stop-schedulers");
     assert!(rig.events().iter().any(stopped), "{}", ran.tail());

@@ -1,5 +1,5 @@
-//! A cluster that is found out: the inventory that is written is one to work with, says where each value is from, and
-//! what does not go together is said and not smoothed over. Then the check-up over the same cluster.
+//! `discover` writes a usable inventory, names the source of each value, and reports
+//! contradictions. `doctor` then checks the same cluster.
 
 use std::{
     collections::BTreeMap,
@@ -26,7 +26,7 @@ use crate::{
 /// Long enough for a machine with one busy core.
 const PATIENCE: Duration = Duration::from_mins(1);
 
-/// One leads, and the others stand by with their replicas open.
+/// True if one scheduler leads, and the others stand by with their replicas open.
 pub fn is_whole(rig: &Rig) -> bool {
     let in_state = |state: &str| {
         let gauge = format!("scheduler_lifecycle_{state} 1");
@@ -60,7 +60,7 @@ fn up() -> Rig {
     rig
 }
 
-/// Names every scheduler where no election does.
+/// Builds a `--scheduler` option for every scheduler, for use without an election in ZooKeeper.
 fn named(rig: &Rig, host: impl Fn(usize, &PlannedScheduler) -> String) -> Vec<String> {
     let all = rig.cluster().plan().schedulers.iter().enumerate();
     all.map(|(at, scheduler)| {
@@ -78,7 +78,7 @@ fn read(text: &str) -> Inventory {
         .unwrap_or_else(|problems| panic!("{problems}\n{text}"))
 }
 
-/// What a check-up says of all that is in a state, by check and host.
+/// The messages of `doctor` for all rows in one state, by check and host.
 fn rows(ran: &Ran, state: &str) -> BTreeMap<(String, String), String> {
     let found: Value =
         serde_json::from_str(&ran.out).unwrap_or_else(|error| panic!("{error}: {}", ran.tail()));
@@ -112,7 +112,8 @@ fn with(found: &str, name: &str, vars: &[(&str, &str)]) -> String {
     found.to_string()
 }
 
-/// An inventory that names what the running schedulers do not use, and one that lacks the leader.
+/// `doctor` reports values that the running schedulers do not use, and an inventory that lacks the
+/// leader.
 fn what_is_not_the_running_schedulers_is_said(rig: &Rig, found: &str) {
     let (log, link) = (
         rig.cluster().layout().home("s1").log_dir(),
@@ -211,9 +212,9 @@ fn what_is_not_the_running_schedulers_is_said(rig: &Rig, found: &str) {
     );
 }
 
-/// A scheduler that a session holds down is that session's to start.
+/// If a session blocks a scheduler's start, `doctor` names that session, which has to start it.
 fn who_holds_a_scheduler_down_is_said(rig: &Rig) {
-    // Killed while it only looks.
+    // Kill the session while it is still read-only.
     let walk = rig.walk(&rig.file("begun.yaml", &answers_text(Scenario::WipedLog)));
     wait_for("it is begun", PATIENCE, || (rig.seq() > 3).then_some(()));
     walk.signal(rustix::process::Signal::KILL);
@@ -255,7 +256,7 @@ fn who_holds_a_scheduler_down_is_said(rig: &Rig) {
 
 #[test]
 #[ignore = "long"]
-fn a_cluster_is_found_out_and_found_again() {
+fn discover_writes_a_stable_inventory_that_doctor_checks() {
     let rig = up();
     let direct = if zookeeper_installed() {
         Vec::new()
@@ -278,7 +279,8 @@ fn a_cluster_is_found_out_and_found_again() {
     );
     assert!(ran.err.contains("Wrote "), "{}", ran.err);
 
-    // What the cluster itself says of itself, down to the letter; the dead address is any dead one.
+    // The values match the cluster's own inventory exactly. Only the dead address may be any dead
+    // address.
     for scheduler in &own.groups.values().next().unwrap().hosts {
         for var in [
             "http_at",
@@ -328,7 +330,7 @@ fn a_cluster_is_found_out_and_found_again() {
             .replace('\n', " ")
             .contains("with the same values")
     );
-    // What only a person knows stays.
+    // Values that were added by hand are kept.
     let edited = text
         .replace("  practice: true\n", "  practice: true\n  api: { netrc: false }\n")
         .replace("groups:\n", "firewall: { manager: nftables, outside: probe }\ngroups:\n  probes: { hosts: [{ name: probe, reach: local }] }\n")
@@ -359,7 +361,7 @@ fn a_cluster_is_found_out_and_found_again() {
     );
     what_is_not_the_running_schedulers_is_said(&rig, &text);
 
-    // What the inventory does not say is not known, neither good nor bad.
+    // A check whose value is missing from the inventory is unknown: it neither passes nor fails.
     let unsaid = ["quorum:", "version:", "scheduler_user:", "backup_dir:"];
     let less = text.lines().filter(|line| {
         !unsaid
@@ -394,7 +396,7 @@ fn a_cluster_is_found_out_and_found_again() {
         );
     }
 
-    // One goes down, and one comes back with another quorum.
+    // One scheduler goes down, and comes back with another quorum size.
     let layout = rig.cluster().layout();
     rig.cluster()
         .service("s3", Service::Scheduler, Verb::Stop)
@@ -439,7 +441,7 @@ fn a_cluster_is_found_out_and_found_again() {
 }
 
 #[test]
-fn a_cluster_is_found_out_over_ssh() {
+fn discover_works_over_ssh() {
     let Some(ssh) = SshRig::start(3, "") else {
         return;
     };
@@ -530,7 +532,7 @@ fn a_cluster_is_found_out_over_ssh() {
         "{other}"
     );
 
-    // A person fills it in, and takes sudo for granted where it is not.
+    // The user fills in the missing value, and configures sudo on a host where it does not work.
     let log = rig
         .cluster()
         .layout()
@@ -577,7 +579,7 @@ fn a_cluster_is_found_out_over_ssh() {
 }
 
 #[test]
-fn what_is_not_known_is_said() {
+fn unknown_clusters_and_unreachable_hosts_are_reported() {
     let rig = Rig::bare();
     let ran = rig.run(&["discover", "nowhere"]).expect(3);
     assert!(
@@ -611,14 +613,14 @@ fn what_is_not_known_is_said() {
 }
 
 #[test]
-fn the_schema_of_a_check_up_is_the_committed_one() {
+fn doctor_schema_matches_the_committed_file() {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/doctor.schema.json");
     let printed = Rig::bare().run(&["schema", "doctor"]).expect(0).out;
     let committed = fs::read_to_string(path).unwrap_or_default();
     assert_eq!(printed, committed);
 }
 
-/// A manager that ends with the test, its service first.
+/// A service manager that is stopped at the end of the test, after its service.
 struct Manager(Child);
 
 impl Manager {
@@ -647,7 +649,7 @@ impl Drop for Manager {
 }
 
 #[test]
-fn what_looks_after_a_scheduler_is_seen() {
+fn discover_detects_runit_and_supervisor() {
     if ["runsv", "supervisord"]
         .iter()
         .any(|program| !Path::new("/usr/bin").join(program).exists())
@@ -724,7 +726,7 @@ fn what_looks_after_a_scheduler_is_seen() {
 }
 
 #[test]
-fn a_scheduler_that_is_down_is_found_out_from_its_files() {
+fn discover_reads_the_files_of_a_scheduler_that_is_down() {
     let able = Command::new("unshare")
         .args(["-m", "true"])
         .output()
@@ -752,7 +754,7 @@ fn a_scheduler_that_is_down_is_found_out_from_its_files() {
         "HTTP_PORT=8081\nQUORUM_SIZE=1\nZK_ENDPOINTS=\"127.0.0.1:1\"\nMESOS_MASTER=\"zk://${ZK_ENDPOINTS}/mesos\"\n\
          ZK_SERVERSET_PATH=/aurora/scheduler\nLOGDB_FILE_PATH=/var/lib/aurora/scheduler/db\n",
     );
-    // The machine's own files, for this program alone.
+    // Replace the machine's own files, for this process only.
     let at = |name: &str| rig.path(name).display().to_string();
     let script = format!(
         "mount --bind {} /etc/default && mount --bind {} /etc/init.d && mount --bind {} /var/lib && exec {PROGRAM} \
@@ -788,7 +790,7 @@ fn a_scheduler_that_is_down_is_found_out_from_its_files() {
 }
 
 #[test]
-fn what_cannot_be_seen_is_asked_once() {
+fn discover_asks_once_for_values_that_it_cannot_find() {
     let place = Place::new();
     let config = place.path("config").display().to_string();
     let args = [
@@ -803,7 +805,7 @@ fn what_cannot_be_seen_is_asked_once() {
     terminal.wait("quorum: replicas that have to agree");
     terminal.press("3\r");
     terminal.wait("zookeeper: ZooKeeper's servers");
-    // The end of the input leaves the rest open.
+    // End of input leaves the remaining values unset.
     terminal.press("\u{4}");
     assert_eq!(terminal.code(), 16);
     let text = fs::read_to_string(place.path("found.yaml")).unwrap();
@@ -818,7 +820,7 @@ fn what_cannot_be_seen_is_asked_once() {
     assert!(text.contains("zookeeper: UNSEEN"), "{text}");
 }
 
-/// A process that calls itself a scheduler and waits for the end of its input.
+/// A process that poses as a scheduler and waits for the end of its input.
 struct Claims(Child);
 
 impl Claims {
@@ -843,7 +845,7 @@ impl Drop for Claims {
 }
 
 #[test]
-fn nobody_becomes_a_scheduler_by_his_own_word() {
+fn discover_does_not_trust_a_process_posing_as_a_scheduler() {
     const NOBODY: u32 = 65_534;
     if !rustix::process::getuid().is_root() {
         assert!(
@@ -853,7 +855,7 @@ fn nobody_becomes_a_scheduler_by_his_own_word() {
         eprintln!("SKIPPED: only root can start what another user runs");
         return;
     }
-    // A plan that names a program of one's own, in a directory of one's own.
+    // A plan that names another user's program, in a directory of that user's choice.
     let rig = Rig::created(Scenario::Healthy, 1);
     let layout = rig.cluster().layout();
     let (evil, home) = (
@@ -907,7 +909,7 @@ fn nobody_becomes_a_scheduler_by_his_own_word() {
     ] {
         assert!(!out.contains(said), "{said} in\n{out}");
     }
-    // Whose it is a person may know.
+    // An existing inventory can name that user as the scheduler's user.
     let known = "format: 1\ncluster: { name: south, vars: { scheduler_user: nobody } }\ngroups: { schedulers: { hosts: [{ name: s1, reach: local }] } }\n";
     let config = rig.path("config/firstlight");
     fs::create_dir_all(&config).unwrap();
@@ -925,7 +927,8 @@ fn nobody_becomes_a_scheduler_by_his_own_word() {
     fs::remove_file(config.join("south.yaml")).unwrap();
     drop(claims);
 
-    // A manager's configuration that another user may write is not run, though root started the scheduler.
+    // A service manager's configuration that another user can write is not used, even though root
+    // started the scheduler.
     let supervisord = rig.file(
         "supervisord",
         &format!("sh -c 'read x' sh {class} {cluster} -native_log_file_path=/db\n:\n"),

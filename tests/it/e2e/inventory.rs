@@ -1,4 +1,5 @@
-//! What an inventory says wrongly is found before a session begins; what is found later all the same is mended under it.
+//! Errors in an inventory are found before a session starts. Errors that show up later can be fixed
+//! during the session.
 
 use std::fs;
 
@@ -17,11 +18,11 @@ use crate::{
 };
 
 #[test]
-fn values_that_a_step_cannot_read_are_found_before_anything_is_begun() {
+fn invalid_values_are_found_before_a_session_starts() {
     let runbook = load_runbook("shipped", RUNBOOKS[0].yaml.as_bytes()).unwrap();
     let zone = "    vars:\n      http_at";
     let s2 = "{ name: s2, reach: local";
-    // What is written, in place of what, where it is found, and what is said.
+    // The original text, its replacement, the path of the error, and its message.
     for (from, to, path, says) in [
         (
             "quorum: 2",
@@ -181,7 +182,7 @@ fn values_that_a_step_cannot_read_are_found_before_anything_is_begun() {
 }
 
 #[test]
-fn a_check_up_shows_what_no_step_could_read() {
+fn doctor_reports_invalid_inventory_values() {
     let rig = Rig::bare();
     let wrong = INVENTORY.replacen("quorum: 2", "quorum: two", 1).replacen(
         "  vars:\n",
@@ -273,7 +274,7 @@ fn inventory(rig: &Rig, name: &str, hosts: &str, seen: &str, made: &str) -> Stri
 }
 
 #[test]
-fn the_wizard_goes_on_with_a_mended_inventory() {
+fn wizard_continues_with_a_fixed_inventory() {
     let rig = Rig::bare();
     let (runbook, answers) = (
         rig.file("small.yaml", RUNBOOK),
@@ -298,7 +299,7 @@ fn the_wizard_goes_on_with_a_mended_inventory() {
 }
 
 #[test]
-fn what_was_seen_by_the_old_inventory_is_looked_at_anew() {
+fn read_only_step_reruns_if_its_inventory_value_changes() {
     let rig = Rig::bare();
     let last = "      - id: last
         title: Last
@@ -312,7 +313,7 @@ fn what_was_seen_by_the_old_inventory_is_looked_at_anew() {
             every: 200ms
             within: 500ms
 ";
-    // What only looks comes first, with what it wrote down.
+    // The first step is read-only here, and records what it found.
     let runbook = RUNBOOK
         .replace("needs: {", "needs: { cluster: [last],")
         .replace("danger: changes", "danger: reads")
@@ -347,7 +348,7 @@ fn what_was_seen_by_the_old_inventory_is_looked_at_anew() {
             .filter(|event| matches!(event, Event::StepDone { step } if step.as_str() == "make"))
             .count()
     };
-    // What nothing has used yet changes nothing that was seen.
+    // Changing a value that no finished step has used reruns nothing.
     resume(&with("seen", "/nor/this")).expect(5);
     assert_eq!(looks(), 1);
     resume(&with("there", &there)).expect(0);
@@ -355,7 +356,7 @@ fn what_was_seen_by_the_old_inventory_is_looked_at_anew() {
 }
 
 #[test]
-fn a_session_goes_on_with_a_mended_inventory() {
+fn resume_continues_with_a_fixed_inventory() {
     let rig = Rig::bare();
     let (runbook, answers) = (
         rig.file("small.yaml", RUNBOOK),
@@ -363,7 +364,7 @@ fn a_session_goes_on_with_a_mended_inventory() {
     );
     let there = rig.file("there", "");
     let wrong = inventory(&rig, "wrong.yaml", ONE, "/no/such/file", "made");
-    // An answer in other letters than those that are kept is given once.
+    // An answer whose letter case differs from the stored form is given only once.
     let ran = rig
         .run(&["run", &runbook, "--cluster", &wrong, "--answers", &answers])
         .expect(5);

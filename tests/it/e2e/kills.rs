@@ -1,5 +1,5 @@
-//! The program is killed again and again while it recovers, and taken up each time. The recovery ends
-//! as if nothing had happened, and nothing that destroys happens twice.
+//! The program is killed repeatedly during a recovery, and resumed each time. The recovery ends as
+//! usual, and no destructive action runs twice.
 
 use std::{
     collections::BTreeSet,
@@ -23,7 +23,7 @@ use firstlight::{
     session::{Command, Event, Outcome},
 };
 
-/// Events that say that something got further; what a resume looks at again does not count.
+/// Events that show progress. Checks that a resume repeats do not count.
 const PROGRESS: [&str; 5] = [
     "{\"attempt_started\"",
     "{\"attempt_finished\"",
@@ -31,11 +31,11 @@ const PROGRESS: [&str; 5] = [
     "{\"step_done\"",
     "{\"confirmed\"",
 ];
-/// A kill after so many of them: more than twenty over a whole recovery.
+/// Progress events between two kills. This gives more than twenty kills per recovery.
 const STRIDE: usize = 11;
-/// How often a walk has to be killed in its course.
+/// The minimum number of kills in one recovery.
 const KILLS_MIN: usize = 20;
-/// Steps of which every action may happen once only.
+/// Steps whose actions must each run only once.
 const DESTRUCTIVE: [&str; 8] = [
     "stop-schedulers",
     "set-flags",
@@ -47,7 +47,8 @@ const DESTRUCTIVE: [&str; 8] = [
     "start-normal",
 ];
 
-/// The journal of a rig's session as it grows: it is long, and looked at every few milliseconds.
+/// Reads a session's journal incrementally, because it is long and is polled every few
+/// milliseconds.
 struct Written<'r> {
     rig: &'r Rig,
     read: u64,
@@ -58,7 +59,7 @@ impl<'r> Written<'r> {
         Self { rig, read: 0 }
     }
 
-    /// Whole lines that came since the last look.
+    /// Returns the complete lines that were added since the last call.
     fn more(&mut self) -> Vec<String> {
         let read = || -> std::io::Result<Vec<u8>> {
             let Some(dir) = self.rig.sessions().pop() else {
@@ -83,7 +84,8 @@ impl<'r> Written<'r> {
             .collect()
     }
 
-    /// Kills the walk at a line for which it is time to; what it left if it ended before.
+    /// Kills the program at the first line for which `now` is true. Returns its output if it exited
+    /// before that.
     fn kill_at(&mut self, mut walk: Running, mut now: impl FnMut(&str) -> bool) -> Option<Ran> {
         let until = std::time::Instant::now() + WALK;
         loop {
@@ -93,9 +95,9 @@ impl<'r> Written<'r> {
             if self.more().iter().filter(|line| now(line)).count() > 0 {
                 walk.signal(Signal::KILL);
                 let ran = walk.wait(Duration::from_secs(10));
-                // What came before the signal did is known then, too.
+                // Also pass on the lines that were written before the signal arrived.
                 self.more().iter().for_each(|line| _ = now(line));
-                // It may have ended by itself in that very moment.
+                // The program may have exited at that very moment.
                 return (ran.signal.is_none()).then_some(ran);
             }
             std::thread::sleep(Duration::from_millis(3));
@@ -103,7 +105,7 @@ impl<'r> Written<'r> {
     }
 }
 
-/// An action that was begun: its step, its host, its number and what it takes back.
+/// Parses a started action: its step, its host, its number and what it undoes.
 fn action_begun(line: &str) -> Option<[String; 4]> {
     if !line.contains("{\"attempt_started\"") {
         return None;
@@ -118,7 +120,8 @@ fn action_begun(line: &str) -> Option<[String; 4]> {
     Some(["step", "host", "action", "undoes"].map(named))
 }
 
-/// Walks to the end, and kills the walk each time that something is begun which was not before. `of` says what counts.
+/// Runs to the end, and kills the program whenever a new action starts. `of` selects the actions
+/// and decides which are new.
 fn killed_at_each<T: Ord>(
     rig: &Rig,
     answers: &str,
@@ -200,7 +203,7 @@ fn ends_as_ever(rig: &Rig, before: &Before) {
     );
 }
 
-/// Directories of old logs beside a log.
+/// Counts the old logs that were moved aside next to a log.
 fn asides(log: &Path) -> usize {
     let name = format!(
         "{}.aside-",
@@ -217,7 +220,8 @@ fn asides(log: &Path) -> usize {
         .count()
 }
 
-/// Actions of a step that happened: those with a good result, and those that were found to have happened.
+/// Counts a step's actions that happened: those that succeeded, and those later found to have
+/// happened.
 fn done(rig: &Rig, is: impl Fn(&Kind) -> bool, step: &str) -> usize {
     let events = rig.events();
     let ours = |event: &Event| match event {
@@ -249,7 +253,7 @@ fn done(rig: &Rig, is: impl Fn(&Kind) -> bool, step: &str) -> usize {
 
 #[test]
 #[ignore = "long"]
-fn twenty_kills_spread_over_a_recovery() {
+fn recovery_survives_twenty_kills() {
     let (rig, before, answers) = setting();
     let (mut kills, mut written) = (0, Written::by(&rig));
     loop {
@@ -272,7 +276,7 @@ fn twenty_kills_spread_over_a_recovery() {
 
 #[test]
 #[ignore = "long"]
-fn killed_the_moment_that_each_destructive_action_is_on_record() {
+fn recovery_survives_a_kill_at_each_destructive_step() {
     let (rig, before, answers) = setting();
     let step = |[step, ..]: [String; 4]| DESTRUCTIVE.contains(&step.as_str()).then_some(step);
     let (kills, ran) = killed_at_each(&rig, &answers, step);
@@ -281,10 +285,10 @@ fn killed_the_moment_that_each_destructive_action_is_on_record() {
     ends_as_ever(&rig, &before);
 }
 
-/// Hosts go on side by side, so that one kill may strike several of their actions.
+/// Hosts run in parallel, so one kill may hit several actions.
 #[test]
 #[ignore = "long"]
-fn killed_at_each_action_of_the_commit_and_of_the_clean_up() {
+fn recovery_survives_a_kill_at_each_commit_and_cleanup_action() {
     let (rig, before, answers) = setting();
     let steps = [
         "commit",
@@ -301,10 +305,11 @@ fn killed_at_each_action_of_the_commit_and_of_the_clean_up() {
     ends_as_ever(&rig, &before);
 }
 
-/// Given up right before the commit: the clean-up puts the old logs back, however often it is killed.
+/// The session is abandoned right before the commit. The cleanup restores the old logs, however
+/// often it is killed.
 #[test]
 #[ignore = "long"]
-fn killed_at_each_action_of_the_clean_up_after_an_abandon() {
+fn abandon_survives_a_kill_at_each_cleanup_action() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let text = answers_text(Scenario::Healthy).replace("keep_log: \"yes\"", "keep_log: \"no\"");
@@ -330,12 +335,13 @@ fn killed_at_each_action_of_the_clean_up_after_an_abandon() {
     rig.verify();
 }
 
-/// The leader dies with a backup staged on it. The restore follows whoever leads then, and commits there what it stages there.
+/// The leader dies with a staged backup. The restore stages the backup again on the next leader,
+/// and commits it there.
 #[test]
 #[ignore = "long"]
-fn a_leader_that_dies_before_the_commit_is_followed() {
+fn backup_is_staged_again_if_the_leader_dies_before_the_commit() {
     let (rig, before, answers) = setting();
-    // With another phrase the walk ends right before the commit.
+    // A wrong phrase ends the run right before the commit.
     let wrong = std::fs::read_to_string(&answers)
         .unwrap()
         .replace("overwrite ", "do not overwrite ");

@@ -1,5 +1,5 @@
-//! The real program, driven as a script would, over clusters of real processes. What counts is what
-//! the cluster shows afterwards, not what the program says.
+//! The real program, driven like a script, against clusters of real processes. The tests check the
+//! cluster's state afterwards, not just the program's output.
 
 mod bad_input;
 mod by_hand;

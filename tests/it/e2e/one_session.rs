@@ -1,4 +1,5 @@
-//! One session a cluster: whoever begins beside it changes nothing, and the marks go with the session.
+//! One session per cluster: a second session changes nothing, and the locks are removed when the
+//! session ends.
 
 use std::path::PathBuf;
 
@@ -10,10 +11,10 @@ use super::{
     rig::{Ran, Rig, SHORT, WALK, answers, wait_for},
 };
 
-/// What refuses a session beside another one.
+/// The exit code of a session that is refused because of another one.
 const HELD: i32 = 8;
 
-/// The marks on the cluster's hosts.
+/// The session locks on the cluster's hosts.
 fn marks(rig: &Rig) -> Vec<PathBuf> {
     leftovers(rig)
         .into_iter()
@@ -21,7 +22,8 @@ fn marks(rig: &Rig) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Begins two restores in the same moment, the second one with this state; what both came to.
+/// Starts two restores at the same time, the second with the state directory `other`. Returns both
+/// results.
 fn together(rig: &mut Rig, other: PathBuf) -> [Ran; 2] {
     let answers = answers(Scenario::CorruptLog);
     let own = rig.state().to_owned();
@@ -49,14 +51,14 @@ fn one_restores(rig: &Rig, before: &Before, both: [Ran; 2]) {
         "{}",
         refused.tail()
     );
-    // Done once, on every host, and nothing is left.
+    // The restore ran once, on every host, and left nothing behind.
     before.is_whole(rig);
     assert_eq!(log_lines(rig, "] commitRecovery("), 1);
 }
 
 #[test]
 #[ignore = "long"]
-fn of_two_that_begin_together_one_restores() {
+fn only_one_of_two_concurrent_sessions_restores() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let state = rig.state().to_owned();
@@ -71,7 +73,7 @@ fn of_two_that_begin_together_one_restores() {
 
 #[test]
 #[ignore = "long"]
-fn of_two_that_know_nothing_of_each_other_one_restores() {
+fn only_one_of_two_sessions_with_separate_state_restores() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let elsewhere = rig.path("elsewhere");
@@ -79,11 +81,11 @@ fn of_two_that_know_nothing_of_each_other_one_restores() {
     one_restores(&rig, &before, both);
 }
 
-/// One that was killed before it changed anything is no hindrance to its owner, and is one to everybody else. One that
-/// changed something is taken up, or taken over.
+/// A session that was killed before any change blocks everyone except its owner. A session that has
+/// made changes must be resumed or taken over.
 #[test]
 #[ignore = "long"]
-fn a_mark_stays_while_something_is_changed() {
+fn lock_stays_while_a_session_has_unfinished_changes() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
     let (before, answers) = (Before::of(&rig), answers(Scenario::CorruptLog));
     let begun = |rig: &Rig, word: &str| {
@@ -117,7 +119,7 @@ fn a_mark_stays_while_something_is_changed() {
         refused.tail()
     );
     rig.state_at(&own);
-    // Its owner begins anew, and this time stops the schedulers.
+    // The owner starts a new session, which this time stops the schedulers.
     kill_at(&rig, "\"step\":\"set-flags\"");
     assert_eq!(rig.sessions().len(), 2);
     assert_eq!(marks(&rig).len(), 3);
@@ -152,10 +154,10 @@ fn a_mark_stays_while_something_is_changed() {
     before.is_whole(&rig);
 }
 
-/// From another state directory, as from another machine, after the one before was killed in the middle.
+/// The program is killed midway. Another state directory stands for another machine.
 #[test]
 #[ignore = "long"]
-fn a_session_is_taken_over_from_what_its_cluster_knows() {
+fn session_is_taken_over_from_the_journal_copy_on_a_host() {
     let mut rig = Rig::up(Scenario::CorruptLog, 3);
     let (before, answers) = (Before::of(&rig), answers(Scenario::CorruptLog));
     let walk = rig.walk(&answers);
@@ -188,7 +190,7 @@ fn a_session_is_taken_over_from_what_its_cluster_knows() {
     });
     walk.signal(Signal::KILL);
     walk.wait(SHORT);
-    // From a third one, after the commit: what was predicted comes along.
+    // Take over from a third machine, after the commit. The prediction is transferred too.
     rig.state_at(&rig.path("a-third"));
     rig.run(&[&from[..], &["--because", "his too"]].concat())
         .expect(0);
@@ -207,7 +209,7 @@ fn a_session_is_taken_over_from_what_its_cluster_knows() {
         "{report}"
     );
     assert!(rig.seq() > known);
-    // What the first machine knows is old by now.
+    // The first machine's journal is now out of date.
     rig.state_at(&own);
     let old = rig
         .run(&["resume", &id, "--answers", &answers])
@@ -217,7 +219,7 @@ fn a_session_is_taken_over_from_what_its_cluster_knows() {
         "{}",
         old.tail()
     );
-    // It is not offered there again.
+    // The first machine no longer offers to resume the session.
     let listed = rig.run(&["sessions"]).expect(0).out;
     assert!(
         listed.contains("not finished on this machine: ") && !listed.contains("unfinished"),

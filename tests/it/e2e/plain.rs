@@ -1,4 +1,4 @@
-//! What only reads: the plan, the prediction, the tables, and events as lines of JSON.
+//! Read-only commands and output: the plan, the dry run, the tables, and events as JSON lines.
 
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -94,7 +94,7 @@ fn the_plan_has_every_command_for_every_host() {
 #[test]
 fn events_are_lines_of_json() {
     let rig = Rig::created(Scenario::WipedLog, 1);
-    // Nothing of the cluster runs, so that its master does not answer.
+    // The cluster is not running, so its master does not answer.
     let text = answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0");
     let answers = rig.file("answers.yaml", &text);
     let args = [
@@ -130,7 +130,7 @@ fn events_are_lines_of_json() {
 
 /// The practice cluster leaves a `clusters.json`, which needs no inventory: with ZooKeeper the leader is looked up there.
 #[test]
-fn a_cluster_is_found_where_auroras_own_commands_find_it() {
+fn cluster_is_found_through_clusters_json() {
     let rig = Rig::up(Scenario::Healthy, 2);
     let urls = rig
         .cluster()
@@ -171,7 +171,8 @@ fn a_cluster_is_found_where_auroras_own_commands_find_it() {
         "{}",
         ran.out
     );
-    // The name of an entry that is not the cluster's own: whoever answers is not taken for it.
+    // The entry's name differs from the cluster's own name, so the scheduler that answers is not
+    // accepted.
     rig.run(&["backup", "list", "--cluster", "practice-s1"])
         .expect(14);
     rig.run(&["backup", "list", "--cluster", "practise"])

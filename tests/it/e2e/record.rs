@@ -1,4 +1,4 @@
-//! The report beside a session's journal: it is there while the session goes on, and after a crash.
+//! The report next to a session's journal exists during the session, and after a crash.
 
 use std::fs;
 
@@ -59,7 +59,7 @@ fn the_report_is_there_after_a_crash() {
     ]);
     let dir = wait_for("the report tells of the first step", SHORT, || {
         let dir = rig.sessions().pop()?;
-        // The page for a browser comes last.
+        // The HTML report is written last.
         let text = fs::read_to_string(dir.join("report.md")).ok()?;
         (text.contains("**The quick one**: done") && dir.join("report.html").exists())
             .then_some(dir)

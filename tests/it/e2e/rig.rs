@@ -1,5 +1,5 @@
-//! What every end-to-end test stands on: a directory of its own, the program with a limit on its time,
-//! a practice cluster that goes down with the test.
+//! The fixture of every end-to-end test: a temporary directory, the program with a time limit, and
+//! a practice cluster that stops with the test.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -21,22 +21,23 @@ use firstlight::{
 
 /// The program.
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_firstlight");
-/// The runbook that is walked.
+/// The runbook under test.
 pub const RUNBOOK: &str = "aurora-restore-from-backup";
-/// Longest for one walk on a loaded machine; an idle one takes half a minute.
+/// Time limit for one recovery on a loaded machine. An idle machine takes half a minute.
 pub const WALK: Duration = Duration::from_mins(4);
-/// Longest for what only reads.
+/// Time limit for read-only commands.
 pub const SHORT: Duration = Duration::from_mins(1);
-/// The cluster's waits are that much shorter: a sweep after 31 minutes comes after six seconds.
+/// The cluster's waits are shorter by this factor: a reconciliation after 31 minutes comes after
+/// six seconds.
 pub const SPEED: f64 = 300.0;
-/// Lines of each log that are told of a test that failed.
+/// How many lines of each log a failed test prints.
 const LAST_WORDS: usize = 30;
-/// Characters of each of them.
+/// The maximum number of characters in each of those lines.
 const LAST_WIDTH: usize = 300;
-/// How often something that is awaited is looked at.
+/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
-/// What a run of the program left.
+/// The result of a run of the program.
 #[derive(Debug)]
 pub struct Ran {
     /// Its exit code; none if a signal ended it.
@@ -50,14 +51,14 @@ pub struct Ran {
 }
 
 impl Ran {
-    /// The same, if it ended with this code.
+    /// Asserts the exit code.
     #[track_caller]
     pub fn expect(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{}", self.tail());
         self
     }
 
-    /// Its last words.
+    /// The exit status and the end of the output, for failure messages.
     pub fn tail(&self) -> String {
         let out: Vec<&str> = self.out.lines().rev().take(25).collect();
         let out = out.into_iter().rev().collect::<Vec<_>>().join("\n");
@@ -68,7 +69,7 @@ impl Ran {
     }
 }
 
-/// A program that runs. It is killed with the test.
+/// A running program. It is killed at the end of the test.
 pub struct Running {
     child: Child,
     out: PathBuf,
@@ -170,7 +171,8 @@ impl Rig {
         }
     }
 
-    /// Why a test failed is in what the cluster and the sessions wrote, and that goes with the test.
+    /// Prints the end of the scheduler logs and journals. They explain a failure, and are deleted
+    /// with the test.
     fn say_last_words(&self) {
         let cluster = self.cluster.iter();
         let mut files: Vec<PathBuf> = cluster
@@ -186,7 +188,7 @@ impl Rig {
         files.iter().for_each(|file| print_end(file));
     }
 
-    /// With a cluster that is made and not started.
+    /// With a cluster that is created but not started.
     pub fn created(scenario: Scenario, schedulers: usize) -> Self {
         let mut rig = Self::bare();
         let mut options = Options::new(PROGRAM);
@@ -205,7 +207,7 @@ impl Rig {
         rig
     }
 
-    /// Takes a cluster over, which goes down with it.
+    /// Takes ownership of a cluster, and stops it on drop.
     pub fn holds(&mut self, cluster: Cluster) {
         self.cluster = Some(cluster);
     }
@@ -215,7 +217,7 @@ impl Rig {
         self.cluster.as_ref().unwrap()
     }
 
-    /// A place in its directory.
+    /// A path in the rig's directory.
     pub fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }
@@ -230,7 +232,7 @@ impl Rig {
         state.clone_into(&mut self.state);
     }
 
-    /// A file in its directory.
+    /// Writes a file in the rig's directory, and returns its path.
     pub fn file(&self, name: &str, text: &str) -> String {
         let path = self.path(name);
         std::fs::write(&path, text).unwrap();
@@ -269,7 +271,7 @@ impl Rig {
         self.cluster().inventory_path().display().to_string()
     }
 
-    /// Starts the walk of the recovery.
+    /// Starts the recovery with these answers.
     pub fn walk(&self, answers: &str) -> Running {
         self.start(&[
             "run",
@@ -291,7 +293,7 @@ impl Rig {
             .filter(|dir| !hidden(dir))
             .collect();
         dirs.sort();
-        // The names of two that begin within a second do not tell which was first.
+        // Names do not show the order of two sessions that start within the same second.
         dirs.sort_by_key(|dir| {
             std::fs::metadata(dir)
                 .and_then(|found| found.created())
@@ -331,11 +333,11 @@ impl Rig {
         })
     }
 
-    /// What happened, as the library reads it.
+    /// The journal's events, as the library reads them.
     pub fn events(&self) -> Vec<Event> {
         let dir = self.session();
         let sessions = firstlight::journal::Sessions::at(dir.parent().unwrap());
-        // A session that is being made has a directory before it has a record.
+        // A new session has a directory before it has its first record.
         let records = match sessions.open_read_only(dir.file_name().unwrap().to_str().unwrap()) {
             Err(JournalError::Empty(_)) => Vec::new(),
             read => read.unwrap().0,
@@ -343,13 +345,13 @@ impl Rig {
         records.into_iter().map(|record| record.event).collect()
     }
 
-    /// `journal verify`, which must be content.
+    /// Asserts that `journal verify` succeeds.
     #[track_caller]
     pub fn verify(&self) {
         self.run(&["journal", "verify", &self.id()]).expect(0);
     }
 
-    /// The report as it was left beside the journal.
+    /// The report that is stored next to the journal.
     pub fn report(&self) -> String {
         std::fs::read_to_string(self.session().join("report.md")).unwrap()
     }
@@ -374,7 +376,7 @@ pub fn answers_text(scenario: Scenario) -> String {
     std::fs::read_to_string(answers(scenario)).unwrap()
 }
 
-/// Waits until something holds.
+/// Polls until `check` returns a value.
 #[track_caller]
 pub fn wait_for<T>(what: &str, limit: Duration, mut check: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + limit;
@@ -387,7 +389,7 @@ pub fn wait_for<T>(what: &str, limit: Duration, mut check: impl FnMut() -> Optio
     }
 }
 
-/// A page of the server at `address:port`.
+/// Fetches a page from the server at `address:port`.
 pub fn get(at: &str, path: &str) -> Option<(u16, Vec<u8>)> {
     let mut stream = TcpStream::connect(at).ok()?;
     stream.set_read_timeout(Some(SHORT)).ok()?;

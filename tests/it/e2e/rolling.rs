@@ -1,4 +1,4 @@
-//! A runbook of another kind, with the generic kinds only, over real servers that are restarted.
+//! A rolling restart of real servers, with a runbook that uses only the generic kinds.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -46,7 +46,7 @@ status)
 esac
 "#;
 
-/// Not a test by itself: an instance, when the control script starts this program.
+/// Not a real test: the control script runs it as a server instance.
 #[test]
 fn serves() {
     let Some(home) = std::env::var_os(SERVE).map(PathBuf::from) else {
@@ -112,7 +112,7 @@ fn free_port() -> u16 {
 
 #[test]
 #[ignore = "long"]
-fn restarts_one_after_the_other() {
+fn instances_restart_one_after_the_other() {
     let rig = Rig::bare();
     let root = rig.path("web");
     for dir in INSTANCES.into_iter().chain(["bin", "releases"]) {

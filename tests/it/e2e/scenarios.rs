@@ -1,4 +1,4 @@
-//! Every scenario of the practice cluster, walked without a terminal to a cluster that is whole.
+//! Every scenario of the practice cluster, run without a terminal until the cluster is healthy.
 
 #![expect(
     clippy::unwrap_used,
@@ -21,14 +21,14 @@ use super::{
     rig::{Rig, WALK, answers, answers_text},
 };
 
-/// Walks a scenario with the answers shipped for it; the verdict on the log must be this.
+/// Runs a scenario with its shipped answers, and asserts the verdict on the log.
 fn recovers(scenario: Scenario, decision: &str) {
     let rig = Rig::up(scenario, 3);
     answered(&rig, &answers(scenario));
     judged(&rig, decision, "no");
 }
 
-/// What the verdict says, and whether it goes against an answer.
+/// Asserts the verdict, and whether it contradicts an answer.
 fn judged(rig: &Rig, decision: &str, contradicted: &str) {
     let verdict = outputs(rig, "verdict");
     assert_eq!(
@@ -70,7 +70,7 @@ fn answered(rig: &Rig, answers: &str) {
     exactly_the_predicted(rig, &before);
 }
 
-/// What the session found under a name, on whichever host.
+/// The outputs that the session stored in a register, from any host.
 pub fn outputs(rig: &Rig, register: &str) -> Value {
     let dir = rig.session();
     let (records, _) = Sessions::at(dir.parent().unwrap())
@@ -84,7 +84,7 @@ pub fn outputs(rig: &Rig, register: &str) -> Value {
     found.unwrap_or_else(|| panic!("nothing was found as {register}"))
 }
 
-/// Ids of the tasks of which a prediction lists one of these fates, from the file that was kept.
+/// Ids of the tasks with one of these fates, from a prediction's evidence file.
 fn fated(rig: &Rig, register: &str, fates: &[&str]) -> BTreeSet<String> {
     let file = outputs(rig, register)["evidence"]["file"]
         .as_str()
@@ -106,7 +106,8 @@ fn doomed(rig: &Rig, register: &str) -> BTreeSet<String> {
     )
 }
 
-/// What is gone by the cluster's own state, without those that the prediction says may go either way.
+/// The tasks that are gone according to the cluster, except those whose fate was predicted as
+/// uncertain.
 fn surely_lost(rig: &Rig, before: &Before) -> BTreeSet<String> {
     let either = fated(rig, "doomed", &["assigned", "pending-runs"]);
     before
@@ -116,7 +117,8 @@ fn surely_lost(rig: &Rig, before: &Before) -> BTreeSet<String> {
         .collect()
 }
 
-/// What was predicted before staging and before the commit is what the cluster's own state says was killed.
+/// Asserts that the predictions before staging and before the commit match the tasks that were
+/// really killed.
 fn exactly_the_predicted(rig: &Rig, before: &Before) {
     let lost = surely_lost(rig, before);
     assert_eq!(
@@ -131,7 +133,8 @@ fn exactly_the_predicted(rig: &Rig, before: &Before) {
     );
     let happened = outputs(rig, "happened");
     assert_eq!(happened["as_predicted"], "yes", "{happened:#}");
-    // The end names all that is gone, and says what of it stood in the number that was confirmed.
+    // The final report names every task that is gone, and says how many of them were in the
+    // confirmed number.
     let told: BTreeSet<&str> = happened["lost"]
         .as_array()
         .unwrap()
@@ -150,7 +153,8 @@ fn exactly_the_predicted(rig: &Rig, before: &Before) {
         )),
         "{words}"
     );
-    // The new job is gone for good; what was replaced since the backup runs again under a new id.
+    // The new job is gone for good. Tasks that were replaced after the backup run again under new
+    // ids.
     assert_eq!(
         (&happened["again"], &happened["for_good"]),
         (&(gone.len() - 3).into(), &3.into()),
@@ -162,12 +166,12 @@ fn exactly_the_predicted(rig: &Rig, before: &Before) {
         "{report}"
     );
     assert!(report.contains("nothing differs from the prediction"));
-    // An update that goes on, a cron job and a host that is drained are foretold as well.
+    // An update in progress, a cron job and a drained host are predicted as well.
     for said in ["resumes: ROLLING", "cron jobs: ", "maintenance: "] {
         assert!(report.contains(said), "{said}");
     }
     assert!(outputs(rig, "sweep")["at_ms"].is_i64());
-    // The log that was committed says the same before the schedulers start over it.
+    // The committed log gives the same number before the schedulers start on it.
     assert_eq!(outputs(rig, "unknown")["kills"], lost.len());
     let journal = std::fs::metadata(rig.session().join("journal.jsonl"))
         .unwrap()
@@ -177,14 +181,14 @@ fn exactly_the_predicted(rig: &Rig, before: &Before) {
 
 #[test]
 #[ignore = "long"]
-fn a_task_taken_out_of_what_is_staged_is_killed_and_the_phrase_counts_it() {
+fn task_deleted_from_the_staged_backup_is_counted_and_killed() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let wrong = answers_text(Scenario::Healthy).replace(
         "inputs:\n",
         "inputs:\n  delete_tasks: role=ops env=prod job=metrics instance=0\n",
     );
-    // The phrase of the answers counts a task less: nothing is committed.
+    // The phrase in the answers counts one task too few, so nothing is committed.
     let refused = rig.walk(&rig.file("wrong.yaml", &wrong)).wait(WALK);
     assert_ne!(refused.code, Some(0), "{}", refused.tail());
     assert_eq!(
@@ -219,11 +223,11 @@ fn a_task_taken_out_of_what_is_staged_is_killed_and_the_phrase_counts_it() {
     rig.verify();
 }
 
-/// Rotation removes the chosen backup while somebody reads what it will kill: another one is chosen, staged and judged anew, and what
-/// is committed is what is on record.
+/// Rotation removes the chosen backup while the user reads its impact. Another backup is chosen,
+/// staged and judged, and the committed backup is the one on record.
 #[test]
 #[ignore = "long"]
-fn a_backup_that_vanishes_before_the_commit_is_chosen_anew() {
+fn another_backup_is_chosen_if_the_first_one_vanishes() {
     let rig = Rig::up(Scenario::CorruptLog, 3);
     let before = Before::of(&rig);
     let kill = |tasks: &str| {
@@ -243,7 +247,7 @@ fn a_backup_that_vanishes_before_the_commit_is_chosen_anew() {
         rig.start(&["resume", &rig.id(), "--answers", answers])
             .wait(WALK)
     };
-    // The phrase of the first one.
+    // The phrase for the first backup.
     let refused = resume(&kill("6"));
     assert_ne!(refused.code, Some(0), "{}", refused.tail());
     let second = outputs(&rig, "chosen");
@@ -271,14 +275,15 @@ fn a_backup_that_vanishes_before_the_commit_is_chosen_anew() {
 
 #[test]
 #[ignore = "long"]
-fn corrupt_log() {
+fn corrupt_log_is_restored() {
     recovers(Scenario::CorruptLog, "reinitialize");
 }
 
 #[test]
 #[ignore = "long"]
-fn lost_quorum() {
-    // Whoever says that no log is missing is asked to look again; the survivor is found all the same.
+fn lost_quorum_is_restored_despite_a_wrong_answer() {
+    // The user wrongly answers that no log is missing, and is asked to check again. The survivor is
+    // found anyway.
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let wrong = answers_text(Scenario::LostQuorum).replace("damaged: unsure", "damaged: \"no\"");
     let wrong = wrong.replace("survivor: copy", "survivor: restore");
@@ -288,9 +293,10 @@ fn lost_quorum() {
     assert!(report.contains("Check your answers again"), "{report}");
 }
 
-/// Nothing was touched, and how the cluster stands is told all the same: by the first look where it is down.
+/// Nothing is changed, but the cluster's status is still reported. If the cluster is down, that
+/// comes from the first check.
 #[test]
-fn whoever_does_not_restore_hears_whether_it_serves() {
+fn declining_the_restore_reports_whether_the_cluster_is_up() {
     for (scenario, code, says) in [
         (Scenario::Healthy, 9, "practice is UP"),
         (Scenario::Flapping, 23, "practice is DOWN"),
@@ -330,24 +336,24 @@ fn a_simulated_loss_changes_nothing() {
 
 #[test]
 #[ignore = "long"]
-fn flapping() {
+fn flapping_cluster_is_restored() {
     recovers(Scenario::Flapping, "reinitialize");
 }
 
 #[test]
 #[ignore = "long"]
-fn wiped_log() {
+fn wiped_log_is_restored() {
     recovers(Scenario::WipedLog, "reinitialize");
 }
 
 #[test]
 #[ignore = "long"]
-fn stale_backup() {
+fn stale_backup_is_restored() {
     recovers(Scenario::StaleBackup, "reinitialize");
 }
 
 #[test]
 #[ignore = "long"]
-fn healthy() {
+fn healthy_cluster_is_restored() {
     recovers(Scenario::Healthy, "healthy");
 }

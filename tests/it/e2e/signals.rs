@@ -1,4 +1,4 @@
-//! A session that is asked to end, and a second process over a session that is driven.
+//! Signals that stop a session, and a second process that tries to resume a running session.
 
 use firstlight::{practice::Scenario, session::Event};
 use rustix::process::Signal;
@@ -13,7 +13,7 @@ const SENT: [(Signal, usize); 3] = [(Signal::INT, 40), (Signal::TERM, 30), (Sign
 
 #[test]
 #[ignore = "long"]
-fn a_signal_ends_in_good_order_and_the_session_goes_on() {
+fn signal_stops_the_run_cleanly_and_the_session_resumes() {
     let rig = Rig::up(Scenario::WipedLog, 1);
     let before = Before::of(&rig);
     let answers = answers(Scenario::WipedLog);

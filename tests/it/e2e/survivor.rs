@@ -1,4 +1,4 @@
-//! One good copy of the log is left, and it is brought back to the others.
+//! One good copy of the log is left, and is copied to the other replicas.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -20,7 +20,8 @@ use super::{
     scenarios::outputs,
 };
 
-/// Walks to where it is asked what becomes of the surviving log, and has every other replica's directory made anew.
+/// Runs until the question about the surviving log, then recreates the directory of every other
+/// replica.
 fn survivor(made_anew: impl Fn(&Rig, &Path)) -> (Rig, Before) {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let before = Before::of(&rig);
@@ -28,7 +29,7 @@ fn survivor(made_anew: impl Fn(&Rig, &Path)) -> (Rig, Before) {
     rig.walk(&rig.file("asked.yaml", &text))
         .wait(WALK)
         .expect(4);
-    // Wherever the session is told of, whoever reads it learns that nothing serves.
+    // Every command that lists the session shows that the cluster is down.
     for told in [&["sessions"][..], &["brief", "last"]] {
         let told = rig
             .run(told)
@@ -47,7 +48,7 @@ fn survivor(made_anew: impl Fn(&Rig, &Path)) -> (Rig, Before) {
     (rig, before)
 }
 
-/// Goes on with the answer that the surviving log was copied, and with no tick.
+/// Resumes with the answer that the surviving log was copied, and with no checklist item ticked.
 fn copied(rig: &Rig) -> Ran {
     let text = answers_text(Scenario::LostQuorum)
         .replace("survivor: copy", "survivor: copied")
@@ -80,7 +81,7 @@ fn a_colleague_who_takes_over_builds_the_recovered_log_again() {
     before.lost_nothing(&rig);
 }
 
-/// What is advised: the session copies the log of the one replica that is left, and no task is lost.
+/// The recommended way: the session copies the log of the last good replica, and no task is lost.
 #[test]
 fn a_surviving_log_is_copied_to_the_others() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
@@ -102,9 +103,10 @@ fn a_surviving_log_is_copied_to_the_others() {
         })
         .count()
     };
-    // The old logs are kept, each with the list of what was in it.
+    // The old logs are kept, each with its manifest.
     assert_eq!(["s1", "s2", "s3"].map(aside), [2, 2, 2]);
-    // Nobody waits for the first sweep: when it comes and what it kills is said.
+    // The session does not wait for the first reconciliation. It reports when that comes and what
+    // it kills.
     assert_eq!(outputs(&rig, "unknown")["kills"], 0);
     let report = rig.report();
     assert!(
@@ -114,10 +116,10 @@ fn a_surviving_log_is_copied_to_the_others() {
     rig.verify();
 }
 
-/// The same by hand: copied to the others, the log of the one replica that is left brings everything back.
+/// The user copies the log of the last good replica to the others, and nothing is lost.
 #[test]
 #[ignore = "long"]
-fn a_surviving_log_is_brought_back() {
+fn surviving_log_copied_by_hand_is_recovered() {
     let (rig, before) = survivor(|rig, log| {
         let own = rig.cluster().layout().home("s1").log_dir();
         assert!(
@@ -134,10 +136,11 @@ fn a_surviving_log_is_brought_back() {
     rig.verify();
 }
 
-/// Two of three replicas are a quorum: the log is rescued, and whoever ends there says so.
+/// Two of three replicas are a quorum, so the log is recovered once the user confirms that two are
+/// enough.
 #[test]
 #[ignore = "long"]
-fn a_surviving_log_that_a_quorum_holds_is_brought_back() {
+fn surviving_log_copied_by_hand_to_a_quorum_is_recovered() {
     let (rig, before) = survivor(|rig, log| {
         let homes = ["s1", "s2"].map(|name| rig.cluster().layout().home(name).log_dir());
         if *log == homes[1] {
@@ -165,7 +168,7 @@ fn a_surviving_log_that_a_quorum_holds_is_brought_back() {
     before.lost_nothing(&rig);
 }
 
-/// They vote as copies do, and would outvote the log that is left.
+/// Blank replicas vote like copies, and would outvote the surviving log.
 #[test]
 #[ignore = "long"]
 fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
@@ -177,7 +180,7 @@ fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
     });
     copied(&rig).expect(4);
     assert_eq!(outputs(&rig, "copied")["decision"], "survivor");
-    // Whoever gives the log up gets to a backup: what is there now is moved aside.
+    // A user who gives up the log continues with a backup, and the current logs are moved aside.
     let text = answers_text(Scenario::LostQuorum).replace("survivor: copy", "survivor: copied");
     rig.start(&[
         "resume",
@@ -189,7 +192,8 @@ fn blank_replicas_are_not_taken_for_copies_of_the_survivor() {
     .expect(0);
 }
 
-/// Takes one position out of a scheduler's log: what was written there reached a quorum without this replica.
+/// Removes one position from a scheduler's log, as if that write had reached a quorum without this
+/// replica.
 fn miss_a_position(rig: &Rig, host: &str) {
     rig.cluster()
         .service(host, Service::Scheduler, Verb::Stop)
@@ -213,9 +217,10 @@ fn miss_a_position(rig: &Rig, host: &str) {
         .unwrap();
 }
 
-/// What one replica missed, the others had; they are gone. The rest of it is still the best there is.
+/// The replicas that had the missing position are gone. The rest of the log is still the best
+/// available.
 #[test]
-fn a_surviving_log_with_a_gap_is_brought_back() {
+fn surviving_log_with_a_gap_is_recovered() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     miss_a_position(&rig, "s1");
     rig.walk(&answers(Scenario::LostQuorum))
@@ -229,7 +234,7 @@ fn a_surviving_log_with_a_gap_is_brought_back() {
     rig.verify();
 }
 
-/// Goes on with the phrase for the host around whose log the new one is built.
+/// Runs the recovery, with the phrase that names the host whose log is the basis of the new one.
 pub fn recover(rig: &Rig, text: &str) -> Ran {
     rig.walk(&rig.file("asked.yaml", &text.replace("copy the log of s1", "not yet")))
         .wait(WALK)
@@ -245,7 +250,7 @@ pub fn recover(rig: &Rig, text: &str) -> Ran {
     .wait(WALK)
 }
 
-/// A crash of a host can leave a file so.
+/// Truncates the manifest, as a crash of the host can.
 fn cut_manifest(rig: &Rig, host: &str) {
     for file in std::fs::read_dir(rig.cluster().layout().home(host).log_dir()).unwrap() {
         let path = file.unwrap().path();
@@ -265,9 +270,10 @@ fn cut_manifest(rig: &Rig, host: &str) {
     }
 }
 
-/// Of two replicas that are left one opens and lacks a position, and the other one does not open and has it.
+/// Two replicas are left. One opens but lacks a position. The other has that position but does not
+/// open.
 #[test]
-fn what_one_replica_lacks_is_taken_from_a_damaged_one() {
+fn missing_position_is_taken_from_a_damaged_replica() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let before = Before::of(&rig);
     let switch = |name: &str, verb| {
@@ -318,7 +324,8 @@ fn a_log_whose_manifests_are_all_damaged_is_recovered() {
     rig.verify();
 }
 
-/// A dead host may have newer entries: that is said, and its return does not undo the recovery.
+/// A dead host may have newer entries. The session reports that, and the host's return does not
+/// undo the recovery.
 #[test]
 #[ignore = "long"]
 fn a_log_is_recovered_beyond_the_end_of_a_dead_host() {
@@ -356,7 +363,8 @@ fn a_log_is_recovered_beyond_the_end_of_a_dead_host() {
     assert_eq!(before.lost(&rig), Vec::<String>::new());
 }
 
-/// Where CURRENT is missing a replica that starts deletes every table: the log is kept, and the replica copies from the others.
+/// If CURRENT is missing, a starting replica deletes every table. So the log is moved aside, and
+/// the replica copies from the others.
 #[test]
 #[ignore = "long"]
 fn a_start_does_not_delete_what_is_left_of_a_log() {
@@ -407,10 +415,10 @@ fn a_start_does_not_delete_what_is_left_of_a_log() {
     );
 }
 
-/// Whoever starts the schedulers over a log that is not healthy still has a copy of what was there.
+/// A user who starts the schedulers on an unhealthy log still has a copy of that log.
 #[test]
 #[ignore = "long"]
-fn what_is_left_is_copied_before_schedulers_start_over_it() {
+fn unhealthy_log_is_backed_up_before_a_forced_start() {
     let rig = Rig::up(Scenario::LostQuorum, 3);
     let text = answers_text(Scenario::LostQuorum)
         .replace(

@@ -1,9 +1,10 @@
-//! An inventory that contradicts the schedulers that run stops none of them. Each value is wrong as a hand would write it.
+//! No scheduler is stopped if the inventory contradicts the running schedulers. Each wrong value is
+//! a typical human error.
 
 use super::rig::{RUNBOOK, Rig, SHORT, WALK, answers_text, get, wait_for};
 use firstlight::practice::{Scenario, Service, Verb};
 
-/// The start of a line, the line that takes its place (or `+` and what is appended), and words of what is said.
+/// The start of a line, its replacement (or `+` and a suffix), and part of the expected message.
 const WRONG: [(&str, &str, &str); 6] = [
     (
         "    pid_file: ",
@@ -89,7 +90,7 @@ fn a_wrong_inventory_stops_no_scheduler() {
             ran.tail()
         );
         assert_eq!(processes(), before, "{value}: a scheduler was stopped");
-        // Nobody else begins while it is unfinished.
+        // Unlock, because an unfinished session blocks the next one.
         let session = rig.sessions().pop().unwrap();
         let id = session.file_name().unwrap().to_str().unwrap();
         rig.run(&[
@@ -104,7 +105,8 @@ fn a_wrong_inventory_stops_no_scheduler() {
     }
 }
 
-/// A host that returned during a restore runs on with the flags that isolate it, although its file was put right.
+/// A host that returned during a restore keeps running with the flags that isolate it, although its
+/// file was restored.
 #[test]
 #[ignore = "long"]
 fn doctor_compares_the_flags_with_which_a_scheduler_runs() {

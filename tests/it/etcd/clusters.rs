@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use super::{Drill, KEYS, etcdctl, installed};
 use crate::screen::PROGRAM;
 
-/// What a person answers who restores, or who replaces m1.
+/// The answers for a restore, and for replacing m1.
 const RESTORE: &str = "tick: { all: true }\ninputs: { course: restore }\ntype: { stop: stop practice-etcd, start: start practice-etcd }\n";
 const REPLACE: &str = "inputs: { lost: m1 }\ntype: { stop: replace m1 }\n";
 
@@ -29,7 +29,7 @@ impl Drill {
         fs::write(&path, text.replace(from, to)).unwrap();
     }
 
-    /// Asks m1 of `etcdctl`, and again until the cluster is up.
+    /// Runs `etcdctl` against a member, and retries until the cluster is up.
     fn ctl(&self, member: &str, args: &[&str]) -> String {
         for _ in 0..100 {
             let ended = etcdctl(&self.cluster(), member, args);
@@ -53,7 +53,7 @@ impl Drill {
         }
     }
 
-    /// Runs a procedure to its end: its exit code, and what it said.
+    /// Runs a runbook to its end, and returns the exit code and the output.
     fn walk(&self, runbook: &str, answers: &str) -> (Option<i32>, String) {
         let text = format!(
             "format: 1\nrunbook: {runbook}\nmode: recovery\nplan: practice\nacknowledge: {{ all: true }}\nrun: {{ all: true }}\nwait: \
@@ -78,7 +78,7 @@ impl Drill {
 
     fn said(&self, args: &[&str]) -> (Option<i32>, String) {
         let mut command = Command::new(PROGRAM);
-        // None of these is for the etcdctl that Firstlight runs.
+        // The etcdctl that Firstlight runs must not inherit these.
         command
             .env("ETCDCTL_ENDPOINTS", "http://127.0.0.1:1")
             .env("https_proxy", "http://127.0.0.1:1");
@@ -102,7 +102,7 @@ impl Drill {
     }
 }
 
-/// The old log would undo the restore: it has the deletion.
+/// The old write-ahead log contains the deletion, so it would undo the restore.
 #[test]
 fn a_write_ahead_log_elsewhere_is_restored_too() {
     if !installed() {
@@ -180,7 +180,7 @@ fn a_write_ahead_log_elsewhere_is_restored_too() {
     }
 }
 
-/// Three are up, etcd counts four, and needs three of them.
+/// Three members are up, but etcd counts four and so needs all three.
 #[test]
 fn no_member_is_replaced_while_one_that_etcd_counts_is_missing() {
     if !installed() {
@@ -199,7 +199,7 @@ fn no_member_is_replaced_while_one_that_etcd_counts_is_missing() {
     assert!(drill.all_run(), "{said}");
 }
 
-/// Its data is as recent as that of the others, and it is not asked for anything.
+/// The stopped member's data is as recent as that of the others, but the member is never queried.
 #[test]
 #[ignore = "long"]
 fn a_member_that_is_down_with_its_data_is_replaced_by_the_others() {
@@ -215,7 +215,7 @@ fn a_member_that_is_down_with_its_data_is_replaced_by_the_others() {
 
 #[test]
 #[ignore = "long"]
-fn users_and_alarms_are_told_and_a_login_is_used() {
+fn doctor_asks_for_a_login_file_and_the_restore_uses_it() {
     if !installed() {
         return;
     }
@@ -243,7 +243,7 @@ fn users_and_alarms_are_told_and_a_login_is_used() {
 
 #[test]
 #[ignore = "long"]
-fn a_cluster_that_takes_no_writes_is_not_well() {
+fn doctor_reports_a_nospace_alarm() {
     if !installed() {
         return;
     }
@@ -301,7 +301,7 @@ fn snapshots_are_found_in_subdirectories_and_a_compressed_one_is_named() {
 
 #[test]
 #[ignore = "long"]
-fn what_a_snapshot_loses_is_said_in_the_end_and_in_the_report() {
+fn lost_revisions_appear_in_the_output_and_the_report() {
     if !installed() {
         return;
     }
@@ -413,9 +413,9 @@ fn a_member_is_replaced_in_a_cluster_that_grew_one_by_one() {
     assert_eq!(drill.keys("m1"), KEYS);
 }
 
-/// No snapshot has them.
+/// No snapshot contains v2 keys.
 #[test]
-fn keys_of_the_old_api_are_no_reason_for_a_restore() {
+fn v2_keys_are_reported_and_count_as_data() {
     if !installed() {
         return;
     }

@@ -1,4 +1,5 @@
-//! The firewall, on real rules in network namespaces: who gets in while traffic is blocked, and what is left afterwards.
+//! The firewall actions on real rules in network namespaces: who can connect during a block, and
+//! which rules remain afterwards.
 
 pub mod net;
 
@@ -34,7 +35,8 @@ const LIBPROCESS: u16 = 8083;
 const SESSION: &str = "20260301-040506-west-abcd";
 const OTHER: &str = "20260301-040506-west-bcde";
 
-/// Rules that were there before: those that let established connections pass come first in both families.
+/// The site's existing rules. In both address families, the rules that accept established
+/// connections come first.
 const FOREIGN: &str = "
 nft add table inet site
 nft 'add chain inet site input { type filter hook input priority -20; policy accept; }'
@@ -65,7 +67,7 @@ groups:
     load_inventory("west.yaml", text.as_bytes()).unwrap_or_else(|problems| panic!("{problems}"))
 }
 
-/// A host with two ports that answer and rules of its own, and the world in which it is `s1`.
+/// A host with two listening ports and its own rules, and a `World` in which it is `s1`.
 struct Bench {
     net: Net,
     world: World,
@@ -234,7 +236,7 @@ fn managed(manager: &str) -> String {
     format!("{{ manager: {manager}, allow: [10.77.2.0/24, \"fd77:2::2\"], outside: out }}")
 }
 
-/// How a person takes a block away, and a rule that is in the way of it.
+/// A command that removes a block by hand, and one that adds a rule which bypasses the block.
 fn by_someone_else(manager: &str) -> (&'static str, Option<&'static str>) {
     match manager {
         "nftables" => {
@@ -259,7 +261,7 @@ async fn story(manager: &str) {
     let mut kept = Net::at(OPERATOR, HTTP).map(|to| bench.net.connect(OPERATOR, to).unwrap());
     assert!(old.iter_mut().chain(&mut kept).all(echoes));
 
-    // What would be done is what a person can type.
+    // The predicted commands work when a person types them.
     let foreseen = bench.predict(block(SESSION)).await;
     assert_eq!(foreseen.possible, Finding::Holds, "{foreseen:?}");
     assert_eq!(
@@ -305,7 +307,7 @@ async fn story(manager: &str) {
     );
     probes(&bench).await;
 
-    // Twice is once.
+    // Blocking twice changes nothing.
     let once = bench.net.rules();
     assert!(
         once.contains(SESSION),
@@ -337,7 +339,7 @@ async fn story(manager: &str) {
     );
     bench.everybody_gets_in();
 
-    // Gone already is said, and no error.
+    // Rules that are already gone are reported, but are not an error.
     let seen = bench.done(unblock(SESSION)).await.seen;
     assert!(seen.contains("someone has removed them"), "{seen}");
     bench.done(block(SESSION)).await;
@@ -365,7 +367,7 @@ async fn story(manager: &str) {
     refusals(&bench).await;
 }
 
-/// The port as it is seen from outside and by the operator.
+/// Probes the port from outside and from the operator's machine.
 async fn probes(bench: &Bench) {
     let (out, oper) = (
         Text(format!("10.77.0.1:{HTTP}")),
@@ -408,7 +410,7 @@ async fn probes(bench: &Bench) {
             shut(Some(Text(format!("10.77.2.1:{}", HTTP + 1)))),
             Finding::Unknown,
         ),
-        // What cannot be tried says nothing of the firewall.
+        // A probe that cannot run says nothing about the firewall.
         (
             Kind::from(Port::ShutFrom {
                 at: Text::from("no-such-host.invalid:8081"),
@@ -430,7 +432,7 @@ async fn probes(bench: &Bench) {
         let report = bench.check(kind.clone()).await;
         assert_eq!(report.finding, wanted, "{kind:?}: {}", report.seen);
     }
-    // Silence counts as shut only beside those who get in.
+    // A timeout counts as blocked only if an allowed machine can connect.
     bench.net.shell(&format!(
         "nft insert rule inet site input ip saddr 10.77.0.2 tcp dport {HTTP} drop"
     ));
@@ -442,7 +444,8 @@ async fn probes(bench: &Bench) {
     );
 }
 
-/// With a rule of nftables in its table iptables shows nothing of it, and calls that no failure.
+/// If its table contains an nftables rule, iptables lists none of the table and still exits with
+/// success.
 async fn foreign_rules(bench: &Bench) {
     bench.done(block(SESSION)).await;
     let blocked = bench.net.rules();
@@ -466,7 +469,7 @@ async fn foreign_rules(bench: &Bench) {
     assert_eq!(bench.net.rules(), bench.before);
 }
 
-/// Half a block is none, and goes whole all the same.
+/// A partial block does not count as blocked, but unblocking still removes all of it.
 async fn halves(bench: &Bench, manager: &str) {
     let breaks: &[&str] = match manager {
         "nftables" => &[
@@ -491,7 +494,7 @@ async fn halves(bench: &Bench, manager: &str) {
     }
 }
 
-/// What must not be done is refused before anything is changed.
+/// Invalid or dangerous requests are refused before anything is changed.
 async fn refusals(bench: &Bench) {
     let with = |peers_var: &str, allow: &str, session: &str| Firewall::Block {
         port: port(),
@@ -521,7 +524,7 @@ async fn refusals(bench: &Bench) {
         let why = bench.refused(firewall).await;
         assert!(why.contains(wanted), "{why}");
     }
-    // Without the right to see the rules nothing is changed, and nothing is known.
+    // Without permission to list the rules, nothing is changed and the status is unknown.
     let mut nobody = bench.net.as_host("s1");
     nobody.before = [
         "setpriv",
@@ -554,7 +557,7 @@ async fn refusals(bench: &Bench) {
 }
 
 #[test]
-fn a_runbook_is_told_what_manages_the_firewall_and_who_is_outside() {
+fn inventory_exposes_the_firewall_manager_and_outside_host() {
     let custom = "{ manager: custom, block: [b], unblock: [u], status: [s, '{{ host.http_at }}'] }";
     for (firewall, told) in [
         (managed("iptables"), ("iptables", "out")),
@@ -576,7 +579,7 @@ fn a_runbook_is_told_what_manages_the_firewall_and_who_is_outside() {
 }
 
 #[tokio::test]
-async fn nftables_keeps_outsiders_out_and_nobody_else() {
+async fn nftables_blocks_only_outsiders() {
     if possible() {
         story("nftables").await;
     }
@@ -584,16 +587,17 @@ async fn nftables_keeps_outsiders_out_and_nobody_else() {
 
 #[tokio::test]
 #[ignore = "long"]
-async fn iptables_keeps_outsiders_out_and_nobody_else() {
+async fn iptables_blocks_only_outsiders() {
     if possible() {
         story("iptables").await;
     }
 }
 
-/// Each call of its program takes a while, so that this is no whole [`story`]: what is passed through are rules of iptables.
+/// Each `firewall-cmd` call is slow, so this skips the full [`story`]. The passthrough rules are
+/// those of iptables.
 #[tokio::test]
 #[ignore = "long"]
-async fn firewalld_keeps_outsiders_out_until_it_is_reloaded() {
+async fn firewalld_blocks_outsiders_until_it_is_reloaded() {
     if !possible() || !firewalld() {
         return;
     }
@@ -608,7 +612,7 @@ async fn firewalld_keeps_outsiders_out_until_it_is_reloaded() {
     let seen = bench.done(unblock(SESSION)).await.seen;
     assert!(seen.starts_with("removed this session's rules"), "{seen}");
     assert_eq!(bench.net.rules(), bench.before);
-    // What a person is told to type does the same.
+    // The commands shown for doing it by hand have the same effect.
     let by_hand = bench.predict(block(SESSION)).await.details;
     let by_hand: Vec<String> = by_hand
         .into_iter()
@@ -616,7 +620,7 @@ async fn firewalld_keeps_outsiders_out_until_it_is_reloaded() {
         .collect();
     bench.net.shell(&by_hand.join("\n"));
     bench.only_those_inside_get_in();
-    // It forgets what was passed through.
+    // A reload drops the passthrough rules.
     bench.net.shell("firewall-cmd --reload");
     assert_eq!(
         bench.standing(SESSION).await,
@@ -628,7 +632,7 @@ async fn firewalld_keeps_outsiders_out_until_it_is_reloaded() {
 }
 
 #[tokio::test]
-async fn commands_of_the_inventory_are_told_who_is_let_in() {
+async fn custom_firewall_commands_receive_the_allowed_addresses() {
     if !possible() {
         return;
     }

@@ -1,4 +1,5 @@
-//! Machines for a test: network namespaces with a cable from each to the host, and a host whose programs run in one.
+//! Test machines as network namespaces, each linked to the host, and a `Host` whose programs run in
+//! a namespace.
 
 use std::{
     fs::{self, File},
@@ -25,10 +26,10 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tempfile::TempDir;
 use tokio::io::AsyncRead;
 
-/// Longest time for an answer from a namespace beside this one.
+/// Timeout for an answer from another namespace.
 const ANSWER: Duration = Duration::from_secs(2);
 
-/// Who is cabled to the host, in the order of their networks.
+/// The machines that are linked to the host, in the order of their networks.
 pub const OUTSIDE: usize = 0;
 pub const PEER: usize = 1;
 pub const OPERATOR: usize = 2;
@@ -36,7 +37,8 @@ const NAMES: [&str; 3] = ["out", "peer", "oper"];
 
 static COUNT: AtomicU32 = AtomicU32::new(0);
 
-/// Whether namespaces can be made here; says so loudly where they cannot, and fails where they must.
+/// True if namespaces can be created here. If not, the test is skipped with a message, or fails in
+/// CI.
 pub fn possible() -> bool {
     let name = format!(
         "fl-{}-try-{}",
@@ -66,7 +68,7 @@ pub fn possible() -> bool {
     able
 }
 
-/// Whether firewalld can be run here; the same where it cannot.
+/// True if firewalld can run here. If not, the test is skipped with a message, or fails in CI.
 pub fn firewalld() -> bool {
     let able = ["/usr/sbin/firewalld", "/usr/bin/dbus-daemon"]
         .iter()
@@ -81,7 +83,7 @@ pub fn firewalld() -> bool {
     able
 }
 
-/// A host and three machines around it. Everything goes when it is dropped, after a panic as well.
+/// A host and three machines around it. Dropping it removes everything, also after a panic.
 pub struct Net {
     pub host: String,
     around: Vec<String>,
@@ -150,7 +152,7 @@ impl Net {
         Path::new("/etc/netns").join(&self.host)
     }
 
-    /// The addresses by which a machine around the host knows it.
+    /// The host's addresses as seen from one of the machines.
     pub fn at(who: usize, port: u16) -> [SocketAddr; 2] {
         [
             format!("10.77.{who}.1:{port}").parse().unwrap(),
@@ -172,7 +174,7 @@ impl Net {
         Space::new(name, &self.around[who])
     }
 
-    /// Listens on the host, for both families, and sends back whatever comes.
+    /// Runs an echo server on the host, for IPv4 and IPv6.
     pub fn listen(&self, port: u16) {
         let listener = within(&self.host, move || TcpListener::bind(("::", port)).unwrap());
         thread::spawn(move || {
@@ -189,7 +191,7 @@ impl Net {
         });
     }
 
-    /// Runs a line on the host; what it printed.
+    /// Runs a shell command on the host, and returns its stdout.
     pub fn shell(&self, line: &str) -> String {
         let ran = Command::new("ip")
             .args(["netns", "exec", &self.host, "sh", "-c", line])
@@ -211,7 +213,7 @@ impl Net {
         )
     }
 
-    /// Every rule of the host, without what changes by itself.
+    /// All rules of the host, without the parts that change on their own.
     pub fn rules(&self) -> String {
         self.shell("nft -s list ruleset; iptables-save; ip6tables-save 2>/dev/null")
             .lines()
@@ -297,7 +299,7 @@ impl Drop for Net {
         for name in self.around.iter().chain([&self.host]) {
             let _ = Command::new("ip").args(["netns", "del", name]).output();
         }
-        // What is above it stays: another test may be about to use it.
+        // Keep the parent directory, because another test may be about to use it.
         let _ = fs::remove_dir_all(self.etc());
     }
 }
@@ -311,7 +313,7 @@ pub fn ip(args: &[&str]) {
     );
 }
 
-/// Runs something on a thread of a namespace; a socket that it makes stays in there.
+/// Runs `work` on a thread in a namespace. Sockets that it creates stay in that namespace.
 fn within<T: Send + 'static>(name: &str, work: impl FnOnce() -> T + Send + 'static) -> T {
     let space = File::open(Path::new("/run/netns").join(name)).unwrap();
     let inside = move || {
@@ -327,14 +329,14 @@ fn connect_in(name: &str, to: SocketAddr) -> std::io::Result<TcpStream> {
     Ok(stream)
 }
 
-/// This machine, but for the network: programs and connections are those of a namespace.
+/// The local machine, except that programs and connections use a network namespace.
 #[derive(Debug)]
 pub struct Space {
     inner: LocalHost,
     name: String,
-    /// Where programs are looked for.
+    /// The `PATH` for programs.
     path: Option<String>,
-    /// What stands before a program.
+    /// A prefix for every command line.
     pub before: Vec<String>,
 }
 
